@@ -1,4 +1,4 @@
-// The suites, as docs/testing.md describes them. The scripts in package.json choose among them.
+// The suites, as docs/development/testing.md describes them. The scripts in package.json choose among them.
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";

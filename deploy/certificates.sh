@@ -3,7 +3,7 @@
 #
 # Creates a development CA, and a certificate for each role in each region: DIR/<region>-<role>/{ca,cert,key}.pem.
 # Existing files are kept, so it is safe to run at every start. To renew the certificates, delete everything except
-# DIR/authority, run the script again, and then run `docker compose kill -s HUP`. To replace the CA, see docs/tls.md.
+# DIR/authority, run the script again, and then run `docker compose kill -s HUP`. To replace the CA, see docs/operating/tls.md.
 # REGIONS and ROLES, separated by spaces, replace the default lists.
 set -eu
 out="$1"

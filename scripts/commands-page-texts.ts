@@ -1,4 +1,4 @@
-// The parts of docs/commands.md that no declaration of a command holds.
+// The parts of docs/reference/commands.md that no declaration of a command holds.
 
 export const INTRODUCTION: string = `This is the reference of the \`steppe\` CLI. \`steppe help COMMAND\` prints the same text for one command, or lists the
 subcommands of a group. A node agent is what Nomad calls a client. \`npm run docs\` generates this page from the
@@ -34,10 +34,11 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   SHELL: "The shell in which [`var lock`](#var-lock) runs its command. Default: `/bin/sh`.",
   COMP_LINE: "Set by the shell during [completion](#completion). If it is set, `steppe` only prints completions.",
   XDG_CACHE_HOME: "Downloads are cached in its `steppe` subdirectory. Default: `~/.cache`.",
-  NATS_SERVER: "The [nats-server](install.md#nats-server) binary that clusters and replicated regions run.",
-  STEPPE_NATS_RELEASES: "A mirror to download [nats-server](install.md#nats-server) from.",
-  STEPPE_SECRETS_TMPFS: "`off` stops a node agent from mounting a tmpfs for [task secrets](task-files.md).",
-  STEPPE_IMAGE: "The image of agents in a [cluster in containers](containers.md). That page lists further variables.",
+  NATS_SERVER: "The [nats-server](../start/install.md#nats-server) binary that clusters and replicated regions run.",
+  STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md#nats-server) from.",
+  STEPPE_SECRETS_TMPFS: "`off` stops a node agent from mounting a tmpfs for [task secrets](../using/task-files.md).",
+  STEPPE_IMAGE:
+    "The image of agents in a [cluster in containers](../testing/containers.md). That page lists further variables.",
 };
 
 export const EXIT_CODES: string = `| code | meaning |

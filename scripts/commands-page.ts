@@ -1,4 +1,4 @@
-// Writes docs/commands.md from the declarations of the commands: `npm run docs`. A test compares the two.
+// Writes docs/reference/commands.md from the declarations of the commands: `npm run docs`. A test compares the two.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "../packages/cli/src/command.ts";
@@ -148,5 +148,5 @@ const code = (text: string): string => `\`${text}\``;
 const verbatim = (text: string): string => `\`\`\`text\n${text}\n\`\`\``;
 
 if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../docs/commands.md"), await commandsPage());
+  writeFileSync(join(import.meta.dirname, "../docs/reference/commands.md"), await commandsPage());
 }

@@ -1,4 +1,4 @@
-// Writes docs/configuration.md out of the table of options: `npm run docs`. A test compares the two.
+// Writes docs/reference/configuration.md out of the table of options: `npm run docs`. A test compares the two.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEFAULTS, DEV_DEFAULTS } from "../packages/agent/src/config/defaults.ts";
@@ -23,13 +23,13 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "false; `-dev`: true",
   ],
   leave_on_interrupt: [
-    "On `SIGINT`, a server [leaves its region](replicated-region.md#add-and-remove-servers) for good.",
+    "On `SIGINT`, a server [leaves its region](../operating/replicated-region.md#add-and-remove-servers) for good.",
     "false",
   ],
   leave_on_terminate: ["The same on `SIGTERM`.", "false"],
 
   "autopilot.cleanup_dead_servers": [
-    "[Remove dead servers](replicated-region.md#add-and-remove-servers) while `bootstrap_expect` others run. The `autopilot` block applies only if the region's autopilot was never configured; afterwards, use `steppe operator autopilot set-config`.",
+    "[Remove dead servers](../operating/replicated-region.md#add-and-remove-servers) while `bootstrap_expect` others run. The `autopilot` block applies only if the region's autopilot was never configured; afterwards, use `steppe operator autopilot set-config`.",
     "true",
   ],
   "autopilot.min_quorum": ["Remove no dead server unless at least this many others run.", "0"],
@@ -46,7 +46,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "ports.http": ["Port of the HTTP API. With 0, the operating system picks a free port.", `${DEFAULTS.httpPort}`],
   "ports.rpc": ["Port for gRPC. With 0, the operating system picks a free port.", `${DEFAULTS.rpcPort}`],
   "ports.serf": [
-    "TCP port for NATS traffic between the servers of a [replicated region](replicated-region.md).",
+    "TCP port for NATS traffic between the servers of a [replicated region](../operating/replicated-region.md).",
     `${DEFAULTS.serfPort}`,
   ],
   "addresses.http": ["Addresses to listen on for HTTP, separated by spaces.", "`bind_addr`"],
@@ -64,11 +64,11 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "server.enabled": ["Run a server.", "false; `-dev`: true"],
   "server.join":
-    "gRPC addresses of servers to join, in [any region](regions.md#joining-regions). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
+    "gRPC addresses of servers to join, in [any region](../using/regions.md#joining-regions). `start_join`, `retry_join` and `server_join` are aliases, except in a [replicated region](../operating/replicated-region.md), where they list gossip addresses (`ports.serf`), as in Nomad. Joining is retried for as long as the server runs, so `retry_max` and `retry_interval` are ignored.",
   "server.encrypt":
-    "Shared key that authenticates the servers of a [replicated region](replicated-region.md) to each other: 16, 24 or 32 bytes in base64. It does not encrypt their traffic; `tls.rpc` does.",
+    "Shared key that authenticates the servers of a [replicated region](../operating/replicated-region.md) to each other: 16, 24 or 32 bytes in base64. It does not encrypt their traffic; `tls.rpc` does.",
   "server.early_elections": [
-    "In a replicated region, [start an election](replicated-region.md#elections) as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s.",
+    "In a replicated region, [start an election](../operating/replicated-region.md#elections) as soon as the log's leader is lost. If it is false on all servers, they wait for NATS's timeout of 4 to 9 s.",
     "true",
   ],
   "server.authoritative_region": [
@@ -78,7 +78,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.bootstrap_expect":
     "Number of servers that must be present before the region's log is created, or rebuilt after NATS has lost it. If it is unset, one server creates the log and only an operator can start a rebuild. With a value above 1 and no `nats` block, each server runs its own nats-server.",
   "server.durability": [
-    "`journal`: acknowledge a write once it is in both NATS and this server's journal. `log`: rely on NATS alone. See [durability](durability.md).",
+    "`journal`: acknowledge a write once it is in both NATS and this server's journal. `log`: rely on NATS alone. See [durability](../operating/durability.md).",
     server.durability,
   ],
   "server.lease_ttl": [
@@ -164,7 +164,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.acl_token_gc_threshold": ["Time after its expiry at which an ACL token is deleted.", time(acl.tokenGcMs)],
 
   "server.root_key_rotation_threshold": [
-    "Age at which the active [root key](keyring.md#rotating-root-keys) is replaced. At least 1m.",
+    "Age at which the active [root key](../operating/keyring.md#rotating-root-keys) is replaced. At least 1m.",
     time(keyring.rotationMs),
   ],
   "server.root_key_gc_threshold": [
@@ -194,7 +194,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.node_pool": ["Node pool that the node belongs to.", client.nodePool],
   "client.meta": "Metadata of the node, for use in constraints.",
   "client.options":
-    "Driver and fingerprint options, such as `driver.allowlist` and [`env.denylist`](environment.md#from-the-node-agent).",
+    "Driver and fingerprint options, such as `driver.allowlist` and [`env.denylist`](../using/environment.md#from-the-node-agent).",
   "client.alloc_dir": ["Absolute path of the directory for allocation data.", "`<data_dir>/alloc`"],
   "client.state_dir": ["Absolute path of the directory for the node agent's state.", "`<data_dir>/client`"],
   "client.reserved.cpu": ["CPU that is not available to jobs, in MHz.", "0"],
@@ -213,7 +213,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.min_dynamic_port": ["Lowest dynamic port.", `${client.dynamicPortMin}`],
   "client.max_dynamic_port": ["Highest dynamic port.", `${client.dynamicPortMax}`],
   "client.cni_path": [
-    "Directories to search for CNI plugins, separated by colons. See [networks](drivers.md#networks).",
+    "Directories to search for CNI plugins, separated by colons. See [networks](../using/drivers.md#networks).",
     client.cniPath,
   ],
   "client.cni_config_dir": [
@@ -221,7 +221,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     client.cniConfigDir,
   ],
   "client.host_volumes_dir": [
-    "Directory in which [dynamic host volumes](volumes.md) are created.",
+    "Directory in which [dynamic host volumes](../using/volumes.md) are created.",
     "`<data_dir>/host_volumes`",
   ],
   "client.host_volume_plugin_dir": ["Directory of dynamic host volume plugins.", "`<data_dir>/host_volume_plugins`"],
@@ -284,16 +284,16 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "nats.tls.key_file": "Private key of the client certificate.",
 
   "federation.follow": [
-    'Regions of which this server keeps a [read replica](regions.md#a-region-that-cannot-be-reached), regardless of their size. `["*"]` means all regions, and `[]` none.',
+    'Regions of which this server keeps a [read replica](../using/regions.md#a-region-that-cannot-be-reached), regardless of their size. `["*"]` means all regions, and `[]` none.',
     "regions with a snapshot of up to 64 MiB",
   ],
   "federation.memory": ["Heap limit of the read-replica process. At least 64MiB.", "1GiB"],
   "federation.relay": [
-    "Send requests [round a bad link](regions.md#relaying-round-a-bad-link) through a third region, and relay those of other regions.",
+    "Send requests [round a bad link](../using/regions.md#relaying-round-a-bad-link) through a third region, and relay those of other regions.",
     "false",
   ],
 
-  "acl.enabled": ["Enable [access control](access-control.md).", "false"],
+  "acl.enabled": ["Enable [access control](../operating/access-control.md).", "false"],
   "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",
   "acl.token_min_expiration_ttl": ["Minimum TTL of a token that expires.", time(acl.tokenMinTtlMs)],
   "acl.token_max_expiration_ttl": ["Maximum TTL of a token that expires.", time(acl.tokenMaxTtlMs)],
@@ -311,7 +311,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   ],
 
   "consul.address": [
-    "Address of Consul's HTTP API. Consul is [used](drivers.md#consul-and-vault) only if this block is present.",
+    "Address of Consul's HTTP API. Consul is [used](../using/drivers.md#consul-and-vault) only if this block is present.",
     DEFAULTS.consulAddress,
   ],
   "consul.token": "Consul ACL token.",
@@ -322,7 +322,10 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "consul.cert_file": "Client certificate to present to Consul.",
   "consul.key_file": "Private key of the client certificate.",
 
-  "vault.enabled": ["Enable the [Vault integration](drivers.md#consul-and-vault), which gives tasks tokens.", "false"],
+  "vault.enabled": [
+    "Enable the [Vault integration](../using/drivers.md#consul-and-vault), which gives tasks tokens.",
+    "false",
+  ],
   "vault.address": ["Address of Vault's HTTP API.", DEFAULTS.vaultAddress],
   "vault.token": "Parent token for creating the tokens of tasks that have no workload identity for Vault.",
   "vault.namespace": "Vault namespace.",
@@ -335,7 +338,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Audience of the default workload identity for Vault. If it is unset, tasks get no default identity.",
   "vault.default_identity.ttl": ["TTL of the default identity.", "no expiry"],
   "vault.default_identity.extra_claims":
-    "[Extra claims](access-control.md#extra-claims) of every identity for Vault. It requires `aud`.",
+    "[Extra claims](../operating/access-control.md#extra-claims) of every identity for Vault. It requires `aud`.",
   "vault.ca_file": "CA certificate for verifying Vault.",
   "vault.cert_file": "Client certificate to present to Vault.",
   "vault.key_file": "Private key of the client certificate.",
@@ -357,24 +360,24 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "cors.max_age": ["Time for which a browser may cache a preflight response.", time(DEFAULTS.corsMaxAgeMs)],
 
   "keyring.NAME.key":
-    "Wrapping key of the [keyring](keyring.md): 32 bytes in base64. NAME must be `aead`; other providers are ignored. If no key is set, the servers generate one and store it in `data_dir`.",
+    "Wrapping key of the [keyring](../operating/keyring.md): 32 bytes in base64. NAME must be `aead`; other providers are ignored. If no key is set, the servers generate one and store it in `data_dir`.",
   "keyring.NAME.name":
-    "Distinguishes several `aead` blocks, for example while [changing the key](keyring.md#changing-the-wrapping-key).",
+    "Distinguishes several `aead` blocks, for example while [changing the key](../operating/keyring.md#changing-the-wrapping-key).",
   "keyring.NAME.active": [
     "If false, the key is only used to decrypt, and root keys are rewrapped with another.",
     "true",
   ],
-  "ui.enabled": ["Serve the [web UI](ui.md).", "true"],
+  "ui.enabled": ["Serve the [web UI](../using/ui.md).", "true"],
   "ui.label.text": "Label that the web UI shows next to its name, to tell clusters apart.",
   "ui.controls": "URL of the control API of a local cluster. `steppe cluster` sets it.",
 
-  "plugin.NAME.config": "Options of the task driver NAME. See [drivers](drivers.md).",
+  "plugin.NAME.config": "Options of the task driver NAME. See [drivers](../using/drivers.md).",
 };
 
 const INTRODUCTION = `# Configuration
 
 \`steppe agent -config PATH\` reads agent configuration files in Nomad's format, HCL or JSON. This page lists every option.
-[Operations](operations.md) has complete examples.
+[Operations](../operating/operations.md) has complete examples.
 
 - **Files.** \`-config\` can be repeated. If PATH is a directory, its \`*.hcl\` and \`*.json\` files are read in alphabetical
   order; subdirectories are not.
@@ -478,5 +481,5 @@ function time(ms: number): string {
 }
 
 if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../docs/configuration.md"), configurationPage());
+  writeFileSync(join(import.meta.dirname, "../docs/reference/configuration.md"), configurationPage());
 }

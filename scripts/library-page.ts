@@ -1,4 +1,4 @@
-// Writes docs/library-reference.md from the declarations of `steppe/testing`: `npm run docs`. A test compares the two.
+// Writes docs/reference/library.md from the declarations of `steppe/testing`: `npm run docs`. A test compares the two.
 // A member or type whose doc comment has `@internal` is left out.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ const WIDTH = 120;
 
 const INTRODUCTION = `# Library reference
 
-Everything that \`steppe/testing\` and \`steppe/vitest\` export. [A cluster in your tests](library.md) is the introduction.
+Everything that \`steppe/testing\` and \`steppe/vitest\` export. [A cluster in your tests](../testing/library.md) is the introduction.
 A \`?\` marks an optional property or parameter. Names that end in \`Ms\` are in milliseconds.
 
 This page is generated from the library's declarations and doc comments by \`npm run docs\`.`;
@@ -114,4 +114,4 @@ function wrap(text: string, first = "", indent = ""): string {
   return lines.join("\n");
 }
 
-if (import.meta.main) writeFileSync(join(import.meta.dirname, "../docs/library-reference.md"), libraryPage());
+if (import.meta.main) writeFileSync(join(import.meta.dirname, "../docs/reference/library.md"), libraryPage());

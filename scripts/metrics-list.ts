@@ -1,4 +1,4 @@
-// What each metric means, for docs/metrics.md. test/tidy/metrics-page.test.ts compares the names with the source.
+// What each metric means, for docs/reference/metrics.md. test/tidy/metrics-page.test.ts compares the names with the source.
 
 export interface Metric {
   /** Words in capitals stand for a part that varies. */
@@ -198,7 +198,7 @@ child jobs are left out.`,
 
 const KEYRING: Section = {
   title: "Keyring",
-  intro: "Every server has these. See [the keyring](keyring.md).",
+  intro: "Every server has these. See [the keyring](../operating/keyring.md).",
   metrics: [
     gauge(
       "steppe.keyring.writable",
@@ -212,7 +212,7 @@ const KEYRING: Section = {
 const REGIONS: Section = {
   title: "Regions and failover",
   intro: `Every server has these. \`peer\` is the region that a value is about; there is a series for every known region, including
-the server's own. See [regions](regions.md) and [failover](failover.md). Read replicas, replication and queued writes have no
+the server's own. See [regions](../using/regions.md) and [failover](../using/failover.md). Read replicas, replication and queued writes have no
 metrics.`,
   metrics: [
     gauge("steppe.region.unreachable", FLAG, "1 while this region cannot reach `peer`.", "peer"),

@@ -1,4 +1,4 @@
-// Writes docs/metrics.md from the list of metrics: `npm run docs`. A test compares the two.
+// Writes docs/reference/metrics.md from the list of metrics: `npm run docs`. A test compares the two.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Metric, SECTIONS, type Section } from "./metrics-list.ts";
@@ -7,7 +7,7 @@ const INTRO = `# Metrics
 
 Every server and node agent (Nomad's "client") serves its own metrics at \`/v1/metrics\` on its HTTP port. No token is
 required. A worker process (\`steppe worker\`) has no HTTP port and serves none: watch the leader's
-[broker metrics](#health-and-evaluation-broker) instead. [Operations](operations.md#what-to-alert-on) suggests alerts.
+[broker metrics](#health-and-evaluation-broker) instead. [Operations](../operating/operations.md#what-to-alert-on) suggests alerts.
 
 | request | response |
 | --- | --- |
@@ -62,5 +62,5 @@ function quoted(labels: readonly string[]): string {
 }
 
 if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../docs/metrics.md"), metricsPage());
+  writeFileSync(join(import.meta.dirname, "../docs/reference/metrics.md"), metricsPage());
 }

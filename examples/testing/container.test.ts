@@ -1,5 +1,5 @@
 // A region in one container, for tests that only need the API. Copy this file into a project that has Steppe
-// (docs/install.md). The image is in no registry, so build it first:
+// (docs/start/install.md). The image is in no registry, so build it first:
 //   docker build -t steppe:dev -f node_modules/steppe/deploy/Dockerfile node_modules/steppe
 //   npm install --save-dev testcontainers@11 vitest@4 && npx vitest run
 // These versions run on Node 20; later ones need a later Node.

@@ -1,4 +1,4 @@
-// A region crashes with its tasks. Needs only Node 20 and Steppe (docs/install.md):
+// A region crashes with its tasks. Needs only Node 20 and Steppe (docs/start/install.md):
 //   node node_modules/steppe/examples/testing/crash.test.mjs
 import assert from "node:assert/strict";
 import { test } from "node:test";

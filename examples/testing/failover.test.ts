@@ -1,4 +1,4 @@
-// A region is partitioned, on real processes. Copy this file into a project that has Steppe (docs/install.md), and run:
+// A region is partitioned, on real processes. Copy this file into a project that has Steppe (docs/start/install.md), and run:
 //   npm install --save-dev vitest@4 && npx vitest run
 // vitest 4 runs on Node 20; later versions need a later Node.
 import { Cluster, observe, until } from "steppe/testing";

@@ -1,5 +1,5 @@
 // Your own container in one region of a cluster, with testcontainers. It needs Docker. Copy this file into a project
-// that has Steppe (docs/install.md), and run:
+// that has Steppe (docs/start/install.md), and run:
 //   npm install --save-dev testcontainers@11 vitest@4 && npx vitest run
 // These versions run on Node 20; later ones need a later Node.
 import { SteppeContainer, until } from "steppe/testing";

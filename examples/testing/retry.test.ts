@@ -1,5 +1,5 @@
 // Does your client retry safely? The cluster loses one response, and its ledger tells whether the retry ran a job twice.
-// Copy this file into a project that has Steppe (docs/install.md), and run:
+// Copy this file into a project that has Steppe (docs/start/install.md), and run:
 //   npm install --save-dev vitest@4 && npx vitest run
 import { randomUUID } from "node:crypto";
 import { Cluster } from "steppe/testing";

@@ -1,4 +1,4 @@
-// What one server needs for a state of a given size: the figures behind the sizing rule in docs/operations.md.
+// What one server needs for a state of a given size: the figures behind the sizing rule in docs/operating/operations.md.
 import { mockTaskJob } from "../kit/jobs.ts";
 import { simulateNodes } from "../kit/simulate-nodes.ts";
 import { pause, running } from "./evaluation.ts";

@@ -29,7 +29,7 @@ const regions = await page
 const [top, bottom] =
   witness && regions ? [timeline.y - MARGIN, regions.y] : [0, timeline.y + timeline.height + MARGIN];
 await page.screenshot({
-  path: join(import.meta.dirname, "../../docs", witness ? "redis-witness.png" : "chaos-report.png"),
+  path: join(import.meta.dirname, "../../docs/images", witness ? "redis-witness.png" : "chaos-report.png"),
   fullPage: true,
   clip: { x: 0, y: top, width: WIDTH, height: bottom - top },
 });

@@ -28,13 +28,13 @@ async function followWithCluster(name: string): Promise<void> {
 }
 
 test("README.md", { timeout: 240_000 }, () => followWithCluster("README.md"));
-test("docs/getting-started.md", { tags: ["slow"], timeout: 240_000 }, () =>
-  followWithCluster("docs/getting-started.md"),
+test("docs/start/getting-started.md", { tags: ["slow"], timeout: 240_000 }, () =>
+  followWithCluster("docs/start/getting-started.md"),
 );
 
-test("docs/api.md", async () => {
+test("docs/reference/api.md", async () => {
   const agent = await startAgent("-dev");
   onTestFinished(() => agent.process.stop());
   const typed = (command: string) => command.replace("localhost:4646", new URL(agent.http).host);
-  await follow(readPage("docs/api.md"), await openTerminal(), { typed });
+  await follow(readPage("docs/reference/api.md"), await openTerminal(), { typed });
 }, 90_000);

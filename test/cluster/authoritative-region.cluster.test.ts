@@ -1,4 +1,4 @@
-// The steps of docs/access-control.md, "Losing the authoritative region". Each test goes on from the one before.
+// The steps of docs/operating/access-control.md, "Losing the authoritative region". Each test goes on from the one before.
 import { execFile } from "node:child_process";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// docs/ci.md and its examples. They need pytest, Go and actionlint, which scripts/test-release.sh installs.
+// docs/testing/ci.md and its examples. They need pytest, Go and actionlint, which scripts/test-release.sh installs.
 /** @module-tag slow */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,8 +26,8 @@ async function inExample(file: string, edit: (text: string) => string): Promise<
   return terminal;
 }
 
-test("docs/ci.md", LONG, async () => {
-  await follow(readPage("docs/ci.md"), await Terminal.open());
+test("docs/testing/ci.md", LONG, async () => {
+  await follow(readPage("docs/testing/ci.md"), await Terminal.open());
 });
 
 test.each(LANGUAGES)("$command passes under a partition, with access control", LONG, async ({ command, file }) => {

@@ -27,7 +27,7 @@ test("the types and the library page's examples compile without skipLibCheck, vi
   cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
   mkdirSync(join(project, "node_modules/@types"));
   symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
-  const snippets = [...readFileSync(join(ROOT, "docs/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
+  const snippets = [...readFileSync(join(ROOT, "docs/testing/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
     .map(([, code = ""]) => code)
     .filter((code) => !/from "(vitest|testcontainers)"/.test(code));
   const [whole = "", ...parts] = snippets;

@@ -22,7 +22,7 @@ afterAll(() => machine.remove());
 
 test("the README's links lead to packed files", async () => {
   const links = String.raw`grep -oP '\]\(\K(?!https?:)[^)#]+' README.md`;
-  expect(await machine.offline(`cd node_modules/steppe && ls -d $(${links})`)).toContain("docs/install.md");
+  expect(await machine.offline(`cd node_modules/steppe && ls -d $(${links})`)).toContain("docs/start/install.md");
 });
 
 test("the types need no other package than Node's", async () => {

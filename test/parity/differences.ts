@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references as jobs write them, not JavaScript's
-// Every known difference from Nomad. After a change, `npx node test/parity/page.ts` rewrites docs/compatibility.md.
+// Every known difference from Nomad. After a change, `npx node test/parity/page.ts` rewrites docs/reference/compatibility.md.
 import type { Evidence } from "./compare.ts";
 
 /** The texts are Markdown, for the page. */
@@ -37,7 +37,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "browser requests from another origin",
-      steppe: "[refused](operations.md#browsers) unless the `cors` block allows the origin",
+      steppe: "[refused](../operating/operations.md#browsers) unless the `cors` block allows the origin",
       nomad: "served",
       reason: "A website must not be able to run jobs through a visitor's local agent.",
       evidence: [["requests/other origin", 403]],
@@ -213,7 +213,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/namespace*`, `/v1/node/pool*`",
       steppe:
-        "not replicated between regions unless [access control](access-control.md#regions) is enabled; a delete checks for use in one region only",
+        "not replicated between regions unless [access control](../operating/access-control.md#regions) is enabled; a delete checks for use in one region only",
       nomad: "a delete checks for use in all regions",
       reason: "A region keeps working while others are unreachable.",
       evidence: [],
@@ -281,7 +281,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`/v1/agent/join`, `server join`",
       steppe:
-        "takes a server's gRPC address, or its gossip address on port 4648; another gossip port works only within a [replicated region](replicated-region.md)",
+        "takes a server's gRPC address, or its gossip address on port 4648; another gossip port works only within a [replicated region](../operating/replicated-region.md)",
       nomad: "takes any gossip address",
       reason: "Regions talk over gRPC, and a single server does not listen on `ports.serf`.",
       evidence: [],
@@ -441,7 +441,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`multiregion`",
-      steppe: "[included](regions.md#a-job-in-several-regions); see [changing such a job](regional-jobs.md)",
+      steppe:
+        "[included](../using/regions.md#a-job-in-several-regions); see [changing such a job](../using/regional-jobs.md)",
       nomad: "Enterprise only",
       reason: "Steppe is designed for multiple regions.",
       evidence: [
@@ -455,7 +456,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
   "A task's environment": [
     {
       subject: "text in `config` that is no valid template, such as `${UNSET}` or `${X:-default}`",
-      steppe: "[passed on as written](environment.md#templates-in-config)",
+      steppe: "[passed on as written](../using/environment.md#templates-in-config)",
       nomad: "the task fails",
       reason: "Shell scripts in jobs that ran on earlier releases rely on it.",
       evidence: [
@@ -474,7 +475,8 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "the variables of a port or meta key whose name has a dash or a dot",
-      steppe: "[also set with underscores only](environment.md#dashes-and-dots), and `env` can refer to that name",
+      steppe:
+        "[also set with underscores only](../using/environment.md#dashes-and-dots), and `env` can refer to that name",
       nomad: "set under one name",
       reason: "Earlier releases had only that name, and a shell can read no other.",
       evidence: [
@@ -517,7 +519,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject:
         "the agent's `NODE_COMPILE_CACHE` and `CONSUL_HTTP_AUTH`, and its `XDG_` directories in a task of another user",
-      steppe: "[not inherited](environment.md#from-the-node-agent)",
+      steppe: "[not inherited](../using/environment.md#from-the-node-agent)",
       nomad: "inherited",
       reason: "They are the agent's own, and another user cannot write to its directories.",
       evidence: [["variables-of-another-user/XDG_STATE_HOME", undefined]],
@@ -546,7 +548,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "a task that an earlier release stored",
       steppe:
-        "[keeps some of that release's rules](environment.md#tasks-that-an-earlier-release-stored) until it is changed",
+        "[keeps some of that release's rules](../using/environment.md#tasks-that-an-earlier-release-stored) until it is changed",
       nomad: "has no such rules",
       reason: "An upgrade must not change what a working task is given.",
       evidence: [],
@@ -599,7 +601,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
   "Tasks and files": [
     {
       subject: "`memory` of a `raw_exec` task",
-      steppe: "not enforced, unless the plugin sets [`enforce_limits`](drivers.md#raw_exec)",
+      steppe: "not enforced, unless the plugin sets [`enforce_limits`](../using/drivers.md#raw_exec)",
       nomad: "enforced",
       reason: "Tasks that ran on earlier releases must not be killed after an upgrade.",
       evidence: [],

@@ -1,4 +1,4 @@
-// docs/compatibility.md, made from the list of differences. Run this file to write it.
+// docs/reference/compatibility.md, made from the list of differences. Run this file to write it.
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { type Difference, INTENDED, KNOWN_FAULTS } from "./differences.ts";
 import { NOMAD_VERSION } from "./systems.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-export const PAGE: string = join(ROOT, "docs/compatibility.md");
+export const PAGE: string = join(ROOT, "docs/reference/compatibility.md");
 
 const COLUMNS = ["subject", "Steppe", "Nomad"];
 

@@ -1,5 +1,5 @@
 // Links between the pages, and to files of the tree, lead somewhere; the commands that pages name exist.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { configurationPage } from "../../scripts/configuration-page.ts";
 import { unpadded } from "./table-rows.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const pages = [join(ROOT, "README.md"), ...readdirSync(join(ROOT, "docs")).map((name) => join(ROOT, "docs", name))];
+const pages = globSync(["README.md", "docs/**/*.md"], { cwd: ROOT }).map((name) => join(ROOT, name));
 
 /** As the site that shows them makes anchors of headings. */
 function anchorsOf(page: string): string[] {
@@ -22,7 +22,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(ROOT, page)]))("%s", (name) => {
+test.each(pages.map((page) => [relative(ROOT, page)]))("%s", (name) => {
   const page = join(ROOT, name);
   const links = [...readFileSync(page, "utf8").matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => link);
   const broken = links.filter((link) => {
@@ -41,13 +41,15 @@ test.each(pages.filter((page) => page.endsWith(".md")).map((page) => [relative(R
   expect(unknown).toEqual([]);
 });
 
-test("docs/configuration.md has every option of the agent's files (npm run docs writes it)", () => {
-  expect(unpadded(readFileSync(join(ROOT, "docs/configuration.md"), "utf8"))).toBe(unpadded(configurationPage()));
+test("docs/reference/configuration.md has every option of the agent's files (npm run docs writes it)", () => {
+  expect(unpadded(readFileSync(join(ROOT, "docs/reference/configuration.md"), "utf8"))).toBe(
+    unpadded(configurationPage()),
+  );
 });
 
 test("the package, the command and the manual name one version", () => {
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-  const texts = pages.filter((page) => page.endsWith(".md")).map((page) => readFileSync(page, "utf8"));
+  const texts = pages.map((page) => readFileSync(page, "utf8"));
   const packed = [...texts.join().matchAll(/steppe-([\d.]+)\.tgz/g)].map(([, it]) => it);
   expect(new Set([STEPPE_VERSION, ...packed])).toEqual(new Set([version]));
 });

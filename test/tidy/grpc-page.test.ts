@@ -1,4 +1,4 @@
-// docs/grpc.md lists the error codes and services that the code has.
+// docs/reference/grpc.md lists the error codes and services that the code has.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
@@ -12,16 +12,16 @@ const STATUS_NAMES = `OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NO
   RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS
   UNAUTHENTICATED`.split(/\s+/);
 
-test("docs/grpc.md has each error code once, with its gRPC status and HTTP status", () => {
+test("docs/reference/grpc.md has each error code once, with its gRPC status and HTTP status", () => {
   const codes = Object.keys(HTTP_STATUS) as ErrorCode[];
   const expected = codes.map((code) => `${code} ${STATUS_NAMES[GRPC_STATUS[code]]} ${HTTP_STATUS[code]}`);
-  const listed = tableRows("grpc.md", "Errors").map((cells) => cells.slice(0, 3).join(" "));
+  const listed = tableRows("reference/grpc.md", "Errors").map((cells) => cells.slice(0, 3).join(" "));
   expect(listed.sort()).toEqual(expected.sort());
 });
 
-test("docs/grpc.md has each service of the contract once", () => {
+test("docs/reference/grpc.md has each service of the contract once", () => {
   const contract = readdirSync(PROTO).map((name) => readFileSync(join(PROTO, name), "utf8"));
   const services = contract.join("\n").match(/(?<=^service )\w+/gm) ?? [];
-  const listed = tableRows("grpc.md", "Services").flatMap(([names = ""]) => names.split(", "));
+  const listed = tableRows("reference/grpc.md", "Services").flatMap(([names = ""]) => names.split(", "));
   expect(listed.sort()).toEqual(services.sort());
 });

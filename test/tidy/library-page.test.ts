@@ -1,4 +1,4 @@
-// docs/library-reference.md is generated from the declarations of `steppe/testing`.
+// docs/reference/library.md is generated from the declarations of `steppe/testing`.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -7,7 +7,7 @@ import { resolveImport } from "../../scripts/declarations.ts";
 import { libraryPage } from "../../scripts/library-page.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-const page = readFileSync(join(ROOT, "docs/library-reference.md"), "utf8");
+const page = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
 
 /** By other means than the generator, so that one of its omissions shows. */
 function namesExportedBy(file: string): string[] {
@@ -22,7 +22,7 @@ function namesExportedBy(file: string): string[] {
   return [...aliases, ...named.filter((name) => name !== "type"), ...passedOn.flatMap(namesExportedBy)];
 }
 
-test("docs/library-reference.md is current (npm run docs writes it)", () => {
+test("docs/reference/library.md is current (npm run docs writes it)", () => {
   // The formatter lays out the code blocks anew, which also adds separators.
   const entries = (text: string) =>
     text.replaceAll(/```ts\n.*?```/gs, (code) => code.replaceAll(/[\s,;|]/g, "")).split("\n### ");
@@ -30,7 +30,7 @@ test("docs/library-reference.md is current (npm run docs writes it)", () => {
   expect(entries(page)).toEqual(entries(libraryPage()));
 });
 
-test("docs/library-reference.md has an entry for every export of steppe/testing", () => {
+test("docs/reference/library.md has an entry for every export of steppe/testing", () => {
   const names = namesExportedBy(join(ROOT, "packages/library/src/index.ts"));
 
   expect(names).toEqual(expect.arrayContaining(Object.keys(library)));

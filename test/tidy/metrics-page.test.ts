@@ -1,4 +1,4 @@
-// docs/metrics.md lists exactly the metrics that the source can emit. No agent runs: names are read from the source, and
+// docs/reference/metrics.md lists exactly the metrics that the source can emit. No agent runs: names are read from the source, and
 // those that are put together at run time come from the functions that make them.
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -45,8 +45,8 @@ async function gaugesOfNode(): Promise<NodeGauge[]> {
   return [...nodeGauges(Node.create(), host, []), ...(await taskGauges(runner))];
 }
 
-test("docs/metrics.md is up to date (npm run docs writes it)", () => {
-  expect(unpadded(readFileSync(join(ROOT, "docs/metrics.md"), "utf8"))).toBe(unpadded(metricsPage()));
+test("docs/reference/metrics.md is up to date (npm run docs writes it)", () => {
+  expect(unpadded(readFileSync(join(ROOT, "docs/reference/metrics.md"), "utf8"))).toBe(unpadded(metricsPage()));
 });
 
 test("scripts/metrics-list.ts has each metric of the source once, with its type, and no other", async () => {

@@ -1,4 +1,4 @@
-// An operator searches docs/troubleshooting.md for the message at hand, so the page must follow when one is reworded.
+// An operator searches docs/operating/troubleshooting.md for the message at hand, so the page must follow when one is reworded.
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
@@ -12,12 +12,12 @@ function quotedFragments(page: string): string[] {
   return quoted.flatMap(([, message = ""]) => message.split("…").map((fragment) => fragment.trim()));
 }
 
-test("each message that docs/troubleshooting.md quotes is in the source", () => {
+test("each message that docs/operating/troubleshooting.md quotes is in the source", () => {
   const source = globSync("packages/*/src/**/*.ts", { cwd: ROOT })
     .filter((path) => !/\.test\.ts$|\/testing\/|^packages\/(proto|sim)\//.test(path))
     .map((path) => readFileSync(join(ROOT, path), "utf8").replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ""))
     .join("\n");
-  const fragments = quotedFragments(readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8"));
+  const fragments = quotedFragments(readFileSync(join(ROOT, "docs/operating/troubleshooting.md"), "utf8"));
   expect(fragments.length).toBeGreaterThan(30);
   expect(fragments.filter((fragment) => !source.includes(fragment))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 // Every stored format has a number that changes with it, and a later one is refused. When a fingerprint here differs,
-// raise the format's number and follow docs/formats.md. The fingerprint of a released number never changes.
+// raise the format's number and follow docs/development/formats.md. The fingerprint of a released number never changes.
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// A rolling upgrade of three servers that run their own NATS, as docs/upgrades.md describes it, under writes.
+// A rolling upgrade of three servers that run their own NATS, as docs/operating/upgrades.md describes it, under writes.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";

@@ -1,4 +1,4 @@
-// A container image under a partition. Copy this directory into a project that has Steppe (docs/install.md), and run there:
+// A container image under a partition. Copy this directory into a project that has Steppe (docs/start/install.md), and run there:
 //   docker build -t shop:dev . && npm install --save-dev vitest@4 && npx vitest run
 import { ContainerCluster } from "steppe/testing";
 import { clusterTest } from "steppe/vitest";

@@ -1,4 +1,4 @@
-// Chaos runs in `steppe/testing`: see docs/chaos.md.
+// Chaos runs in `steppe/testing`: see docs/testing/chaos.md.
 export type { Outage } from "@steppe/checkers";
 export { describeResult } from "./report/text.ts";
 export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";

@@ -4,7 +4,7 @@ import { done, type Step } from "./step.ts";
 
 /**
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
- * use the change only once `state.logVersion` has reached it. docs/formats.md lists the versions.
+ * use the change only once `state.logVersion` has reached it. docs/development/formats.md lists the versions.
  */
 export const LOG_VERSION = 12;
 

@@ -1,5 +1,5 @@
 // Which tasks get their values as on Nomad. One that an earlier release stored may rely on how that release read it, so
-// it is read that way until an update replaces it. docs/environment.md lists what differs.
+// it is read that way until an update replaces it. docs/using/environment.md lists what differs.
 import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";
 import type { StateView } from "@steppe/state";

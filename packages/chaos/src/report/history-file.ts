@@ -1,4 +1,4 @@
-// A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/workloads.md.
+// A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/testing/workloads.md.
 
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";

@@ -72,7 +72,7 @@ describe("OpenAPI document", () => {
   );
 
   test("the docs page, links it", () => {
-    const page = readFileSync(new URL("../../../../docs/compatibility.md", import.meta.url), "utf8");
+    const page = readFileSync(new URL("../../../../docs/reference/compatibility.md", import.meta.url), "utf8");
     expect(page).toContain("/v1/openapi.json");
   });
 });

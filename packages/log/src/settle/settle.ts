@@ -14,7 +14,7 @@
  *    An operator's request also deletes a log that elects no leader, since that can be neither read nor sealed.
  * 5. A server that brings its embedded log to a region without a log waits for nobody: no other holds any of it.
  *
- * The argument is in docs/durability.md.
+ * The argument is in docs/operating/durability.md.
  */
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";

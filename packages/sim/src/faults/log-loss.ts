@@ -1,6 +1,6 @@
 /**
  * A region's log comes back without what it had acknowledged. Servers promise to notice, and to rebuild it from the
- * journal that goes furthest; docs/durability.md says what they do not promise, and only that is kept from happening.
+ * journal that goes furthest; docs/operating/durability.md says what they do not promise, and only that is kept from happening.
  */
 import type { LogIdentity } from "@steppe/log";
 import type { Backup } from "../log/store.ts";

@@ -1,4 +1,4 @@
-// The controls of `steppe cluster`, where this page is served by an agent of one: see docs/ui.md. They have an address of
+// The controls of `steppe cluster`, where this page is served by an agent of one: see docs/using/ui.md. They have an address of
 // their own, so faults can be undone while that agent is down.
 import { signal } from "@preact/signals";
 import type { ClusterEvent, ClusterStatus, Operation } from "@steppe/cluster";
