@@ -48,12 +48,23 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   template: ["model"],
   checkers: [],
   cluster: ["model", "api-client", "checkers"],
-  chaos: ["jobspec", "api-client", "checkers", "cluster"],
+  chaos: ["model", "jobspec", "api-client", "checkers", "cluster"],
   library: ["cluster", "chaos"],
   cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "chaos", "api-client"],
   // Drives them all; none of them may see it.
   sim: [...CORE, "runtime", "client", "server", "federation", "agent", "checkers"],
 };
+
+/** Every package may import these, since they have no clock in them. */
+const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
+  "/remove-tree",
+  "/process-stat",
+  "/nats-binary",
+  "/user-folders",
+  "/heap",
+  "/code-cache",
+  "/unreadable",
+];
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
 /** Its predicate may start a cluster. */
@@ -112,13 +123,7 @@ test("imports between packages, point one way", () => {
     .filter((source) => !source.isTest)
     .flatMap((source) =>
       [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
-        // These are for all, and have no clock in them.
-        .filter(
-          ([, , door]) =>
-            !["/remove-tree", "/process-stat", "/nats-binary", "/user-folders", "/heap", "/code-cache"].includes(
-              door ?? "",
-            ),
-        )
+        .filter(([, , door]) => !RUNTIME_DOORS_FOR_ALL.includes(door ?? ""))
         .filter(([, target]) => target !== source.package && !MAY_SEE[source.package]?.includes(target ?? ""))
         .map(([, target]) => `${source.path} imports @steppe/${target}`),
     );
@@ -127,7 +132,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))
