@@ -38,7 +38,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   STEPPE_NATS_RELEASES: "A mirror to download [nats-server](../start/install.md#nats-server) from.",
   STEPPE_SECRETS_TMPFS: "`off` stops a node agent from mounting a tmpfs for [task secrets](../using/task-files.md).",
   STEPPE_IMAGE:
-    "The image of agents in a [cluster in containers](../testing/containers.md). That page lists further variables.",
+    "The image of agents in a [cluster in containers](../testing/cluster.md#in-containers). That page lists further variables.",
 };
 
 export const EXIT_CODES: string = `| code | meaning |

@@ -213,7 +213,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "client.min_dynamic_port": ["Lowest dynamic port.", `${client.dynamicPortMin}`],
   "client.max_dynamic_port": ["Highest dynamic port.", `${client.dynamicPortMax}`],
   "client.cni_path": [
-    "Directories to search for CNI plugins, separated by colons. See [networks](../using/drivers.md#networks).",
+    "Directories to search for CNI plugins, separated by colons. See [networks](../using/tasks.md#networks).",
     client.cniPath,
   ],
   "client.cni_config_dir": [
@@ -221,7 +221,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     client.cniConfigDir,
   ],
   "client.host_volumes_dir": [
-    "Directory in which [dynamic host volumes](../using/volumes.md) are created.",
+    "Directory in which [dynamic host volumes](../using/task-files.md#host-volumes) are created.",
     "`<data_dir>/host_volumes`",
   ],
   "client.host_volume_plugin_dir": ["Directory of dynamic host volume plugins.", "`<data_dir>/host_volume_plugins`"],
@@ -311,7 +311,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   ],
 
   "consul.address": [
-    "Address of Consul's HTTP API. Consul is [used](../using/drivers.md#consul-and-vault) only if this block is present.",
+    "Address of Consul's HTTP API. Consul is [used](../using/integrations.md#vault-and-consul) only if this block is present.",
     DEFAULTS.consulAddress,
   ],
   "consul.token": "Consul ACL token.",
@@ -323,7 +323,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "consul.key_file": "Private key of the client certificate.",
 
   "vault.enabled": [
-    "Enable the [Vault integration](../using/drivers.md#consul-and-vault), which gives tasks tokens.",
+    "Enable the [Vault integration](../using/integrations.md#vault-and-consul), which gives tasks tokens.",
     "false",
   ],
   "vault.address": ["Address of Vault's HTTP API.", DEFAULTS.vaultAddress],

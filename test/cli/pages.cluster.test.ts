@@ -9,32 +9,18 @@ import { startAgent } from "../kit/steppe.ts";
 /** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
 const PORT = 14_646;
 
-/** With the examples where a checkout has them. */
-async function openTerminal(env?: NodeJS.ProcessEnv): Promise<Terminal> {
-  const terminal = await Terminal.open(env);
-  cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
-  return terminal;
-}
-
-async function followWithCluster(name: string): Promise<void> {
-  const page = readPage(name);
-  const terminal = await openTerminal({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
-  // The README names its job file in passing.
-  terminal.save("web.nomad.hcl", /^```hcl\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? "");
+test("docs/start/getting-started.md", { timeout: 240_000 }, async () => {
+  const terminal = await Terminal.open({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
   // The page's ports may be taken on the machine of whoever runs this.
-  const typed = (command: string) =>
-    command.replace("cluster up", `cluster up -http-port ${PORT}`).replace("localhost:4646", `localhost:${PORT}`);
-  await follow(page, terminal, { typed });
-}
-
-test("README.md", { timeout: 240_000 }, () => followWithCluster("README.md"));
-test("docs/start/getting-started.md", { tags: ["slow"], timeout: 240_000 }, () =>
-  followWithCluster("docs/start/getting-started.md"),
-);
+  const typed = (command: string) => command.replace("cluster up", `cluster up -http-port ${PORT}`);
+  await follow(readPage("docs/start/getting-started.md"), terminal, { typed });
+});
 
 test("docs/reference/api.md", async () => {
   const agent = await startAgent("-dev");
   onTestFinished(() => agent.process.stop());
   const typed = (command: string) => command.replace("localhost:4646", new URL(agent.http).host);
-  await follow(readPage("docs/reference/api.md"), await openTerminal(), { typed });
+  const terminal = await Terminal.open();
+  cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
+  await follow(readPage("docs/reference/api.md"), terminal, { typed });
 }, 90_000);

@@ -1,4 +1,4 @@
-// `steppe cluster`, as people and scripts use it: the first example of the README.
+// `steppe cluster`, as people and scripts use it.
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -442,7 +442,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "`multiregion`",
       steppe:
-        "[included](../using/regions.md#a-job-in-several-regions); see [changing such a job](../using/regional-jobs.md)",
+        "[included](../using/multiregion-jobs.md); see [changing such a job](../using/multiregion-jobs.md#change-a-job)",
       nomad: "Enterprise only",
       reason: "Steppe is designed for multiple regions.",
       evidence: [

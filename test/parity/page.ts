@@ -26,9 +26,9 @@ export function compatibilityPage(): string {
   return `# Compatibility
 
 Steppe implements the HTTP API of Nomad 2.0.5, and publishes its own routes and schemas at \`/v1/openapi.json\`. This page
-lists the known differences. [Move from Nomad](coming-from-nomad.md) covers the differences in operation and in the CLI.
+lists the known differences. [Move from Nomad](../start/move-from-nomad.md) covers the differences in operation and in the CLI.
 
-The page is generated from the list that the [parity tests](testing.md) use. ✓ marks a difference that those tests confirm
+The page is generated from the list that the [parity tests](../development/testing.md) use. ✓ marks a difference that those tests confirm
 against a running Nomad ${NOMAD_VERSION}.
 
 ## Intended differences
@@ -44,7 +44,7 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
 ## Also worth knowing
 
 - A pagination token identifies the next item, not a position. An item that exists for the whole time you page through a list
-  is returned exactly once. See also the [limits](operations.md#limits).
+  is returned exactly once. See also the [limits](limits.md).
 - The quota, Sentinel, license and recommendation routes respond with \`Nomad Enterprise only endpoint\`.
 - The ID of a variable's lock is never shown in a list. With access control, only the lock's holder and management tokens can read it.
 - Nomad's own web UI works if a proxy serves its files at \`/ui/\` and sends \`/v1/\` to Steppe. This is tested without access control.
@@ -53,7 +53,7 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
 - The plan of a periodic or parameterized job shows the placements of a single launch.
 - System jobs are updated through deployments. \`canary\` is a percentage of the nodes, and \`stagger\` has no effect.
 - A service instance is listed as long as it runs, even if its checks fail, unless the lookup
-  [asks for passing instances](traffic.md).
+  [asks for passing instances](../using/services.md).
 `;
 }
 

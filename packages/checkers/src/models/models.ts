@@ -1,4 +1,4 @@
-// The data models that a workload's history is checked against. docs/testing/models.md is their reference.
+// The data models that a workload's history is checked against. docs/testing/workloads.md is their reference.
 import type { Operation } from "../history.ts";
 import { exclusiveProblem, registerProblem, setProblem } from "./calls.ts";
 import { checkExclusive } from "./exclusive.ts";

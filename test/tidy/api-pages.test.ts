@@ -1,4 +1,4 @@
-// docs/reference/grpc.md lists the error codes and services that the code has.
+// The pages of the HTTP and gRPC APIs list the error codes and services that the code has.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
@@ -12,10 +12,10 @@ const STATUS_NAMES = `OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NO
   RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS
   UNAUTHENTICATED`.split(/\s+/);
 
-test("docs/reference/grpc.md has each error code once, with its gRPC status and HTTP status", () => {
+test("docs/reference/api.md has each error code once, with its gRPC status and HTTP status", () => {
   const codes = Object.keys(HTTP_STATUS) as ErrorCode[];
   const expected = codes.map((code) => `${code} ${STATUS_NAMES[GRPC_STATUS[code]]} ${HTTP_STATUS[code]}`);
-  const listed = tableRows("reference/grpc.md", "Errors").map((cells) => cells.slice(0, 3).join(" "));
+  const listed = tableRows("reference/api.md", "Errors").map((cells) => cells.slice(0, 3).join(" "));
   expect(listed.sort()).toEqual(expected.sort());
 });
 

@@ -5,7 +5,7 @@ import { NOMAD, needNomad } from "../parity/systems.ts";
 import { follow, movePorts, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
 
-test("docs/start/coming-from-nomad.md", { tags: ["slow"] }, async () => {
+test("docs/start/move-from-nomad.md", { tags: ["slow"] }, async () => {
   needNomad();
   const moved = await movePorts([4646, 4647, 4648, 5646, 5647]);
   const terminal = await Terminal.open();
@@ -19,5 +19,5 @@ test("docs/start/coming-from-nomad.md", { tags: ["slow"] }, async () => {
     exec '${program}' "$@"\n`;
   terminal.save("node_modules/.bin/nomad", script, 0o755);
 
-  await follow(moved(readPage("docs/start/coming-from-nomad.md")), terminal);
+  await follow(moved(readPage("docs/start/move-from-nomad.md")), terminal);
 });
