@@ -200,6 +200,20 @@ describe("three regions and a witness", SLOW, () => {
       expect(times.includes(time) || isMissed(time), `${time} in ${JSON.stringify(Missed)}`).toBe(true);
   });
 
+  test("a launch that a node drain stops is reported as missed", async () => {
+    id = "drained";
+    const Periodic = { Enabled: true, SpecType: "cron", Spec: "0 0 1 1 *" };
+    await api("us", "PUT", "jobs", jobOf({ job: { Type: "batch", Periodic } }));
+    await untilStatus("us", { Status: "held" });
+    await api("us", "PUT", `job/${id}/periodic/force`);
+    await untilRanIn("us");
+    const [{ NodeID }] = await api("us", "GET", `allocations?prefix=${(await runs())[0]?.alloc}`);
+    await api("us", "PUT", `node/${NodeID}/drain`, { DrainSpec: { Deadline: -1 } });
+    await untilStatus("us", { Missed: [{ Reason: "it was stopped before its end: its node was drained" }] });
+    await expect.poll(async () => (await api("us", "GET", `node/${NodeID}`)).Drain, WAIT).toBe(false);
+    await api("us", "PUT", `node/${NodeID}/eligibility`, { Eligibility: "eligible" });
+  });
+
   test("the voters, and whether it is a singleton, change only while it is stopped", async () => {
     id = "changed";
     const meta = { steppe_failover_voters: "us,eu,sa" };

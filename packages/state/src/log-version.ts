@@ -46,6 +46,8 @@ export const STOP_RESCHEDULE_LOG_VERSION = 11;
 export const LOCK_TERMS_LOG_VERSION = 11;
 /** Added `JobFailover.History`. */
 export const FAILOVER_HISTORY_LOG_VERSION = 12;
+/** A launch of a singleton that a node drain has stopped is reported as missed. */
+export const DRAINED_LAUNCH_LOG_VERSION = 12;
 
 /** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
 export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {

@@ -69,7 +69,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const events = withinAssumption(drawn, spec, beginMs).sort((a, b) => a.atMs - b.atMs);
   const faults = events.filter((it) => "forMs" in it);
   const losesData = faults.some(isDataLoss);
-  const expects = isAlone ? promised : undefined;
+  const expects = isAlone && !faults.some(isDeafNode) ? promised : undefined;
   return {
     seed,
     world: {
@@ -147,6 +147,11 @@ function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs
     (isDataLoss(it) || it.kind === "bootstrap") && "region" in it && (it.region === spared || beginMs < BEGIN_MS);
   const kept = events.filter((it) => !isLeftOut(it));
   return kept.some(isDataLoss) ? kept.filter(({ kind }) => kind !== "clock-jump") : kept;
+}
+
+/** The manual promises no move while a node's heartbeats arrive and their responses do not. The other checks still apply. */
+function isDeafNode(fault: Fault): boolean {
+  return fault.kind === "cut-off" && fault.way === "in" && fault.forMs > TTL_MS;
 }
 
 function isDataLoss({ kind }: Fault | Command): boolean {

@@ -24,6 +24,10 @@ test.each<[string, EpisodeName, number | undefined]>([
   expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
 );
 
+test("simulator: a launch that a node drain stops is reported as missed", { ...OPTIONS, tags: ["slow"] }, () =>
+  expectNoFailure(singletonPlanOf(594)),
+);
+
 // Its own vote is applied 40 s late, so that its lease does not seem to have lapsed.
 test.each([3, 6])(
   "simulator: a wiped voter does not revive an old epoch in seed %i",

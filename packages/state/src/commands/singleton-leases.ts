@@ -1,14 +1,17 @@
 // This region as the holder of a singleton's lease. The log orders admissions and the end of the lease, so a lease that
 // is no longer held and lists no allocation has no task left.
+import { ALLOCATION_DESCRIPTIONS } from "@steppe/model";
 import {
   type AdmitAllocation,
   DeregisterJob,
+  type Job,
   type MissedLaunch,
   type Outcome,
   type SingletonLease,
   type UpdateLease,
 } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
+import { DRAINED_LAUNCH_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationView, StateView } from "../view.ts";
@@ -62,9 +65,13 @@ function stopLaunches(state: State, step: Step, key: JobKey, reason: string): Mi
   );
   return launches.map(({ job: { Namespace, ID } }) => {
     deregisterJob(state, step, DeregisterJob.create({ Namespace, JobID: ID }));
-    const time = Number(ID.slice(ID.lastIndexOf("-") + 1)) * 1e9;
-    return { From: time, To: time, Reason: `it was stopped before its end: ${reason}` };
+    return interruption(ID, reason);
   });
+}
+
+function interruption(launchId: string, reason: string): MissedLaunch {
+  const time = Number(launchId.slice(launchId.lastIndexOf("-") + 1)) * 1e9;
+  return { From: time, To: time, Reason: `it was stopped before its end: ${reason}` };
 }
 
 export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllocation): Outcome {
@@ -100,4 +107,15 @@ export function noteEnded(state: State, step: Step, id: string, clientStatus: st
   if (state.singletons.size === 0 || (clientStatus !== "complete" && clientStatus !== "failed")) return;
   const lease = leaseAdmitting(state, id);
   if (lease) state.putSingleton(step, { ...lease, Allocations: lease.Allocations.filter(({ ID }) => ID !== id) });
+  const allocation = state.allocations.get(id);
+  if (allocation?.DesiredDescription === ALLOCATION_DESCRIPTIONS.drained) noteDrained(state, step, allocation.Job);
+}
+
+/** As in Nomad, a batch allocation that a node drain has stopped is not placed again. */
+function noteDrained(state: State, step: Step, job: Job): void {
+  const lease = state.singletons.get(leaseKeyOf(job));
+  if (lease === undefined || job.ParentID === "" || state.logVersion < DRAINED_LAUNCH_LOG_VERSION) return;
+  const missed = interruption(job.ID, "its node was drained");
+  if (lease.Missed.some(({ From }) => From === missed.From)) return;
+  state.putSingleton(step, { ...lease, Missed: [...lease.Missed, missed].slice(-MISSED_KEPT) });
 }
