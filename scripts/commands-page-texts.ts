@@ -1,7 +1,7 @@
 // The parts of docs/reference/commands.md that no declaration of a command holds.
 
 export const INTRODUCTION: string = `This is the reference of the \`steppe\` CLI. \`steppe help COMMAND\` prints the same text for one command, or lists the
-subcommands of a group. A node agent is what Nomad calls a client. \`npm run docs\` generates this page from the
+subcommands of a group. \`npm run docs\` generates this page from the
 declarations in \`packages/cli\`.`;
 
 export const SYNTAX: string = `- Write a flag as \`-name value\` or \`-name=value\`, with one dash or two. \`--\` ends the flags.

@@ -5,7 +5,7 @@ import { type Metric, SECTIONS, type Section } from "./metrics-list.ts";
 
 const INTRO = `# Metrics
 
-Every server and node agent (Nomad's "client") serves its own metrics at \`/v1/metrics\` on its HTTP port. No token is
+Every server and node agent serves its own metrics at \`/v1/metrics\` on its HTTP port. No token is
 required. A worker process (\`steppe worker\`) has no HTTP port and serves none: watch the leader's
 [broker metrics](#health-and-evaluation-broker) instead. [Operations](../operating/operations.md#what-to-alert-on) suggests alerts.
 

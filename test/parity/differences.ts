@@ -548,7 +548,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     {
       subject: "a task that an earlier release stored",
       steppe:
-        "[keeps some of that release's rules](../using/environment.md#tasks-that-an-earlier-release-stored) until it is changed",
+        "[keeps some of that release's rules](../operating/upgrades.md#tasks-that-010-stored) until it is changed",
       nomad: "has no such rules",
       reason: "An upgrade must not change what a working task is given.",
       evidence: [],
