@@ -33,13 +33,25 @@ test("the page hands a singleton over, and follows it through a crash", {
   await card.getByText("Stop one in us, and then start it in ap?").waitFor();
   await card.getByRole("button", { name: "Yes" }).click();
   await holder("ap");
-  await card.getByText(/released the lease: an operator handed it over/).waitFor();
+  await card
+    .getByRole("definition")
+    .getByText(/released the lease: an operator handed it over/)
+    .waitFor();
 
   await stage.cluster.apply({ kind: "crash", target: "ap" });
   await card.getByText("its lease has not expired").waitFor();
   expect(await handOver.isDisabled()).toBe(true);
-  await card.getByText('the lease of region "ap" expired').waitFor();
+  await card.getByRole("definition").getByText('the lease of region "ap" expired').waitFor();
   await holder("us");
+  // The second lease is known from the read replica of the crashed region.
+  await expect
+    .poll(() => card.getByRole("table").last().getByRole("row").allInnerTexts())
+    .toEqual([
+      expect.stringMatching(/^Acquired/i),
+      expect.stringMatching(/us\s+\d+\s+the lease of region "ap" expired$/),
+      expect.stringMatching(/ap\s+\d+\s+region "us" released the lease: an operator handed it over/),
+      expect.stringMatching(/us\s+\d+\s+it is the job's first region$/),
+    ]);
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Regions", exact: true }).click();
   await page.getByRole("region", { name: "Region ap" }).getByText("one moved to us").waitFor();

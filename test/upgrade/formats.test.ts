@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("11: 217a886b194d");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("12: 5b9fa4e91a01");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("8: 6fe1e14846fe");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("9: 14e2b9bce9bb");
 });
 
 test("snapshot files", async () => {

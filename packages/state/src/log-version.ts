@@ -44,7 +44,7 @@ export const EXTRA_CLAIMS_LOG_VERSION = 11;
 export const STOP_RESCHEDULE_LOG_VERSION = 11;
 /** A lock takes the ID and the times that its holder asks for, and a renewal keeps the variable's index. */
 export const LOCK_TERMS_LOG_VERSION = 11;
-/** Added `JobFailover.History`. */
+/** Added `JobFailover.History` and `SingletonLease.History`. */
 export const FAILOVER_HISTORY_LOG_VERSION = 12;
 /** A launch of a singleton that a node drain has stopped is reported as missed. */
 export const DRAINED_LAUNCH_LOG_VERSION = 12;

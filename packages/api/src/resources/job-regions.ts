@@ -118,7 +118,7 @@ function readLocal(ID: string, call: ReadCall, region: Region | undefined): Prom
     const now = call.clock.wallNs();
     const names = ID === "" ? multiregionJobNames(view).filter(call.isAsked("read-job")) : [{ Namespace, ID }];
     const parts = localStatuses(view, names, { now, nodes }, singletons);
-    const Parts = ID === "" ? parts.map((it) => ({ ...it, FailoverHistory: [] })) : parts;
+    const Parts = ID === "" ? parts.map((it) => ({ ...it, FailoverHistory: [], LeaseHistory: [] })) : parts;
     const value = { Parts, Draining: isDraining(view) };
     const allocations = names.flatMap((it) => [...(view.jobs.get(it.Namespace, it.ID)?.allocations ?? [])]);
     const healthValidMs = (nextHealthChange(view, allocations, { now, nodes }) - now) / MILLISECOND;

@@ -1,5 +1,20 @@
-import { FailoverRecord, JobFailover, RegionRecord } from "@steppe/proto";
+import { MINUTE, regionalJob } from "@steppe/model";
+import { mockJob } from "@steppe/model/internal";
+import {
+  ClaimLease,
+  FailoverRecord,
+  JobFailover,
+  MultiregionRegion,
+  RegionRecord,
+  RegisterCopy,
+  UpdateLease,
+} from "@steppe/proto";
+import { decodeSnapshot, encodeSnapshot, FAILOVER_HISTORY_LOG_VERSION } from "@steppe/state";
+import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
+import { ALL_HEARD } from "../testing/context.ts";
+import { NO_DECISION } from "./decide.ts";
+import { FailoverDecisions } from "./decisions.ts";
 import { historyOf, joinHistories } from "./history.ts";
 
 /** The region us. Each call is a decision at a time, with what us has recorded about a region then. */
@@ -56,4 +71,54 @@ test("the regions' records are joined where they overlap, and a failover lasts u
     { Region: "sa", CoverTime: 15, EndTime: 16, TakenOverBy: ["us"] },
     { Region: "eu", CoverTime: 40, EndTime: 0, TakenOverBy: ["ap", "us"] },
   ]);
+});
+
+/** The region us, with a job that fails over, at the log version of the release before the history. */
+function region() {
+  const ledger = new Ledger();
+  const raise = (Version: number) => ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+  raise(FAILOVER_HISTORY_LOG_VERSION - 1);
+  const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
+  const Job = mockJob({
+    ID: "web",
+    Meta: { steppe_failover_after: "5s" },
+    Multiregion: { Strategy: undefined, Regions },
+  });
+  const copy = RegisterCopy.create({ Register: { Job: regionalJob(Job, "us") }, First: true, Rollout: 1 });
+  ledger.run({ $case: "RegisterCopy", value: copy });
+  const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: MINUTE }) });
+  const restored = () => decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
+  return { ledger, Term, raise, restored };
+}
+
+test("no history is written until the log version is raised, and a failover that spans the raise is recorded", () => {
+  const { ledger, Term, raise, restored } = region();
+  const cover = (now: number, ...covered: string[]) => {
+    const Covers = covered.map((Region) => ({ Region, Reason: "unreachable", Since: now, Drain: 0 }));
+    const decisions = new FailoverDecisions(ledger.state, ALL_HEARD, () => ({ ...NO_DECISION, Covers }));
+    const Jobs = decisions.changes({ region: "us", now, records: new Map(), peers: new Map(), majority: 2 }, 0);
+    ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+    return Jobs.map(({ History }) => History);
+  };
+  expect([cover(10, "eu"), cover(20), cover(30, "eu")]).toEqual([[[]], [[]], [[]]]);
+  raise(FAILOVER_HISTORY_LOG_VERSION);
+  cover(40);
+  expect(cover(50), "a history alone is no reason to write").toEqual([]);
+  expect([...restored().failovers.values()]).toMatchObject([{ History: [{ CoverTime: 30, EndTime: 40 }] }]);
+});
+
+test("a singleton's last ten leases are recorded, once the log version is raised", () => {
+  const { ledger, Term, raise, restored } = region();
+  const holdAndEnd = (Epoch: number) => {
+    for (const Status of ["held", "held", "ended"]) {
+      const lease = { Namespace: "default", JobID: "one", Ballot: { Holder: "us", Epoch }, Status, Reason: Status };
+      ledger.run({ $case: "UpdateLease", value: UpdateLease.create({ Term, ...lease }) });
+    }
+    return [...restored().singletons.values()].flatMap(({ History }) => History);
+  };
+  expect(holdAndEnd(1)).toEqual([]);
+  raise(FAILOVER_HISTORY_LOG_VERSION);
+  expect(holdAndEnd(2)).toEqual([{ Holder: "us", Epoch: 2, Time: ledger.now, Reason: "held" }]);
+  for (let epoch = 3; epoch < 12; epoch++) holdAndEnd(epoch);
+  expect(holdAndEnd(12).map(({ Epoch }) => Epoch)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
 });

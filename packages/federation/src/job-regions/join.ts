@@ -72,8 +72,9 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
       it.FailoverHistory.filter(({ EndTime }) => EndTime > 0 || it.source.Contact === "reachable"),
     ),
   );
+  const LeaseHistory = Singleton ? job.all.flatMap((it) => it.LeaseHistory).sort((a, b) => a.Epoch - b.Epoch) : [];
   const Status = isUnheld ? "degraded" : status;
-  return { Namespace, ID, Status, ...counts, Failover, Regions, Singleton, FailoverHistory };
+  return { Namespace, ID, Status, ...counts, Failover, Regions, Singleton, FailoverHistory, LeaseHistory };
 }
 
 /** `isPassive`: another region runs the singleton. */

@@ -47,6 +47,7 @@ export function localStatuses(
       StoppedGlobally: newest?.Rollout === Rollout && newest.Job === undefined && (entry?.job.Stop ?? true),
       Owes: [...outboxWrites(view, key), ...(queued.get(key) ?? []).map(({ write }) => write)],
       Singleton: view.votes.has(key) || (entry && isSingleton(view, entry.job)) ? singletons?.report(key) : undefined,
+      LeaseHistory: view.singletons.get(key)?.History ?? [],
       ...(entry && describeJob(view, entry, observed)),
     });
   });

@@ -32,7 +32,8 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
     Key,
     Vote,
     Expired,
-    Lease: lease,
+    // No other region decides by it, and they poll several times a second.
+    Lease: lease && { ...lease, History: [] },
     Obstacle: obstacleOf(entry, reporter) ?? "",
     Draining: state.regions.get(region)?.Draining ?? false,
     Rollout: Math.max(entry?.rollout ?? 0, registration?.Rollout ?? 0),

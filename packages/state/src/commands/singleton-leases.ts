@@ -11,7 +11,7 @@ import {
   type UpdateLease,
 } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
-import { DRAINED_LAUNCH_LOG_VERSION } from "../log-version.ts";
+import { DRAINED_LAUNCH_LOG_VERSION, FAILOVER_HISTORY_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationView, StateView } from "../view.ts";
@@ -24,6 +24,7 @@ import { termPassed } from "./lease.ts";
 import { sameLease } from "./singleton-votes.ts";
 
 const MISSED_KEPT = 16;
+const LEASES_KEPT = 10;
 /** Within an epoch, a lease only moves forward. */
 const STATUSES = ["held", "stopping", "ended"];
 
@@ -46,7 +47,10 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
   const Missed = [...(before?.Missed ?? []), ...command.Missed, ...interrupted].slice(-MISSED_KEPT);
   const Since = same?.Status === Status ? same.Since : step.time;
   const Allocations = same?.Allocations ?? [];
-  state.putSingleton(step, { Namespace, JobID, Ballot, Status, Reason, Since, Allocations, Missed });
+  const isAcquired = !same && Ballot && Status === "held" && state.logVersion >= FAILOVER_HISTORY_LOG_VERSION;
+  const acquired = isAcquired ? [{ Holder: Ballot.Holder, Epoch: Ballot.Epoch, Time: step.time, Reason }] : [];
+  const History = [...(before?.History ?? []), ...acquired].slice(-LEASES_KEPT);
+  state.putSingleton(step, { Namespace, JobID, Ballot, Status, Reason, Since, Allocations, Missed, History });
 
   const job = state.jobs.byKey.get(key);
   if (job === undefined || job.job.Stop) return done(step);

@@ -6,7 +6,7 @@ import { Action } from "../../parts/action.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Facts } from "../../parts/facts.tsx";
 import { Table } from "../../parts/table.tsx";
-import { Ago } from "../../parts/times.tsx";
+import { Ago, At } from "../../parts/times.tsx";
 
 interface SingletonProps {
   readonly name: JobName;
@@ -59,6 +59,23 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
           </li>
         ))}
       </ul>
+      {job.LeaseHistory && job.LeaseHistory.length > 0 && (
+        <>
+          <h3>Leases</h3>
+          <Table heads={["Acquired", "By", ">Epoch", "Reason"]}>
+            {job.LeaseHistory.toReversed().map((it) => (
+              <tr key={it.Epoch}>
+                <td>
+                  <At ns={it.Time} />
+                </td>
+                <td>{it.Holder}</td>
+                <td class="right">{it.Epoch}</td>
+                <td>{it.Reason}</td>
+              </tr>
+            ))}
+          </Table>
+        </>
+      )}
     </section>
   );
 }
