@@ -62,7 +62,9 @@ export function apiCommand<F extends FlagTable>(declaration: Declaration<F, { re
 export async function withRegionHint(error: unknown, api: Api): Promise<unknown> {
   const { region } = api.connection;
   if (!(error instanceof ApiError) || error.message !== "No path to region" || ["", "*"].includes(region)) return error;
-  const known = await api.call("GET /v1/regions", { region: "" }).catch(() => undefined);
+  // Not `/v1/regions`, which leaves out the unreachable ones.
+  const regions = await api.call("GET /v1/operator/regions", { region: "" }).catch(() => undefined);
+  const known = regions?.map(({ Name }) => Name);
   if (known === undefined || known.includes(region)) return error;
   const unknown = `${JSON.stringify(region)} is not among the known regions (${known.join(", ")})`;
   return new ApiError(error.status, `${error.message}: ${unknown}${didYouMean(region, known)}`);
