@@ -23,6 +23,7 @@ export {
 export type { Route, Routes, StreamRoute } from "./routes.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";
 export {
+  allocationReasons,
   currentAllocations,
   type JobState,
   type PlacementReason,

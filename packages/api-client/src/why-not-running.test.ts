@@ -1,10 +1,26 @@
-import { AllocListStub, AllocMetric, Evaluation, TaskEvent, TaskState } from "@steppe/proto";
+import {
+  AllocListStub,
+  AllocMetric,
+  DesiredUpdates,
+  Evaluation,
+  PlanAnnotations,
+  TaskEvent,
+  TaskState,
+} from "@steppe/proto";
 import { expect, test } from "vitest";
 import { type JobState, whyNotRunning } from "./why-not-running.ts";
 
 type Allocation = JobState["allocations"][number];
 
-const JOB = { Version: 1, Stop: false, CreateIndex: 5, JobModifyIndex: 10 };
+const NOW = "2026-01-01T12:00:00Z";
+const JOB = {
+  Type: "service",
+  Version: 1,
+  Stop: false,
+  CreateIndex: 5,
+  JobModifyIndex: 10,
+  TaskGroups: [{ Name: "g", Count: 1 }],
+} as JobState["job"];
 
 const event = (Type: string, DisplayMessage = "", more: Partial<TaskEvent> = {}) =>
   TaskEvent.create({ Type, DisplayMessage, ...more });
@@ -23,8 +39,17 @@ function allocation(State: string, Events: TaskEvent[], more: Partial<AllocListS
 const failed = (more: Partial<AllocListStub> = {}) => allocation("dead", [STARTED, EXITED, GAVE_UP], more);
 const running = (more: Partial<AllocListStub> = {}) => allocation("running", [STARTED], more);
 
+const since = (StartedAt: string, Events: TaskEvent[], more: Partial<AllocListStub> = {}) =>
+  ({
+    ...running(more),
+    TaskStates: { t: { ...TaskState.create({ State: "running", Events }), StartedAt } },
+  }) as Allocation;
+const [JUST_NOW, LONG_AGO] = ["2026-01-01T11:59:00Z", "2026-01-01T11:54:00Z"];
+const REPLACED = failed({ NextAllocation: "b" });
+const REPLACEMENT = { ID: "b", CreateIndex: 12 };
+
 const texts = (state: Partial<JobState>): string[] =>
-  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }).map(({ text }) => text);
+  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }, Date.parse(NOW)).map(({ text }) => text);
 
 test.each([
   ["failed: Terminated: Exit Code: 2", failed()],
@@ -38,6 +63,7 @@ test.each([
     "failed: Terminated: Exit Code: 137, out of memory",
     allocation("dead", [STARTED, event("Terminated", "Exit Code: 137", { Details: { oom_killed: "true" } }), GAVE_UP]),
   ],
+  ["failed on its previous attempt: Terminated: Exit Code: 2", since(JUST_NOW, [STARTED, EXITED, RESTARTING, STARTED])],
   ["cannot start yet: Template: Missing: a", allocation("pending", [event("Template", "Missing: a")])],
   [
     "was marked unhealthy: Alloc Unhealthy: too slow",
@@ -53,7 +79,14 @@ const ASKED = event("Restarting", "", { RestartReason: "Restart was requested" }
 
 test.each<[string, Partial<JobState>]>([
   ["starts", { allocations: [allocation("pending", [event("Received")])] }],
-  ["runs again", { allocations: [allocation("running", [EXITED, RESTARTING, STARTED])] }],
+  ["has run for long since it failed", { allocations: [since(LONG_AGO, [EXITED, RESTARTING, STARTED])] }],
+  ["has run for long since it was rescheduled", { allocations: [REPLACED, since(LONG_AGO, [STARTED], REPLACEMENT)] }],
+  ["has been restarted on request", { allocations: [since(JUST_NOW, [STARTED, EXITED, ASKED, STARTED])] }],
+  ["had completed, and runs again", { allocations: [since(JUST_NOW, [STARTED, event("Terminated"), STARTED])] }],
+  [
+    "replaces a failed one of an earlier version",
+    { allocations: [{ ...REPLACED, JobVersion: 0 }, since(JUST_NOW, [STARTED], REPLACEMENT)] },
+  ],
   ["is restarted on request", { allocations: [allocation("pending", [event("Restart Signaled"), EXITED, ASKED])] }],
   ["was stopped", { job: { ...JOB, Stop: true }, allocations: [failed()] }],
   ["failed in an earlier version", { allocations: [failed({ JobVersion: 0 })] }],
@@ -63,6 +96,34 @@ test.each<[string, Partial<JobState>]>([
   ["is no longer wanted", { allocations: [failed({ DesiredStatus: "stop" })] }],
 ])("no reason is given for a task that %s", (_, state) => {
   expect(texts(state)).toEqual([]);
+});
+
+test("a young replacement has the failure of the allocation before it, unless another instance is down", () => {
+  const allocations = [REPLACED, since(JUST_NOW, [STARTED], { ...REPLACEMENT, ModifyIndex: 20 })];
+  expect(texts({ allocations })).toEqual([
+    'task "t" of group "g" failed on its previous attempt: Terminated: Exit Code: 2',
+  ]);
+  expect(texts({ allocations: [...allocations, failed({ Name: "j.g[1]" })] })).toEqual([
+    'task "t" of group "g" failed: Terminated: Exit Code: 2',
+  ]);
+});
+
+test("after a scaling, a failed allocation counts while its instance is wanted and waits to be rescheduled", () => {
+  const evaluations = [Evaluation.create({ ID: "later", Status: "pending" })];
+  const named = (Name: string) =>
+    texts({ evaluations, allocations: [failed({ Name, JobVersion: 0, FollowupEvalID: "later" })] });
+  expect([named("j.g[0]").length, named("j.g[1]").length]).toEqual([1, 0]);
+});
+
+test("a system job cannot be placed once its evaluation has found no node to ask for", () => {
+  const after = (Status: string, Place: number) => {
+    const annotations = PlanAnnotations.create({ DesiredTGUpdates: { g: DesiredUpdates.create({ Place }) } });
+    const evaluations = [Evaluation.create({ Status, ModifyIndex: 11, PlanAnnotations: annotations })];
+    return texts({ job: { ...JOB, Type: "system" }, evaluations });
+  };
+  expect(after("complete", 0)).toEqual([expect.stringMatching(/^cannot place the job: no ready node/)]);
+  // The allocations may have been read before the evaluation placed one.
+  expect([...after("pending", 0), ...after("complete", 1)]).toEqual([]);
 });
 
 test("a system job's failure on one node is not hidden by another node", () => {

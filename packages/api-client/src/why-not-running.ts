@@ -1,15 +1,15 @@
-// Why a job is not running in one region, from what the HTTP API returns. Pure.
+// Why a job is not running in one region, from what the HTTP API returns.
 import type { AllocListStub, AllocMetric, Evaluation, Job, TaskState } from "./bodies.ts";
 
 export interface JobState {
-  /** A row of `/v1/jobs/statuses` will do. */
-  readonly job: Pick<Job, "Version" | "Stop"> & Partial<Pick<Job, "CreateIndex" | "JobModifyIndex">>;
+  readonly job: Job;
   /** The job's, with their task states. */
   readonly allocations: readonly AllocListStub[];
   readonly evaluations: readonly Evaluation[];
 }
 
 interface Described {
+  /** Empty if the reason concerns the job as a whole. */
   readonly group: string;
   /** One line without a capital or a full stop. It quotes the job and its tasks, so it is text of users. */
   readonly text: string;
@@ -17,15 +17,17 @@ interface Described {
 
 export interface PlacementReason extends Described {
   readonly kind: "unplaced";
-  readonly metric: AllocMetric;
+  /** The scheduler records none for a system job that suits no node. */
+  readonly metric?: AllocMetric;
 }
 
 export interface TaskReason extends Described {
   /**
    * `failed`: the allocation has failed, and may be rescheduled. `restarting`: the task failed, and its node will try
    * again. `waiting`: it needs something before it can start. `unhealthy`: it runs, but failed its deployment.
+   * `restarted`: it failed, and its next attempt, in the same allocation or in a replacement, has only just begun.
    */
-  readonly kind: "failed" | "restarting" | "waiting" | "unhealthy";
+  readonly kind: "failed" | "restarting" | "waiting" | "unhealthy" | "restarted";
   /** Empty if the allocation failed as a whole. */
   readonly task: string;
   /** The one to which it happened last. */
@@ -42,25 +44,33 @@ const VERBS = {
   restarting: "failed and will restart",
   waiting: "cannot start yet",
   unhealthy: "was marked unhealthy",
+  restarted: "failed on its previous attempt",
 };
+/** A task that keeps crashing runs in between. After this long, it counts as recovered. */
+const RECOVERED_AFTER_MS = 5 * 60_000;
 
 /**
  * At most one reason for each group's placement, and one for each task. None for a job that is well, stopped, or merely
- * starting, so no reason does not mean healthy. Earlier versions and replaced allocations do not count.
+ * starting, so no reason does not mean healthy.
  */
-export function whyNotRunning(state: JobState): Reason[] {
+export function whyNotRunning(state: JobState, nowMs: number = Date.now()): Reason[] {
   if (state.job.Stop) return [];
-  const byTask = new Map<string, TaskReason>();
-  for (const allocation of currentAllocations(state).sort((a, b) => a.ModifyIndex - b.ModifyIndex)) {
-    for (const reason of taskReasons(allocation)) byTask.set(JSON.stringify([reason.group, reason.task]), reason);
-  }
-  return [...placementReasons(state), ...byTask.values()];
+  const current = currentAllocations(state).sort((a, b) => a.ModifyIndex - b.ModifyIndex);
+  const predecessors = new Map(state.allocations.map((it) => [it.NextAllocation, it]));
+  const reasons = current.flatMap((allocation) => {
+    const own = allocationReasons(allocation, nowMs);
+    return own.length > 0 ? own : inheritedReasons(allocation, predecessors.get(allocation.ID), nowMs);
+  });
+  // The last one counts, and one that keeps the task down outweighs one that is past.
+  reasons.sort((a, b) => Number(b.kind === "restarted") - Number(a.kind === "restarted"));
+  const byTask = new Map(reasons.map((it) => [JSON.stringify([it.group, it.task]), it]));
+  return [...placementReasons(state), ...(current.length === 0 ? noSuitableNode(state) : []), ...byTask.values()];
 }
 
 function placementReasons({ job, evaluations }: JobState): PlacementReason[] {
   // What cannot be placed waits in a blocked evaluation, which outlives its version until the next one is scheduled.
   const blocked = evaluations
-    .filter(({ Status, ModifyIndex }) => Status === "blocked" && ModifyIndex >= (job.JobModifyIndex ?? 0))
+    .filter(({ Status, ModifyIndex }) => Status === "blocked" && ModifyIndex >= job.JobModifyIndex)
     .sort((a, b) => a.ModifyIndex - b.ModifyIndex)
     .at(-1);
   return Object.entries(blocked?.FailedTGAllocs ?? {}).map(([group, metric]) => {
@@ -80,49 +90,117 @@ function obstacle({ NodesEvaluated, DimensionExhausted, ConstraintFiltered }: Al
     : "no node has enough capacity";
 }
 
-/** The newest allocation of each instance, if it belongs to this version and is still wanted. */
-export function currentAllocations({ job, allocations }: JobState): AllocListStub[] {
+/** A system job asks only for the nodes that suit it, so to the scheduler it is no failure if there are none. */
+function noSuitableNode({ job, evaluations }: JobState): PlacementReason[] {
+  const latest = evaluations.toSorted((a, b) => a.CreateIndex - b.CreateIndex).at(-1);
+  // Garbage collection removes evaluations that placed nothing.
+  const hasNone = latest === undefined ? job.Type === "system" && !job.Multiregion : foundNoNode(job, latest);
+  const text =
+    "cannot place the job: no ready node in its datacenters and node pool has its drivers and meets its constraints";
+  return hasNone ? [{ kind: "unplaced", group: "", text }] : [];
+}
+
+function foundNoNode(job: Job, { Status, ModifyIndex, DeploymentID, PlanAnnotations }: Evaluation): boolean {
+  if (!job.Type.startsWith("sys") || Status !== "complete" || ModifyIndex < job.JobModifyIndex) return false;
+  // Nothing is placed while a rollout waits for other regions.
+  if (job.Multiregion && DeploymentID !== "") return false;
+  const groups = Object.values(PlanAnnotations?.DesiredTGUpdates ?? {});
+  return (
+    groups.length > 0 &&
+    groups.every((it) => it.Place + it.Ignore + it.InPlaceUpdate + it.DestructiveUpdate + it.Canary === 0)
+  );
+}
+
+/** The newest allocation of each instance, if it is still wanted and stands for this version of the job. */
+export function currentAllocations(state: JobState): AllocListStub[] {
+  const { job, allocations } = state;
   const newest = new Map<string, AllocListStub>();
   for (const it of allocations.toSorted((a, b) => a.CreateIndex - b.CreateIndex)) {
     // The allocations of a system job all have the same name.
     newest.set(it.JobType.startsWith("sys") ? `${it.NodeID} ${it.Name}` : it.Name, it);
   }
+  const isStandingIn = awaitsRescheduling(state);
   return [...newest.values()].filter(
     (it) =>
-      it.JobVersion === job.Version &&
-      it.CreateIndex >= (job.CreateIndex ?? 0) &&
+      (it.JobVersion === job.Version || isStandingIn(it)) &&
+      it.CreateIndex >= job.CreateIndex &&
       it.DesiredStatus === "run" &&
       !it.NextAllocation,
   );
 }
 
-function taskReasons(allocation: AllocListStub): TaskReason[] {
+/** A new version that only scales the job leaves a failed allocation in its place until its reschedule delay is over. */
+function awaitsRescheduling({ job, evaluations }: JobState): (allocation: AllocListStub) => boolean {
+  const pending = evaluations.filter(({ Status }) => Status === "pending");
+  // The scheduler has yet to decide what this version replaces.
+  if (pending.some(({ TriggeredBy }) => TriggeredBy === "job-register")) return () => false;
+  const followUps = new Set(pending.map(({ ID }) => ID));
+  return ({ FollowupEvalID, TaskGroup, Name }) => {
+    const count = job.TaskGroups?.find((it) => it.Name === TaskGroup)?.Count ?? 0;
+    return followUps.has(FollowupEvalID) && Number(/\[(\d+)\]$/.exec(Name)?.[1]) < count;
+  };
+}
+
+/** What is wrong with the tasks of one allocation, whether or not the job still wants it. */
+export function allocationReasons(allocation: AllocListStub, nowMs: number = Date.now()): TaskReason[] {
   const { TaskGroup: group, ClientStatus, ClientDescription, TaskStates } = allocation;
   // The tasks of a lost or disconnected allocation are only what was last heard.
   if (!["pending", "running", "failed"].includes(ClientStatus)) return [];
-  const reasons = Object.entries(TaskStates ?? {}).flatMap(([task, state]): TaskReason[] => {
-    const [kind, event] = troubleOf(state, allocation) ?? [];
-    if (kind === undefined || event === undefined) return [];
-    const text = oneLine(`task "${task}" of group "${group}" ${VERBS[kind]}: ${describe(event)}`);
-    return [{ kind, group, task, allocation, text }];
+  const reasons = Object.entries(TaskStates ?? {}).flatMap(([task, state]) => {
+    const [kind, event] = troubleOf(state, allocation, nowMs) ?? [];
+    return kind === undefined || event === undefined ? [] : taskReason(kind, allocation, task, event);
   });
   if (reasons.length > 0 || ClientStatus !== "failed") return reasons;
   const text = oneLine(`an allocation of group "${group}" failed${ClientDescription && `: ${ClientDescription}`}`);
   return [{ kind: "failed", group, task: "", allocation, text }];
 }
 
+/** The failure that a young replacement is the next attempt after. */
+function inheritedReasons(allocation: AllocListStub, previous: AllocListStub | undefined, nowMs: number): TaskReason[] {
+  if (previous?.JobVersion !== allocation.JobVersion) return [];
+  if (!["pending", "running"].includes(allocation.ClientStatus)) return [];
+  return Object.entries(previous.TaskStates ?? {}).flatMap(([task, { Failed, Events }]) => {
+    const cause = Failed ? causeOfEnd(sinceLastStart(Events ?? [])) : undefined;
+    const next = new Map(Object.entries(allocation.TaskStates ?? {})).get(task);
+    const isUnproven =
+      next === undefined || next.State === "pending" || (next.State === "running" && isYoung(next, nowMs));
+    return cause !== undefined && isUnproven ? taskReason("restarted", previous, task, cause) : [];
+  });
+}
+
+function taskReason(kind: TaskReason["kind"], allocation: AllocListStub, task: string, event: TaskEvent): TaskReason {
+  const group = allocation.TaskGroup;
+  const text = oneLine(`task "${task}" of group "${group}" ${VERBS[kind]}: ${describe(event)}`);
+  return { kind, group, task, allocation, text };
+}
+
 function troubleOf(
-  { State, Failed, Events }: TaskState,
+  state: TaskState,
   { ClientStatus, DeploymentStatus }: AllocListStub,
+  nowMs: number,
 ): [TaskReason["kind"], TaskEvent | undefined] | undefined {
-  const events = sinceLastStart(Events ?? []);
-  if (State === "dead" && Failed) return ["failed", causeOfEnd(events) ?? events.at(-1)];
+  const all = state.Events ?? [];
+  const events = sinceLastStart(all);
+  if (state.State === "dead" && state.Failed) return ["failed", causeOfEnd(events) ?? events.at(-1)];
   // Its other tasks are only being stopped.
-  if (State === "dead" || ClientStatus === "failed") return undefined;
-  const verdict = events.findLast(({ Type }) => Type === "Alloc Unhealthy");
-  if (State === "running") return DeploymentStatus?.Healthy === false ? ["unhealthy", verdict] : undefined;
+  if (state.State === "dead" || ClientStatus === "failed") return undefined;
+  if (state.State === "running") {
+    const crash = causeOfRestart(sinceLastStart(all.slice(0, -events.length - 1)));
+    if (crash !== undefined && isYoung(state, nowMs)) return ["restarted", crash];
+    const verdict = events.findLast(({ Type }) => Type === "Alloc Unhealthy");
+    return DeploymentStatus?.Healthy === false ? ["unhealthy", verdict] : undefined;
+  }
   const last = events.findLast(({ Type }) => Type !== "Alloc Unhealthy");
-  return last !== undefined && isWait(last) ? ["waiting", last] : ["restarting", causeOfEnd(events)];
+  return last !== undefined && isWait(last) ? ["waiting", last] : ["restarting", causeOfRestart(events)];
+}
+
+function isYoung({ StartedAt }: TaskState, nowMs: number): boolean {
+  return nowMs - Date.parse(StartedAt) < RECOVERED_AFTER_MS;
+}
+
+/** A task that has completed may also be started again, together with the others. */
+function causeOfRestart(events: readonly TaskEvent[]): TaskEvent | undefined {
+  return events.some(({ Type }) => Type === "Restarting") ? causeOfEnd(events) : undefined;
 }
 
 /** A restart that was asked for is no failure, so it counts as a start. */

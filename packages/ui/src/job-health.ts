@@ -42,7 +42,7 @@ export function isDeploying({ Job }: JobRegion): boolean {
 /** A job that makes no progress is not `deploying`. */
 export function withReasons(health: string, reasons: readonly Reason[]): string {
   if (!["deploying", "pending"].includes(health)) return health;
-  if (reasons.some(({ kind }) => ["failed", "restarting", "unhealthy"].includes(kind))) return "failing";
+  if (reasons.some(({ kind }) => ["failed", "restarting", "restarted", "unhealthy"].includes(kind))) return "failing";
   return reasons.length > 0 ? "blocked" : health;
 }
 

@@ -28,13 +28,13 @@ export function decodeSettings(body: Body): Settings {
 
 class Decoder {
   readonly origins = new Map<string, Origin>();
-  readonly #warnings: { readonly at: Place; readonly message: string }[] = [];
+  readonly #warnings: { readonly at: Place; readonly message: string; readonly hint: string }[] = [];
 
   /** In the order of the file. */
   warnings(): string[] {
     return this.#warnings
       .sort((a, b) => a.at.offset - b.at.offset)
-      .map(({ at, message }) => `${message} (${at.source.filename}:${locate(at).line})`);
+      .map(({ at, message, hint }) => `${message} (${at.source.filename}:${locate(at).line})${hint}`);
   }
 
   table(body: Body, table: Table, prefix: string): Tree {
@@ -46,7 +46,7 @@ class Decoder {
       const path = prefix + name;
       const option = own(table, name);
       if (option === undefined)
-        this.#warn(at, `unknown option ${prefix}${written} is ignored${didYouMean(written, Object.keys(table))}`);
+        this.#warn(at, `unknown option ${prefix}${written} is ignored`, didYouMean(written, Object.keys(table)));
       else if (option === "unsupported")
         this.#warn(at, `option ${path} is not supported by this version and is ignored`);
       else if (option === "free") {
@@ -116,8 +116,8 @@ class Decoder {
     return Object.fromEntries(blocks);
   }
 
-  #warn(at: Place, message: string): void {
-    this.#warnings.push({ at, message });
+  #warn(at: Place, message: string, hint = ""): void {
+    this.#warnings.push({ at, message, hint });
   }
 }
 

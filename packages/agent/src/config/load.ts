@@ -47,7 +47,14 @@ export function compileSettings(
   machine: Machine,
 ): CompiledConfig {
   const merged = [...written, settingsOfOverrides(overrides)].reduce(mergeSettings, NO_SETTINGS);
-  return compileConfig(merged, overrides.dev ?? false, machine);
+  try {
+    return compileConfig(merged, overrides.dev ?? false, machine);
+  } catch (cause) {
+    // An option that is missing is often one that was mistyped.
+    const unknown = merged.warnings.filter((it) => it.startsWith("unknown option"));
+    if (!(cause instanceof SteppeError) || unknown.length === 0) throw cause;
+    throw new SteppeError(cause.code, [cause.message, ...unknown].join("\nWarning: "), { cause });
+  }
 }
 
 async function filesOf(path: string): Promise<string[]> {

@@ -1,6 +1,13 @@
 // Waits until a singleton runs. The evaluation of a write says little: its region may not be the one that holds the lease.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AllocListStub, ApiError, type Job, type JobRegions, type SingletonStatus } from "@steppe/api-client";
+import {
+  type AllocListStub,
+  ApiError,
+  allocationReasons,
+  type Job,
+  type JobRegions,
+  type SingletonStatus,
+} from "@steppe/api-client";
 import { MILLISECOND, parseDuration, SECOND } from "@steppe/model/time";
 import { shortId } from "../output/print.ts";
 import { leaseSummary } from "../output/singleton.ts";
@@ -95,9 +102,9 @@ export async function untilUp(
     const failed = allocations.filter((it) => it.ClientStatus === "failed");
     known ??= failed.map(({ ID }) => ID);
     const fresh = failed.find(({ ID }) => !known?.includes(ID));
-    if (fresh) throw failure(lastEvent(fresh));
+    if (fresh) throw failure(stateOf(fresh));
     const pending = allocations.find((it) => it.ClientStatus === "pending" && it.DesiredStatus === "run");
-    if (pending) show(lastEvent(pending));
+    if (pending) show(stateOf(pending));
   }
   throw failure(`its progress deadline of ${formatSpan(deadlineMs / 1000)} has passed`);
 }
@@ -117,10 +124,9 @@ function describe(lease: SingletonStatus | null | undefined): string {
   return `Lease: ${leaseSummary(lease)}${lease.Reason && ` (${lease.Reason})`}`;
 }
 
-function lastEvent({ ID, ClientStatus, TaskStates }: AllocListStub): string {
-  const events = Object.values(TaskStates ?? {}).flatMap(({ Events }) => Events ?? []);
-  const last = events.sort((a, b) => a.Time - b.Time).at(-1);
-  return `Allocation "${shortId(ID)}" is ${ClientStatus}${last ? `: ${last.DisplayMessage}` : ""}`;
+function stateOf(allocation: AllocListStub): string {
+  const reasons = allocationReasons(allocation).map(({ text }) => text);
+  return `Allocation "${shortId(allocation.ID)}" is ${allocation.ClientStatus}${reasons.length > 0 ? `: ${reasons.join("; ")}` : ""}`;
 }
 
 /** Prints a line unless it is the same as the last. */

@@ -13,12 +13,10 @@ import { overallHealth } from "./job-regions.ts";
 import { tableOf } from "./print.ts";
 import { formatTime } from "./time.ts";
 
-export type FullJobState = JobState & { readonly job: Job };
-
 export interface HealthSources {
   readonly multiregion: readonly JobRegions[];
   /** Of the jobs that may be in trouble. */
-  readonly states: ReadonlyMap<JobListStub, FullJobState>;
+  readonly states: ReadonlyMap<JobListStub, JobState>;
   /** The regions that were read from a copy. */
   readonly copied: readonly string[];
 }
@@ -62,10 +60,11 @@ const TROUBLES: Readonly<Record<Reason["kind"], string>> = {
   restarting: "task restarting",
   waiting: "task waiting",
   unhealthy: "unhealthy",
+  restarted: "task restarted",
 };
 
 /** How many instances run of those that should, and why not all. */
-function healthOf({ JobSummary, Stop }: JobListStub, state: FullJobState | undefined): string {
+function healthOf({ JobSummary, Stop }: JobListStub, state: JobState | undefined): string {
   const groups = Object.values(JobSummary?.Summary ?? {});
   const sum = (of: "Running" | "Starting" | "Queued" | "Failed" | "Unknown") =>
     groups.reduce((total, group) => total + group[of], 0);
@@ -76,11 +75,12 @@ function healthOf({ JobSummary, Stop }: JobListStub, state: FullJobState | undef
   }
   const wanted = wantedOf(state, active);
   const troubles = [...new Set(whyNotRunning(state).map(({ kind }) => TROUBLES[kind]))].join(", ");
-  return wanted === 0 ? "-" : `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
+  if (wanted === 0) return troubles ? `0 running (${troubles})` : "-";
+  return `${sum("Running")}/${wanted} running${troubles && ` (${troubles})`}`;
 }
 
 /** The summary cannot tell a failed allocation that is missing from one that was replaced. */
-function wantedOf(state: FullJobState, active: number): number {
+function wantedOf(state: JobState, active: number): number {
   const { Type, TaskGroups } = state.job;
   if (Type === "service") return (TaskGroups ?? []).reduce((total, { Count }) => total + (Count ?? 1), 0);
   return active + currentAllocations(state).filter(({ ClientStatus }) => ClientStatus === "failed").length;

@@ -1,14 +1,22 @@
 import type { InRegion, Reason } from "@steppe/api-client";
 import { print, shortId, styled } from "./print.ts";
 
+const LABELS: Readonly<Record<Reason["kind"], string>> = {
+  unplaced: "Waiting",
+  waiting: "Waiting",
+  failed: "Failing",
+  restarting: "Failing",
+  unhealthy: "Failing",
+  restarted: "Restarted",
+};
+
 /** A paragraph on why a job is not running, if it is not. */
 export function printReasons(reasons: readonly InRegion<Reason>[]): void {
   if (reasons.length > 0) print(`${styled(["bold", "red"], reasons.map(lineOf).join("\n"))}\n`);
 }
 
 function lineOf(reason: InRegion<Reason>): string {
-  const label = reason.kind === "unplaced" || reason.kind === "waiting" ? "Waiting" : "Failing";
   const region = reason.Region === undefined ? "" : ` in ${reason.Region}`;
   const allocation = reason.kind === "unplaced" ? "" : ` (allocation ${shortId(reason.allocation.ID)})`;
-  return `${label}${region}: ${reason.text}${allocation}`;
+  return `${LABELS[reason.kind]}${region}: ${reason.text}${allocation}`;
 }

@@ -6,21 +6,16 @@ import { useLoaded } from "./use-loaded.ts";
 /** A reason, and all the regions that give it. Its allocation is in the first of them. */
 export type RegionalReason = Reason & { readonly regions: readonly string[] };
 
-/** A region to ask, and the version of the job there. */
-export interface JobVersionIn {
-  readonly region: string;
-  readonly Version: number;
-}
-
 /** Why a job is not running in these regions. It polls, because a list cannot follow the events of each of its rows. */
-export function useReasons({ namespace, id }: JobName, asked: readonly JobVersionIn[]): readonly RegionalReason[] {
-  const reasonsIn = async ({ region, Version }: JobVersionIn, signal: AbortSignal) => {
+export function useReasons({ namespace, id }: JobName, asked: readonly string[]): readonly RegionalReason[] {
+  const reasonsIn = async (region: string, signal: AbortSignal) => {
     const options = { region, namespace, id, signal };
-    const [allocations, evaluations] = await Promise.all([
+    const [job, allocations, evaluations] = await Promise.all([
+      quietApi.call("GET /v1/job/{id}", options),
       quietApi.call("GET /v1/job/{id}/allocations", options),
       quietApi.call("GET /v1/job/{id}/evaluations", options),
     ]);
-    return whyNotRunning({ job: { Version, Stop: false }, allocations, evaluations }).map((it) => ({ ...it, region }));
+    return whyNotRunning({ job, allocations, evaluations }).map((it) => ({ ...it, region }));
   };
   const { value = [] } = useLoaded(
     `reasons ${namespace} ${id} ${JSON.stringify(asked)}`,

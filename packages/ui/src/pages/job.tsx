@@ -13,7 +13,7 @@ import { namesOf } from "../multiregion.ts";
 import { Action } from "../parts/action.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Facts } from "../parts/facts.tsx";
-import { JobHealth, regionsInTrouble } from "../parts/job-health.tsx";
+import { JobHealth, regionsToAsk } from "../parts/job-health.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice } from "../parts/region-choice.tsx";
 import { Tabs } from "../parts/tabs.tsx";
@@ -63,7 +63,7 @@ export function Job() {
   const overall = regions.value ?? undefined;
   const isKnown = overall !== undefined || (value !== undefined && (!value.job.Multiregion || regions.value === null));
   const subject = { region, status: value?.status, overall };
-  const reasons = useReasons(name, isKnown ? regionsInTrouble(subject) : []);
+  const reasons = useReasons(name, isKnown ? regionsToAsk(subject) : []);
   const reload = () => {
     loaded.reload();
     regions.reload();

@@ -1,6 +1,5 @@
 import type { JobRegions, JobStatus, Reason } from "@steppe/api-client";
 import { isDark, statusIn } from "../api/read.ts";
-import type { JobVersionIn } from "../api/use-reasons.ts";
 import { healthOf, healthOverRegions, isDeploying, roleOf, withReasons } from "../job-health.ts";
 import { liveRegions, namesOf } from "../multiregion.ts";
 import { Badge } from "./badge.tsx";
@@ -28,13 +27,19 @@ export function JobHealth({ region, status, overall, reasons }: Subject & { read
   );
 }
 
-/** The regions that are worth asking why the job is not running. */
-export function regionsInTrouble({ region, status, overall }: Subject): JobVersionIn[] {
+/** The regions that can say why the job is not running. A task that keeps crashing may look well at the moment. */
+export function regionsToAsk({ region, status, overall }: Subject): string[] {
+  if (overall !== undefined) return namesOf(liveRegions(overall));
+  return status === undefined || isDark(region) || status.Stop || status.ChildStatuses !== null ? [] : [region];
+}
+
+/** Those that are worth asking for each row of a list. */
+export function regionsInTrouble({ region, status, overall }: Subject): string[] {
   if (overall !== undefined) {
     const troubled = liveRegions(overall).filter(
       (it) => it.Healthy < it.Wanted || isDeploying(it) || it.Job?.DeploymentStatus === "failed",
     );
-    return troubled.map(({ Region, Job }) => ({ region: Region, Version: Job?.Version ?? 0 }));
+    return namesOf(troubled);
   }
   if (status === undefined || isDark(region) || status.Stop || status.ChildStatuses !== null) return [];
   const { Version, Allocs, GroupCountSum, LatestDeployment, Type } = status;
@@ -45,5 +50,5 @@ export function regionsInTrouble({ region, status, overall }: Subject): JobVersi
   const isRollingOut = LatestDeployment?.IsActive || LatestDeployment?.Status === "failed";
   const isWell =
     ["healthy", "running", "complete"].includes(healthOf(status)) && well.length >= wanted && !isRollingOut;
-  return isWell ? [] : [{ region, Version }];
+  return isWell ? [] : [region];
 }

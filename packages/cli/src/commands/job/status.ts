@@ -1,14 +1,14 @@
-import type {
-  AllocListStub,
-  Deployment,
-  Evaluation,
-  Job,
-  JobListStub,
-  JobRegions,
-  JobSummary,
-  PlacementReason,
+import {
+  type AllocListStub,
+  type Deployment,
+  type Evaluation,
+  type Job,
+  type JobListStub,
+  type JobRegions,
+  type JobSummary,
+  type PlacementReason,
+  whyNotRunning,
 } from "@steppe/api-client";
-import { whyNotRunning } from "@steppe/api-client";
 import { type Api, apiCommand } from "../../api/connection.ts";
 import { findJob, NotFoundError } from "../../api/find.ts";
 import { regionsOfJob } from "../../api/job-regions.ts";
@@ -82,7 +82,7 @@ async function show(api: Api, name: string, flags: StatusFlags): Promise<number>
   if (await printFormatted(flags, [{ Summary, Allocations, LatestDeployment, Evaluations }], DETAILS)) return 0;
   const regions = job.Multiregion ? await regionsOfJob(target, ID) : undefined;
   const reasons = whyNotRunning({ job, allocations: Allocations, evaluations: Evaluations });
-  const unplaced = reasons.filter((it) => it.kind === "unplaced");
+  const unplaced = reasons.filter((it): it is Required<PlacementReason> => "metric" in it);
   // Scripts read the short form, which has never had more than that.
   if (flags.short) printReasons(unplaced);
   else printReasons(regions ? await reasonsByRegion(target, regions) : reasons);
@@ -148,7 +148,7 @@ async function all(api: Api, id: string, allAllocations: boolean): Promise<Told>
 function describe(
   { job, Summary, Allocations, LatestDeployment, Evaluations }: Told,
   regions: JobRegions | undefined,
-  unplaced: readonly PlacementReason[],
+  unplaced: readonly Required<PlacementReason>[],
   flags: StatusFlags,
 ): void {
   print(

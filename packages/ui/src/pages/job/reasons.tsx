@@ -13,7 +13,9 @@ export function Reasons({ reasons, withRegions }: ReasonsProps) {
   if (reasons.length === 0) return null;
   return (
     <section class="card" aria-labelledby="reasons">
-      <h2 id="reasons">Why it is not running</h2>
+      <h2 id="reasons">
+        {reasons.every(({ kind }) => kind === "restarted") ? "Recent failures" : "Why it is not running"}
+      </h2>
       <ul class="notes">
         {reasons.map((reason) => (
           <li key={reason.text} class={reason.kind === "failed" ? "bad" : "warn"}>
@@ -28,7 +30,8 @@ export function Reasons({ reasons, withRegions }: ReasonsProps) {
 }
 
 function Details({ reason }: { readonly reason: RegionalReason }) {
-  if (reason.kind === "unplaced") return <div class="faint">{placementWords(reason.metric).join(" ")}</div>;
+  if (reason.kind === "unplaced")
+    return reason.metric ? <div class="faint">{placementWords(reason.metric).join(" ")}</div> : null;
   const [region] = reason.regions;
   const { allocation, task } = reason;
   return (
