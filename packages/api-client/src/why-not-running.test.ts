@@ -3,8 +3,10 @@ import {
   AllocMetric,
   DesiredUpdates,
   Evaluation,
+  Job,
   PlanAnnotations,
   TaskEvent,
+  TaskGroup,
   TaskState,
 } from "@steppe/proto";
 import { expect, test } from "vitest";
@@ -12,15 +14,15 @@ import { type JobState, whyNotRunning } from "./why-not-running.ts";
 
 type Allocation = JobState["allocations"][number];
 
-const NOW = "2026-01-01T12:00:00Z";
-const JOB = {
+const NOW_MS = 3_600_000;
+const TaskGroups = [TaskGroup.create({ Name: "g", Count: 1 })];
+const JOB = Job.create({
   Type: "service",
   Version: 1,
-  Stop: false,
   CreateIndex: 5,
   JobModifyIndex: 10,
-  TaskGroups: [{ Name: "g", Count: 1 }],
-} as JobState["job"];
+  TaskGroups,
+}) as JobState["job"];
 
 const event = (Type: string, DisplayMessage = "", more: Partial<TaskEvent> = {}) =>
   TaskEvent.create({ Type, DisplayMessage, ...more });
@@ -39,17 +41,19 @@ function allocation(State: string, Events: TaskEvent[], more: Partial<AllocListS
 const failed = (more: Partial<AllocListStub> = {}) => allocation("dead", [STARTED, EXITED, GAVE_UP], more);
 const running = (more: Partial<AllocListStub> = {}) => allocation("running", [STARTED], more);
 
-const since = (StartedAt: string, Events: TaskEvent[], more: Partial<AllocListStub> = {}) =>
-  ({
-    ...running(more),
-    TaskStates: { t: { ...TaskState.create({ State: "running", Events }), StartedAt } },
-  }) as Allocation;
-const [JUST_NOW, LONG_AGO] = ["2026-01-01T11:59:00Z", "2026-01-01T11:54:00Z"];
+/** An allocation that has been running since that time. */
+const since = (timeMs: number, events: TaskEvent[], more: Partial<AllocListStub> = {}) =>
+  allocation(
+    "running",
+    events.map((it) => ({ ...it, Time: timeMs * 1e6 })),
+    more,
+  );
+const [JUST_NOW, LONG_AGO] = [NOW_MS - 4 * 60_000, NOW_MS - 6 * 60_000];
 const REPLACED = failed({ NextAllocation: "b" });
 const REPLACEMENT = { ID: "b", CreateIndex: 12 };
 
 const texts = (state: Partial<JobState>): string[] =>
-  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }, Date.parse(NOW)).map(({ text }) => text);
+  whyNotRunning({ job: JOB, allocations: [], evaluations: [], ...state }, NOW_MS).map(({ text }) => text);
 
 test.each([
   ["failed: Terminated: Exit Code: 2", failed()],

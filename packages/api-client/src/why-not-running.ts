@@ -194,8 +194,9 @@ function troubleOf(
   return last !== undefined && isWait(last) ? ["waiting", last] : ["restarting", causeOfRestart(events)];
 }
 
-function isYoung({ StartedAt }: TaskState, nowMs: number): boolean {
-  return nowMs - Date.parse(StartedAt) < RECOVERED_AFTER_MS;
+function isYoung({ Events }: TaskState, nowMs: number): boolean {
+  const start = Events?.findLast(({ Type }) => Type === "Started");
+  return start !== undefined && nowMs - start.Time / 1e6 < RECOVERED_AFTER_MS;
 }
 
 /** A task that has completed may also be started again, together with the others. */

@@ -344,9 +344,9 @@ ports { serf = 1 }`,
 
     expect(warnings).toEqual([
       "option telemetry.statsd_address is not supported by this version and is ignored (a.hcl:4)",
-      "unknown option telemetry.statsd_adress is ignored (a.hcl:5)",
+      'unknown option telemetry.statsd_adress is ignored (a.hcl:5); did you mean "statsd_address"?',
       "option audit is not supported by this version and is ignored (a.hcl:9)",
-      "unknown option serverr is ignored (a.hcl:10)",
+      'unknown option serverr is ignored (a.hcl:10); did you mean "server"?',
       "option server.raft_multiplier is not needed and is ignored: Steppe servers do not run Raft; NATS replicates the log (a.hcl:11)",
       "option ports.serf is ignored: it applies only to a server with bootstrap_expect above 1 and no nats block",
       "join address old:4648 uses Nomad's gossip port; use the server's RPC port (4647) instead",

@@ -1,0 +1,17 @@
+variable "dir" {}
+
+# Its first run fails, and its second goes on.
+job "crashing" {
+  group "app" {
+    restart {
+      delay = "10ms"
+    }
+    task "server" {
+      driver = "raw_exec"
+      config {
+        command = "/bin/sh"
+        args    = ["-c", "cd ${var.dir}; mkdir crashed && exit 3; touch restarted; exec sleep 600"]
+      }
+    }
+  }
+}
