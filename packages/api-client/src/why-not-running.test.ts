@@ -16,13 +16,10 @@ type Allocation = JobState["allocations"][number];
 
 const NOW_MS = 3_600_000;
 const TaskGroups = [TaskGroup.create({ Name: "g", Count: 1 })];
-const JOB = Job.create({
-  Type: "service",
-  Version: 1,
-  CreateIndex: 5,
-  JobModifyIndex: 10,
-  TaskGroups,
-}) as JobState["job"];
+const JOB = {
+  ...Job.create({ Type: "service", Version: 1, CreateIndex: 5, JobModifyIndex: 10, TaskGroups }),
+  Payload: "",
+} as JobState["job"];
 
 const event = (Type: string, DisplayMessage = "", more: Partial<TaskEvent> = {}) =>
   TaskEvent.create({ Type, DisplayMessage, ...more });

@@ -104,7 +104,9 @@ export function unknownCommand(words: readonly string[]): string {
   const group = longestGroup(words);
   const word = words[group.length] ?? "";
   const quoted = (last: string): string => JSON.stringify([...group, last].join(" "));
-  const hint = word.startsWith("-") ? "; options go after the command" : didYouMean(word, nextWords(group), quoted);
+  const hint = word.startsWith("-")
+    ? didYouMean(word, ["-help", "--help", "-version", "--version"], String) || "; options go after the command"
+    : didYouMean(word, nextWords(group), quoted);
   return `unknown command ${JSON.stringify(words.join(" "))}${hint}\nRun \`${["steppe help", ...group].join(" ")}\` for a list of commands.\n`;
 }
 

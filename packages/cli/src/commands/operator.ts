@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { access, constants, rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { FileError } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
@@ -21,6 +22,8 @@ export const save = apiCommand({
       .replace(/[-:]|\..*/g, "")
       .replace("T", "-");
     const [file = `steppe-state-${now}.snap`] = names;
+    // Otherwise the error would name the temporary file.
+    await access(dirname(file), constants.W_OK);
     // A file that is there already is the user's, and would keep its mode.
     const temporary = `${file}.${randomUUID().slice(0, 8)}.new`;
     try {
