@@ -1,4 +1,4 @@
-// The steps of docs/operating/access-control.md, "Turning it on", in two regions that are in use.
+// The steps of docs/operating/access-control.md, "Enabling access control without an outage", in two busy regions.
 import { Cluster } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import { call, eventually } from "../kit/api.ts";
