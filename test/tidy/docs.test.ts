@@ -12,7 +12,7 @@ const pages = globSync(["README.md", "docs/**/*.md"], { cwd: ROOT }).map((name) 
 const { version, files } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 
 /** The links of a page to files of the tree. */
-function linksOf(page: string): { link: string; target: string; anchor?: string }[] {
+function linksOf(page: string): { link: string; target: string; anchor: string | undefined }[] {
   const links = [...readFileSync(page, "utf8").matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => link);
   return links
     .filter((link) => !/^[a-z]+:/.test(link))
