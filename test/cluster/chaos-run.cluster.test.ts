@@ -187,8 +187,8 @@ test("jobs that cannot run end the run with their reasons, long before its timeo
   const errors = [];
   for (const it of jobs) errors.push(await errorOf(it));
   expect(errors).toEqual([
-    expect.stringContaining('cannot place 1 allocation of task group "g": resources exhausted (memory)'),
-    expect.stringMatching(/task "t" of group "g" failed: .*\/no\/such\/program/),
+    expect.stringContaining('group g cannot be placed: "memory" is exhausted'),
+    expect.stringMatching(/task t: .*\/no\/such\/program/),
     expect.stringMatching(/^job invalid: .*driver/is),
   ]);
 });

@@ -56,7 +56,7 @@ test("addresses stay through a restart and a crash, also advertised ones; with A
 
   await cluster.crash("us");
   expect(us.http).toBe(before[0]);
-  await expect(us.request("GET", "/v1/jobs")).rejects.toThrow("no server in us is running");
+  expect(() => us.request("GET", "/v1/jobs")).toThrow("no server in us is running");
 }, 300_000);
 
 test("a suspended cluster is kept from new ones, and restored at the HTTP address of its config", async () => {

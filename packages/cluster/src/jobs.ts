@@ -2,8 +2,9 @@
 // is not published.
 export { readJob, readTextFile } from "./jobs/read-job.ts";
 export {
-  diagnose,
+  errorOutput,
   isRestarting,
+  isStuck,
   isWanted,
   leaseObstacle,
   type RegionalJob,

@@ -59,24 +59,24 @@ export class ClusterRegion<Owner> {
     return (this.runningServers[0] ?? this.servers[0])?.http ?? "";
   }
 
-  /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. Rejects if none is running. */
-  async request<Body = unknown>(
+  /** Sends an HTTP API request, such as `GET /v1/jobs`, to its first running server. Throws if none is running. */
+  request<Body = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: RequestOptions,
   ): Promise<HttpResponse<Body>> {
-    return await request<Body>(method, `${this.#firstServer().http}${path}`, body, this.#withToken(options));
+    return request<Body>(method, `${this.#firstServer().http}${path}`, body, this.#withToken(options));
   }
 
   /** Like `request`, but bypasses the API proxy: API faults do not affect it, and the ledger does not record it. */
-  async requestDirect<Body = unknown>(
+  requestDirect<Body = unknown>(
     method: string,
     path: string,
     body?: unknown,
     options?: RequestOptions,
   ): Promise<HttpResponse<Body>> {
-    return await request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
+    return request<Body>(method, `${this.#firstServer().directHttp}${path}`, body, this.#withToken(options));
   }
 
   /** Resolves with the leader's ID, such as `eu/server-1`, or undefined if its servers report no running leader. */

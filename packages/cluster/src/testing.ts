@@ -21,7 +21,6 @@ export { type FaultReport, reportOn } from "./ledger/report.ts";
 export { describeLedger } from "./ledger/sentences.ts";
 export type { Finding, LedgerSummary, WriteCounts } from "./ledger/summary.ts";
 export { type WriteResult, Writer, type WriterOptions, type Written } from "./ledger/writer.ts";
-export type { CloseOptions } from "./lifecycle/lifecycle.ts";
 export type { LinkQuality, PacketQuality, Rule } from "./links/rules.ts";
 export type { ClusterProcess, LiveTask, ProcessState, Role } from "./process.ts";
 export type { AgentConfig, ClusterOptions, ProcessName, RegionOptions, RestoreOptions } from "./topology/options.ts";

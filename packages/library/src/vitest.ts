@@ -18,10 +18,10 @@ export function clusterTest<C extends BaseCluster, Options extends ClusterOption
       const cluster = await kind.start({ ...options, signal: signals } as Options);
       if (signal.aborted) return await cluster.close();
       await use(cluster);
-      const keepLogs = task.result?.state === "fail";
-      await cluster.close({ keepLogs });
+      if (task.result?.state !== "fail") return await cluster.closeWithoutLogs();
+      await cluster.close();
       // The summary at the end of a run repeats the errors, but not what the tests printed.
-      const error = keepLogs ? task.result?.errors?.at(-1) : undefined;
+      const error = task.result.errors?.at(-1);
       if (error && cluster.logFolder) error.message += `\nThe cluster's logs are in ${cluster.logFolder}`;
     },
   }) as unknown as TestAPI<{ cluster: C }>;

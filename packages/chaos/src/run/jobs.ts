@@ -1,10 +1,11 @@
 // Submits the scenario's jobs, and finds out why one is not up yet.
-import type { AllocListStub } from "@steppe/api-client";
+import type { AllocListStub, Evaluation } from "@steppe/api-client";
 import { type JobSpec, regionsOf } from "@steppe/cluster";
 import {
   createNamespace,
-  diagnose,
+  errorOutput,
   isRestarting,
+  isStuck,
   isWanted,
   type RegionalJob,
   readRegionalJob,
@@ -19,6 +20,8 @@ import { inContext, messageOf } from "../errors.ts";
 import type { ChaosTarget } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
 import { stopLeftovers } from "./leftovers.ts";
+
+const EVENTS_SHOWN = 4;
 
 /** Changes nothing unless all jobs are valid. */
 export async function submitJobs(context: RunContext): Promise<void> {
@@ -91,8 +94,33 @@ async function inspect(regional: RegionalJob, live: ReadonlySet<string> | undefi
     const text = unregistered(job, running, await read("GET /v1/job/{id}/services"));
     return text === undefined ? undefined : { severity: "minor", text };
   }
-  const { reasons, isStuck } = await diagnose(regional, pending, withStatus("failed"));
+  const failed = withStatus("failed");
+  const down = [...failed, ...pending];
+  // Not in the words of `whyNotRunning`, because users' tests match these in the errors of `runChaos`.
+  const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));
+  const reasons = new Set([...unplaced, ...down.flatMap(taskEvents), ...(await errorOutput(regional, down))]);
   const text = [`${up.length} of ${wanted} allocations are running`, ...reasons].join("\n    ");
-  if (!isStuck) return { severity: "pending", text };
+  if (!isStuck(pending, failed, unplaced.length > 0)) return { severity: "pending", text };
   return { severity: up.length === 0 ? "fatal" : "minor", text };
+}
+
+function taskEvents({ TaskStates }: AllocListStub): string[] {
+  return Object.entries(TaskStates ?? {}).flatMap(([task, { Events }]) =>
+    (Events ?? []).slice(-EVENTS_SHOWN).map(({ Type, DisplayMessage }) => `task ${task}: ${Type}: ${DisplayMessage}`),
+  );
+}
+
+function placementFailures(evaluations: readonly Evaluation[]): string[] {
+  const [latest] = evaluations
+    .filter(({ Status }) => Status === "complete")
+    .sort((a, b) => b.ModifyIndex - a.ModifyIndex);
+  const blocked = evaluations.filter(({ Status }) => Status === "blocked").map(({ ID }) => ID);
+  const failed = evaluations.find(({ BlockedEval }) => blocked.includes(BlockedEval)) ?? latest;
+  return Object.entries(failed?.FailedTGAllocs ?? {}).map(([group, { ConstraintFiltered, DimensionExhausted }]) => {
+    const reasons = [
+      ...Object.keys(ConstraintFiltered ?? {}).map((it) => `nodes are excluded by "${it}"`),
+      ...Object.keys(DimensionExhausted ?? {}).map((it) => `"${it}" is exhausted`),
+    ];
+    return `group ${group} cannot be placed: ${reasons.join(", ") || "no node is ready in its datacenters and node pool"}`;
+  });
 }

@@ -1,8 +1,9 @@
 // What still keeps a registration of a job from being healthy in all its regions.
-import type { AllocListStub, Deployment, JobRegion, TaskGroup } from "@steppe/api-client";
+import { type AllocListStub, type Deployment, type JobRegion, type TaskGroup, whyNotRunning } from "@steppe/api-client";
 import {
-  diagnose,
+  errorOutput,
   isRestarting,
+  isStuck,
   isWanted,
   leaseObstacle,
   type RegionalJob,
@@ -74,7 +75,7 @@ async function rollback(regional: RegionalJob): Promise<Finding | undefined> {
 }
 
 async function inspect(regional: RegionalJob, count?: number): Promise<Finding | undefined> {
-  const { target, job, allocations } = regional;
+  const { target, job, allocations, read } = regional;
   if (!runsAllocations(job)) return undefined;
   const isBatch = job.Type.endsWith("batch");
   // The servers go on listing the allocations of a node that is down.
@@ -89,25 +90,37 @@ async function inspect(regional: RegionalJob, count?: number): Promise<Finding |
   const up = current.filter(isUp);
   const pending = current.filter((it) => active.includes(it) && !isUp(it));
   const failed = current.filter(({ ClientStatus }) => ClientStatus === "failed");
-  const [deployment, { reasons, isUnplaced, isStuck }] = await Promise.all([
+  const [deployment, evaluations, output] = await Promise.all([
     deploymentOf(regional, job.Version),
-    diagnose(regional, pending, failed),
+    read("GET /v1/job/{id}/evaluations"),
+    errorOutput(regional, [...failed, ...pending]),
   ]);
+  const found = whyNotRunning({ job, allocations, evaluations });
+  const isUnplaced = found.some(({ kind }) => kind === "unplaced");
+  const reasons = found.length > 0 ? found.map(({ text }) => text) : new Set(pending.flatMap(lastEvents));
   const unfinished = deployment && !["successful", "cancelled"].includes(deployment.Status) ? deployment : undefined;
   const hasFailed = unfinished?.Status === "failed";
   const unready = isBatch ? undefined : await unreadyService(regional, up);
-  const details = [...reasons, ...(unready ?? [])];
+  const details = [...reasons, ...output, ...(unready ?? [])];
 
   const wanted = count ?? wantedCount(job, current);
   if (up.length < wanted || (isUnplaced && job.Type.startsWith("sys"))) {
     const counted = `${up.length} of ${wanted} allocations are ${isBatch ? "complete" : "running"}`;
     const text = unfinished ? `${counted}; ${describe(unfinished)}` : counted;
-    return { text, reasons: details, isFinal: isStuck || hasFailed };
+    return { text, reasons: details, isFinal: isStuck(pending, failed, isUnplaced) || hasFailed };
   }
   if (unfinished) return { text: describe(unfinished), reasons: details, isFinal: hasFailed };
   if (unready) return { text: "a service is not ready", reasons: details };
   const outgoing = active.find((it) => !current.includes(it) && isOnLiveNode(it));
   return outgoing && { text: `${outgoing.Name} of version ${outgoing.JobVersion} has not stopped` };
+}
+
+/** What the tasks that have yet to start are doing, such as downloading an image. */
+function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
+  return Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
+    const last = State === "pending" ? Events?.at(-1) : undefined;
+    return last ? `task "${task}" of group "${TaskGroup}" is pending: ${last.Type}: ${last.DisplayMessage}` : [];
+  });
 }
 
 async function deploymentOf({ job, read }: RegionalJob, version: number): Promise<Deployment | undefined> {

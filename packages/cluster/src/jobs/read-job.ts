@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { promisify } from "node:util";
+import { cannotRead } from "@steppe/runtime/unreadable";
 import { steppeCommand } from "../host/command.ts";
 import type { JobSpec } from "./spec.ts";
 
@@ -65,6 +66,6 @@ export async function readTextFile(file: string): Promise<string> {
     if (bytes.subarray(0, 4).includes(0)) throw new Error("the text is in UTF-16; save it as UTF-8");
     return new TextDecoder().decode(bytes);
   } catch (cause) {
-    throw new Error(`cannot read ${file}: ${(cause as Error).message}`, { cause });
+    throw cannotRead(file, cause);
   }
 }

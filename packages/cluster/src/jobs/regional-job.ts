@@ -7,7 +7,6 @@ import {
   type Routes,
   readText,
   type ServiceRegistration,
-  whyNotRunning,
 } from "@steppe/api-client";
 import { apiAt } from "../http/api.ts";
 import { onAnyServer, readRegion } from "./servers.ts";
@@ -25,15 +24,6 @@ export interface RegionalJob {
   readonly allocations: readonly AllocListStub[];
   /** Reads a route with the job's ID. */
   read<R extends Route>(route: R): Promise<Routes[R]>;
-}
-
-export interface Diagnosis {
-  /** One line each. */
-  readonly reasons: readonly string[];
-  /** The scheduler found no place for some allocations. */
-  readonly isUnplaced: boolean;
-  /** Waiting longer is unlikely to help. */
-  readonly isStuck: boolean;
 }
 
 export async function readRegionalJob(target: JobTarget, spec: JobSpec, region: string): Promise<RegionalJob> {
@@ -64,20 +54,13 @@ export function wantedCount({ Type, TaskGroups }: Job, placed: readonly AllocLis
   return (TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
 }
 
-/** `pending` are the allocations that may still come up. */
-export async function diagnose(
-  { target, region, job, allocations, read }: RegionalJob,
+/** Whether waiting longer is unlikely to help. `pending` are the allocations that may still come up. */
+export function isStuck(
   pending: readonly AllocListStub[],
   failed: readonly AllocListStub[],
-): Promise<Diagnosis> {
-  const found = whyNotRunning({ job, allocations, evaluations: await read("GET /v1/job/{id}/evaluations") });
-  const isUnplaced = found.some(({ kind }) => kind === "unplaced");
-  const isStuck = pending.length === 0 && (isUnplaced || failed.length > 0) && failed.every(hasFailedPermanently);
-  // The allocations of a job usually fail for one reason.
-  const [first] = [...failed, ...pending];
-  const output = first === undefined ? [] : await errorOutput(target, region, first);
-  const lines = found.length > 0 ? found.map(({ text }) => text) : new Set(pending.flatMap(lastEvents));
-  return { reasons: [...lines, ...output], isUnplaced, isStuck };
+  isUnplaced: boolean,
+): boolean {
+  return pending.length === 0 && (isUnplaced || failed.length > 0) && failed.every(hasFailedPermanently);
 }
 
 /** Names a running allocation that has a service in Steppe's registry, but no registration yet. */
@@ -104,14 +87,6 @@ export function leaseObstacle({ Singleton, Regions }: JobRegions): string | unde
   return lacking && `${lacking.Region} does not have it`;
 }
 
-/** What the tasks that have yet to start are doing, such as downloading an image. */
-function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
-  return Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
-    const last = State === "pending" ? Events?.at(-1) : undefined;
-    return last ? `task "${task}" of group "${TaskGroup}" is pending: ${last.Type}: ${last.DisplayMessage}` : [];
-  });
-}
-
 /** Services are rescheduled forever, so an allocation also counts if it never started or is itself a replacement. */
 function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
   const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
@@ -120,8 +95,15 @@ function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }:
   return !FollowupEvalID || !hasStarted || Boolean(RescheduleTracker?.Events?.length);
 }
 
-/** The end of the standard error of each task that has exited with an error, which often is the only explanation. */
-async function errorOutput(target: JobTarget, region: string, allocation: AllocListStub): Promise<string[]> {
+/**
+ * The end of the standard error of each task that has exited with an error, which often is the only explanation. It is
+ * read from the first allocation only, because those of a job usually fail for one reason.
+ */
+export async function errorOutput(
+  { target, region }: RegionalJob,
+  [allocation]: readonly AllocListStub[],
+): Promise<string[]> {
+  if (allocation === undefined) return [];
   const tails = Object.entries(allocation.TaskStates ?? {})
     .filter(([, { Events }]) => Events?.some(({ Type, ExitCode }) => Type === "Terminated" && ExitCode !== 0))
     .map(async ([task]) => {

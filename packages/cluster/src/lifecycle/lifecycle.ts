@@ -22,12 +22,6 @@ const START_TIMEOUT_MS = 300_000;
 /** A server that is cut off would wait in vain to hand over. */
 const SUSPEND_GRACE_MS = 3_000;
 
-/** Options of `close`. */
-export interface CloseOptions {
-  /** With false, the logs are not saved, as for a test that has passed. Default: true. */
-  readonly keepLogs?: boolean | undefined;
-}
-
 /**
  * The members of a cluster that concern its regions, its processes and their lifetime. `R` is `Region`, and `P` is
  * `ClusterProcess` or `ContainerProcess`.
@@ -137,8 +131,14 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
    * Stops all processes and tasks, saves the logs to `logFolder`, and deletes the data, with any containers and volumes.
    * If Docker fails, it rejects and keeps the directory.
    */
-  close(options?: CloseOptions): Promise<void> {
-    this.#ended ??= this.#inOrder(() => this.#erase(options?.keepLogs !== false && !this.#home.isDaemonized));
+  close(): Promise<void> {
+    this.#ended ??= this.#inOrder(() => this.#erase(!this.#home.isDaemonized));
+    return this.#ended;
+  }
+
+  /** @internal Not a parameter of `close`, because test runners pass a callback to a hook that has one. */
+  closeWithoutLogs(): Promise<void> {
+    this.#ended ??= this.#inOrder(() => this.#erase(false));
     return this.#ended;
   }
 
