@@ -35,7 +35,9 @@ async function runScript(code: string): Promise<{ status: number | null; stderr:
 }
 
 test("addresses stay through a restart and a crash, also advertised ones; with ACL by config, jobs run or say why not", async () => {
-  await using cluster = await Cluster.start({ ...SMALL, logFolder, config: () => ({ acl: { enabled: true } }) });
+  const options = { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" };
+  const config = () => ({ acl: { enabled: true }, client: { options } });
+  await using cluster = await Cluster.start({ ...SMALL, logFolder, config });
   const us = cluster.region("us");
   cluster.token = (await us.request<{ SecretID: string }>("PUT", "/v1/acl/bootstrap")).body.SecretID;
   const before = cluster.parts.map(({ http }) => http);
