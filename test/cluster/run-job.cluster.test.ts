@@ -135,6 +135,9 @@ describe("in three regions with access control", SLOW, () => {
 
   const failures: [name: string, job: object | string, expected: RegExp, options?: RunJobOptions][] = [
     ["a missing file", "none.hcl", /^cannot read none.hcl/],
+    ["a URL as a string", "file:///no%20such.hcl", /^cannot read \/no such.hcl/],
+    ["no job", undefined as never, /^the job must be a path, a URL or an object, got undefined$/],
+    ["one variable file", WEB, /^varFiles must be an array/, { varFiles: "a.hcl" as never }],
     ["an unknown variable", WEB, /wrods/, { vars: { words: [], wrods: [] } }],
     ["variables for JSON", mockTaskJob("json"), /has no variables/, { vars: { a: 1 } }],
     ["an unknown option", WEB, /^unknown option timeout: expected/, { timeout: 1 } as RunJobOptions],

@@ -23,5 +23,5 @@ describe("examples/testing/image", { tags: ["slow"] }, async () => {
     const context = join(ROOT, "examples/testing/image");
     execFileSync("docker", ["build", "--quiet", "--build-arg=BASE=shop-base:dev", "--tag=shop:dev", context]);
   });
-  await import("../../examples/testing/image/partition.test.ts");
+  await import("../../examples/testing/image/partition.test.mts");
 });

@@ -58,10 +58,11 @@ test("the vitest fixture closes each cluster, and keeps and names only a failed 
 
   const [{ assertionResults }] = JSON.parse(readFileSync(join(project, "out.json"), "utf8")).testResults;
   expect(assertionResults, stderr).toMatchObject(
-    ["passed", "failed", "failed", "passed"].map((status) => ({ status })),
+    ["passed", "failed", "failed", "failed", "passed"].map((status) => ({ status })),
   );
-  const [logs = "", ...others] = globSync(join(project, "logs/*"));
-  expect(others).toEqual([]);
+  const [logs = "", ...others] = globSync(join(project, "logs/*")).sort();
+  expect(others).toHaveLength(1);
+  expect(stripVTControlCharacters(stderr)).toMatch(/timed out.*\njob wait is not healthy yet:\n.*cannot start yet/s);
   expect(stripVTControlCharacters(stderr)).toContain(
     `to have a length of 2 but got 1\nThe cluster's logs are in ${logs}\n`,
   );

@@ -34,9 +34,7 @@ test("the types work with those of testcontainers", async () => {
 });
 
 test("the examples for vitest compile", async () => {
-  await machine.offline(
-    `${TSC} --skipLibCheck {failover,retry}.test.ts node_modules/steppe/examples/testing/image/*.ts`,
-  );
+  await machine.offline(`${TSC} {failover,retry}.test.ts node_modules/steppe/examples/testing/image/*.mts`);
 });
 
 test("without testcontainers and vitest the library loads, and SteppeContainer says how to install it", async () => {

@@ -1,4 +1,4 @@
-// Runs in a user's project, where build.cluster.test.ts expects two of these tests to fail.
+// Runs in a user's project, where build.cluster.test.ts expects three of these tests to fail.
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Cluster } from "steppe/testing";
@@ -13,6 +13,11 @@ test("passes", { timeout: 120_000 }, ({ cluster }) => expect(cluster.regions).to
 test("fails", { timeout: 120_000 }, async ({ cluster }) => {
   await cluster.run({ ID: "greet", Type: "batch", TaskGroups: [{ Name: "greet", Tasks: [task] }] });
   expect(cluster.regions).toHaveLength(2);
+});
+
+test("times out while a job waits", { timeout: 30_000 }, async ({ cluster }) => {
+  const Templates = [{ DestPath: "local/key", EmbeddedTmpl: '{{ with nomadVar "nomad/jobs/wait" }}{{ end }}' }];
+  await cluster.run({ ID: "wait", TaskGroups: [{ Name: "wait", Tasks: [{ ...task, Templates }] }] });
 });
 
 test("times out while the cluster starts", { timeout: 100 }, ({ cluster }) => expect(cluster.regions).toHaveLength(1));

@@ -12,7 +12,7 @@ import {
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
 import { processesInState, processesNamed, processesTargeted } from "./faults/targets.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
-import { type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
+import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
 import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
 import { runningAllocations } from "./ledger/allocations.ts";
 import { setDraining } from "./ledger/drain.ts";
@@ -67,6 +67,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   readonly network: NetworkSettings | undefined;
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
+  /** @internal For the error of a test that times out first. */
+  readonly jobWaits: Set<JobWait> = new Set();
   readonly #faults: ActiveFaults;
   readonly #forwards = new PortForwards((host, port) => this.connect(host, port));
   #mayHaveLostToken = false;

@@ -19,10 +19,12 @@ export function clusterTest<C extends BaseCluster, Options extends ClusterOption
       if (signal.aborted) return await cluster.close();
       await use(cluster);
       if (task.result?.state !== "fail") return await cluster.closeWithoutLogs();
+      const notes = [...cluster.jobWaits].map(({ status }) => status);
       await cluster.close();
+      if (cluster.logFolder) notes.push(`The cluster's logs are in ${cluster.logFolder}`);
       // The summary at the end of a run repeats the errors, but not what the tests printed.
       const error = task.result.errors?.at(-1);
-      if (error && cluster.logFolder) error.message += `\nThe cluster's logs are in ${cluster.logFolder}`;
+      if (error) error.message = [error.message, ...notes].join("\n");
     },
   }) as unknown as TestAPI<{ cluster: C }>;
 }

@@ -1,5 +1,10 @@
+import { didYouMean } from "@steppe/model/did-you-mean";
+
 /** For callers without types: a misspelled option would silently do nothing. */
 export function rejectUnknownOptions(options: object, known: readonly string[]): void {
+  if (typeof options !== "object" || options === null)
+    throw new Error(`the options must be an object with any of ${known.join(", ")}`);
   const unknown = Object.keys(options).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new Error(`unknown option ${unknown}: expected one of ${known.join(", ")}`);
+  if (unknown !== undefined)
+    throw new Error(`unknown option ${unknown}: expected one of ${known.join(", ")}${didYouMean(unknown, known)}`);
 }

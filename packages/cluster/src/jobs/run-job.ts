@@ -1,7 +1,9 @@
 // `cluster.run`: submits a job, and waits until it is healthy.
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { inspect } from "node:util";
 import { formatDuration } from "../duration.ts";
+import { isBlock } from "../topology/agent-config.ts";
 import { findObstacles, type Obstacle } from "./health.ts";
 import { rejectUnknownOptions } from "./known-options.ts";
 import { readJob } from "./read-job.ts";
@@ -40,11 +42,18 @@ export interface RunJobResult {
   readonly warnings: string;
 }
 
+/** A call of `run` that is still waiting. */
+export interface JobWait {
+  /** What it waits for, as of its last look. */
+  status: string;
+}
+
 interface Host extends JobTarget {
   readonly regions: readonly { readonly name: string }[];
   readonly containers: { readonly dockerJobs?: boolean | undefined } | undefined;
   readonly network: object | undefined;
   readonly hasEnded: boolean;
+  readonly jobWaits: Set<JobWait>;
   region(name: string): unknown;
   refresh(): Promise<void>;
 }
@@ -55,10 +64,15 @@ export async function runJob(
   options: RunJobOptions,
 ): Promise<RunJobResult> {
   rejectUnknownOptions(options, ["vars", "varFiles", "region", "timeoutMs", "signal"]);
-  const { timeoutMs = TIMEOUT_MS, signal } = options;
+  const { timeoutMs = TIMEOUT_MS, signal, vars = {}, varFiles = [] } = options;
+  if (!source || !["string", "object"].includes(typeof source))
+    throw new Error(`the job must be a path, a URL or an object, got ${inspect(source)}`);
+  if (!isBlock(vars)) throw new Error(`vars must be an object, got ${inspect(vars)}`);
+  if (!Array.isArray(varFiles)) throw new Error(`varFiles must be an array of paths, got ${inspect(varFiles)}`);
   if (typeof timeoutMs !== "number" || !(timeoutMs > 0))
-    throw new Error(`timeoutMs must be a number above 0, got ${JSON.stringify(timeoutMs)}`);
-  const job = await readJob(source instanceof URL ? fileURLToPath(source) : source, options);
+    throw new Error(`timeoutMs must be a number above 0, got ${inspect(timeoutMs)}`);
+  const isUrl = source instanceof URL || (typeof source === "string" && source.startsWith("file://"));
+  const job = await readJob(isUrl ? fileURLToPath(source) : source, options);
   const regions = regionsOf(
     job,
     cluster.regions.map(({ name }) => name),
@@ -101,22 +115,29 @@ async function untilHealthy(
   /** By region. A task in a crash loop shows no reason while it runs, and a rollback takes the failed ones away. */
   const lastReasons = new Map<string, readonly string[]>();
   let phase = { state: "", since: begun };
-  for (;;) {
-    const obstacles = await find();
-    signal?.throwIfAborted();
-    if (cluster.hasEnded) throw new Error(`the cluster was closed before job ${job.ID} was healthy`);
-    const now = performance.now();
-    const state = obstacles.length === 0 ? "healthy" : obstacles.some((it) => it.isFinal) ? "failed" : "pending";
-    if (state !== phase.state) phase = { state, since: now };
-    if (state === "healthy" && now - phase.since >= stableMs) return;
-    if (state === "failed" && now - phase.since >= PATIENCE_MS)
-      throw new Error(`job ${job.ID} has failed:${listed(obstacles, lastReasons)}`);
-    if (state !== "healthy" && now - begun >= timeoutMs)
-      throw new Error(
-        `job ${job.ID} is not healthy after ${formatDuration(timeoutMs)}:${listed(obstacles, lastReasons)}`,
-      );
-    for (const { region, reasons } of obstacles) if (reasons?.length) lastReasons.set(region, reasons);
-    await sleep(POLL_MS);
+  const wait: JobWait = { status: `job ${job.ID} is not healthy yet` };
+  cluster.jobWaits.add(wait);
+  try {
+    for (;;) {
+      const obstacles = await find();
+      signal?.throwIfAborted();
+      if (cluster.hasEnded) throw new Error(`the cluster was closed before job ${job.ID} was healthy`);
+      const now = performance.now();
+      const state = obstacles.length === 0 ? "healthy" : obstacles.some((it) => it.isFinal) ? "failed" : "pending";
+      if (state !== phase.state) phase = { state, since: now };
+      if (state === "healthy" && now - phase.since >= stableMs) return;
+      if (state === "failed" && now - phase.since >= PATIENCE_MS)
+        throw new Error(`job ${job.ID} has failed:${listed(obstacles, lastReasons)}`);
+      if (state !== "healthy" && now - begun >= timeoutMs)
+        throw new Error(
+          `job ${job.ID} is not healthy after ${formatDuration(timeoutMs)}:${listed(obstacles, lastReasons)}`,
+        );
+      for (const { region, reasons } of obstacles) if (reasons?.length) lastReasons.set(region, reasons);
+      wait.status = `job ${job.ID} is not healthy yet${obstacles.length > 0 ? ":" : ""}${listed(obstacles, lastReasons)}`;
+      await sleep(POLL_MS);
+    }
+  } finally {
+    cluster.jobWaits.delete(wait);
   }
 }
 
