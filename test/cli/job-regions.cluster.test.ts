@@ -75,7 +75,9 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
   test("each region's reason for not running a job is shown, and a mistyped region is corrected", async () => {
     const group = { RestartPolicy: { Attempts: 0, Mode: "fail" }, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
     const config = { start_error: "no such program" };
-    await call("PUT", at("us", "jobs"), { Job: mockTaskJob("broken", { config, group, job: inRegions("eu", "ap") }) });
+    // By default, the failure in eu would end the deployment in ap too.
+    const job = { Multiregion: { ...inRegions("eu", "ap").Multiregion, Strategy: { OnFailure: "fail_local" } } };
+    await call("PUT", at("us", "jobs"), { Job: mockTaskJob("broken", { config, group, job }) });
     await untilView("job/broken/allocations?region=eu", (all) => all[0]?.ClientStatus === "failed");
     await untilView("job/broken/regions", (it) => it.Regions[1].Blocked);
     for (const region of ["eu", "us"]) {

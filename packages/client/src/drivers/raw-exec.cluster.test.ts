@@ -132,7 +132,10 @@ test("raw_exec: in another directory, without some variables, and the first to g
 
 test("raw_exec: an option that it does not have is refused for good", async () => {
   const given = { ...context("/bin/true"), config: { command: "/bin/true", workdir: "/" } };
-  await expect(start(given)).rejects.toMatchObject({ message: 'config has no option "workdir"', recoverable: false });
+  await expect(start(given)).rejects.toMatchObject({
+    message: 'config has no option "workdir"; did you mean "work_dir"?',
+    recoverable: false,
+  });
 });
 
 test("raw_exec: as another user", { tags: ["system"] }, async () => {
