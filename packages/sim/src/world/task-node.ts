@@ -93,6 +93,8 @@ export class TaskNode extends ReportingNode {
       for (const id of tell) tasks.get(id)?.tellAgain();
       isConfirmed = true;
     };
+    // The servers hear the node again before it can tell them which tasks died with it.
+    for (const task of tasks.values()) task.note(world.kernel.nowMs, true, false);
     listen(received);
     // A task that waited for its node is dated by that node's clock alone, which may be behind.
     const lookOlderUntilMs = world.options.skewMs > TICK_MS ? world.kernel.nowMs + FIRST_STARTS_MS : 0;

@@ -5,7 +5,8 @@ import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 /** One bad link or a short cut moves nothing. */
 export function* takeover(history: History): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
-  const isDown = (it: Facts) => history.isLost(it) || (movesUnhealthy && (it.healthy < it.own || !it.isIntact));
+  const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
+  const isDown = (it: Facts) => history.isLost(it) || (movesUnhealthy && isShort(it));
   for (const [before, { name, covers, placed }] of history.steps) {
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
