@@ -99,6 +99,22 @@ test.each([
   expect(cluster.faults).toEqual([]);
 });
 
+// A browser sends a text body to any origin without asking first, so the server itself has to refuse it.
+test.each([
+  ["another site", { origin: "https://other.test" }],
+  ["a site whose name starts like ours", { origin: "http://localhost.other.test" }],
+  ["a file or a sandboxed frame", { origin: "null" }],
+  ["a site whose name resolves to this machine", { host: `other.test:${new URL(server.url).port}` }],
+])("a page of %s cannot inject a fault, as text or as JSON", async (_, sender) => {
+  const headers = { ...sender, "content-type": "text/plain" };
+  for (const body of ["api-refuse us", '{"kind": "api-refuse", "target": "us"}']) {
+    const response = await request("POST", `${server.url}/v1/operations?observe=false`, body, { headers });
+
+    expect([response.status, response.headers["access-control-allow-origin"]]).toEqual([403, undefined]);
+  }
+  expect(cluster.faults).toEqual([]);
+});
+
 test("every route of the document responds as it says", async () => {
   const requests = [
     ["POST", "/v1/operations?check=true", "crash us"],
