@@ -5,9 +5,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { follow, readPage } from "./page.ts";
-import { Terminal } from "./terminal.ts";
+import { ROOT, Terminal } from "./terminal.ts";
 
 const LONG = { timeout: 480_000 };
+/** Shared, because Go takes about a minute to compile its standard library. */
+const GO = { GOCACHE: join(ROOT, ".cache/go-build") };
 const WORKFLOW = "examples/github-actions/failover.yml";
 const LANGUAGES = [
   { command: "pytest -q", file: "test_failover.py" },
@@ -20,14 +22,14 @@ interface Workflow {
 }
 
 async function inExample(file: string, edit: (text: string) => string): Promise<Terminal> {
-  const terminal = await Terminal.open();
+  const terminal = await Terminal.open(GO);
   await terminal.run("cp -R node_modules/steppe/examples/languages shop && cd shop");
   terminal.save(`shop/${file}`, edit(readPage(`examples/languages/${file}`)));
   return terminal;
 }
 
 test("docs/testing/ci.md", LONG, async () => {
-  await follow(readPage("docs/testing/ci.md"), await Terminal.open());
+  await follow(readPage("docs/testing/ci.md"), await Terminal.open(GO));
 });
 
 test.each(LANGUAGES)("$command passes under a partition, with access control", LONG, async ({ command, file }) => {
