@@ -1,5 +1,3 @@
-variable "dir" {}
-
 # Its first run fails, and its second goes on.
 job "crashing" {
   group "app" {
@@ -10,7 +8,7 @@ job "crashing" {
       driver = "raw_exec"
       config {
         command = "/bin/sh"
-        args    = ["-c", "cd ${var.dir}; mkdir crashed && exit 3; touch restarted; exec sleep 600"]
+        args    = ["-c", "mkdir local/crashed && exit 3; exec sleep 600"]
       }
     }
   }
