@@ -12,10 +12,16 @@ const REGIONS = ["us", "eu", "ap"];
 
 async function check(page: Page, text: string | RegExp): Promise<void> {
   await page.getByText(text).filter({ visible: true }).first().waitFor();
-  expect.soft(await seriousViolations(page), page.url()).toEqual([]);
+  for (const width of [390, 1360]) {
+    await page.setViewportSize({ width, height: 900 });
+    expect.soft(await seriousViolations(page), `${page.url()} at ${width} px`).toEqual([]);
+  }
 }
 
-test("no page has a serious violation, in light or dark", { tags: ["slow"], timeout: 600_000 }, async () => {
+test("no page has a serious violation, in light or dark, wide or narrow", {
+  tags: ["slow"],
+  timeout: 900_000,
+}, async () => {
   await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
   const eu = stage.cluster.region("eu");
   await fill(eu);

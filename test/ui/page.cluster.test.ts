@@ -121,7 +121,7 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
-  await page.getByRole("row", { name: /^hello eu unknown 0\s?\/3/ }).waitFor();
+  await page.getByRole("row", { name: /^hello eu unknown \?\s?\/3/ }).waitFor();
   await page.getByRole("link", { name: "Regions" }).click();
   await page.getByRole("button", { name: "Heal all links" }).click();
   await eu.getByText("reachable", { exact: true }).waitFor({ timeout: 60_000 });
@@ -173,6 +173,12 @@ test("a job is degraded, taken over and failed back, and a page opened after the
   await late.getByRole("combobox", { name: "Region" }).selectOption("eu");
   await card(late, "Allocations in all regions").getByRole("cell", { name: "unknown" }).waitFor();
   await late.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
+  await late.getByRole("link", { name: "definition" }).click();
+  await late.getByRole("button", { name: "Plan", exact: true }).click();
+  await late.getByRole("button", { name: "Run in eu and us" }).waitFor();
+  expect(await late.getByRole("status", { name: "Plan for shop" }).textContent()).toMatch(
+    /In eu\s*Not planned: The region is unreachable.\s*In us\s*All allocations can be placed.\s*Changes in us/,
+  );
   await late.getByRole("link", { name: "Regions" }).click();
   await card(late, "Region eu")
     .getByText(/Last known state, from \d/)
@@ -305,7 +311,7 @@ test("a job's row and page say why it is not running", async () => {
   await page.getByRole("row", { name: failure }).waitFor();
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "why-fails" }).click();
-  await card(page, "Why it is not running").getByText(failure).waitFor();
+  await card(page, "What is not running, and why").getByText(failure).waitFor();
   await page.close();
 });
 
@@ -323,7 +329,9 @@ test("a service's page says which instances pass their checks", async () => {
   await page.close();
 });
 
-test("the links that Nomad's CLI prints lead to their subjects, though they name no region", async () => {
+test("the links that Nomad's CLI prints lead to their subjects, though they name no region", {
+  tags: ["slow"],
+}, async () => {
   const eu = stage.cluster.region("eu");
   await eu.request("PUT", "/v1/var/a/b", { Path: "a/b", Items: { key: "value" } });
   await eu.request("PUT", "/v1/jobs", { Job: mockTaskJob("report", { type: "batch", job: { ParameterizedJob: {} } }) });

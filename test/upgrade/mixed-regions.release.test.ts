@@ -177,6 +177,11 @@ test("all raise the log version once the last old region is upgraded, and still 
 
   await agents.get("fresh")?.kill();
   await untilSpread("fresh");
+  // Of the failovers before the raise, nothing was stored.
+  const { FailoverHistory } = await api(site.http("upgraded"), "job/new-and-old-1/regions");
+  expect(FailoverHistory.filter((it: Json) => it.Region === "fresh")).toMatchObject([
+    { TakenOverBy: ["old-1", "upgraded"], EndTime: 0 },
+  ]);
 });
 
 test("a singleton is rejected for a region of older node agents, and not placed on one beside a newer agent", async () => {

@@ -4,28 +4,31 @@ import { liveRegions } from "./multiregion.ts";
 export const ACTIVE_DEPLOYMENT = ["initializing", "pending", "running", "paused", "blocked", "unblocking"];
 
 /** How a job is, in one word: what its status `running` does not tell. */
-export function healthOf({
-  Type,
-  Status,
-  Stop,
-  Allocs,
-  GroupCountSum,
-  LatestDeployment,
-  ChildStatuses,
-}: JobStatus): string {
+export function healthOf(job: JobStatus): string {
+  const { Type, Status, Stop, Version, GroupCountSum, LatestDeployment, ChildStatuses } = job;
   if (Stop) return "stopped";
   if (ChildStatuses !== null) return Status === "dead" ? "stopped" : "waiting";
-  const allocations = Allocs ?? [];
-  const ofVersion = allocations.filter(({ ClientStatus }) => ClientStatus === "running").length;
   if (LatestDeployment?.IsActive) return "deploying";
-  if (Type === "batch" || Type === "sysbatch") {
+  const isBatch = Type === "batch" || Type === "sysbatch";
+  const allocations = (job.Allocs ?? []).filter(({ JobVersion }) => !isBatch || JobVersion === Version);
+  /** A system job has one instance of each group on a node, however many allocations that took. */
+  const count = (...statuses: string[]) => {
+    const found = allocations.filter(({ ClientStatus }) => statuses.includes(ClientStatus));
+    return Type.startsWith("sys") ? new Set(found.map((it) => `${it.NodeID} ${it.Group}`)).size : found.length;
+  };
+  if (isBatch) {
     if (Status !== "dead") return Status;
-    return allocations.some(({ ClientStatus }) => ClientStatus === "failed") ? "failed" : "complete";
+    const wanted = Type === "batch" ? GroupCountSum : count("complete", "failed", "lost");
+    return count("failed", "lost") > 0 && count("complete") < wanted ? "failed" : "complete";
   }
   if (Status === "pending") return "pending";
-  if (ofVersion === 0 && GroupCountSum > 0) return allocations.length === 0 ? "pending" : "failed";
-  const wanted = Type === "system" ? 0 : GroupCountSum;
-  return ofVersion < wanted ? "degraded" : "healthy";
+  if (count("running") === 0 && GroupCountSum > 0) {
+    if (count("pending") > 0) return "pending";
+    if (count("unknown") > 0) return "unknown";
+    return count("failed") > 0 ? "failed" : "pending";
+  }
+  const wanted = Type === "system" ? count("running", "pending", "failed") : GroupCountSum;
+  return count("running") < wanted ? "degraded" : "healthy";
 }
 
 /** The health of a multiregion job. `status` is that of any one of its regions. */

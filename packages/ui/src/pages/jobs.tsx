@@ -131,7 +131,7 @@ function JobRow({ row, preferred }: { readonly row: Row; readonly preferred: str
         ) : (
           <AllocationBar
             counts={countBy(Allocs ?? [], ({ ClientStatus }) => statusIn(region, ClientStatus))}
-            wanted={GroupCountSum}
+            wanted={status.Stop ? 0 : GroupCountSum}
           />
         )}
       </td>

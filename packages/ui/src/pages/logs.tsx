@@ -64,7 +64,7 @@ export function JobLogs({ name }: { readonly name: JobName }) {
   };
   return (
     <>
-      <Problem of={loaded} what="the allocations" />
+      <Problem of={loaded} what="the logs" />
       {loaded.value && all.length === 0 && <p class="faint">This job has no running allocations.</p>}
       {all.length > 1 && (
         <fieldset class="buttons">

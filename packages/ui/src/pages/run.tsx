@@ -1,9 +1,11 @@
 // A job file with its variables: planned first, then run.
 
 import { useSignal } from "@preact/signals";
-import { ApiError, type Job, type JobPlan } from "@steppe/api-client";
+import { ApiError, type Job } from "@steppe/api-client";
+import { useEffect } from "preact/hooks";
 import { address, go, type JobName } from "../address.ts";
 import { submissionOf } from "../api/job.ts";
+import { type Plans, planEverywhere, type RegionalPlan } from "../api/plan.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { listed } from "../listed.ts";
@@ -73,11 +75,10 @@ export function Definition({ name, version, job }: DefinitionProps) {
   return <JobFile key={version} region={name.region} {...loaded.value} />;
 }
 
-interface Planned {
+interface Planned extends Plans {
   readonly job: Job;
   readonly source: string;
   readonly variables: string;
-  readonly plan: JobPlan;
 }
 
 interface JobFileProps {
@@ -90,6 +91,10 @@ function JobFile({ region, source, variables }: JobFileProps) {
   const text = useSignal({ source, variables });
   const planned = useSignal<Planned | undefined>(undefined);
   const failure = useSignal<Error | undefined>(undefined);
+  // A plan is also of the region that was chosen then.
+  useEffect(() => {
+    planned.value = undefined;
+  }, [region]);
   const change = (changes: Partial<{ source: string; variables: string }>) => {
     text.value = { ...text.value, ...changes };
     // A plan is of the text that was planned.
@@ -129,8 +134,8 @@ function JobFile({ region, source, variables }: JobFileProps) {
             Plan
           </Action>
           {planned.value && (
-            <Action tone="main" run={() => run(region, planned.value as Planned)}>
-              Run in {listed(regionsOf(planned.value.job, region))}
+            <Action tone="main" run={() => run(planned.value as Planned)}>
+              Run in {listed(planned.value.all.map((it) => it.region))}
             </Action>
           )}
         </p>
@@ -145,27 +150,33 @@ function JobFile({ region, source, variables }: JobFileProps) {
   );
 }
 
-function Plan({ planned: { job, plan } }: { readonly planned: Planned }) {
-  const { Diff: diff, FailedTGAllocs, Warnings } = plan;
+function Plan({ planned: { job, region, plan, all } }: { readonly planned: Planned }) {
+  const { Diff: diff, Warnings } = plan;
   return (
     <section class="card" aria-labelledby="plan" role="status">
       <h2 id="plan">Plan for {job.ID}</h2>
       {Warnings !== "" && <pre class="warn">{Warnings}</pre>}
-      {FailedTGAllocs && Object.keys(FailedTGAllocs).length > 0 ? (
-        <Waiting failures={FailedTGAllocs} />
-      ) : (
-        <p class="good">All allocations can be placed.</p>
-      )}
+      {all.map((it) => (
+        <div key={it.region}>
+          {all.length > 1 && <h3>In {it.region}</h3>}
+          <Placement plan={it.plan} />
+        </div>
+      ))}
+      {diff && all.length > 1 && <h3>Changes in {region}</h3>}
       {diff && <Diff diff={diff} />}
     </section>
   );
 }
 
+function Placement({ plan }: Pick<RegionalPlan, "plan">) {
+  if (plan instanceof Error) return <p class="warn">Not planned: {reasonOf(plan)}</p>;
+  if (Object.keys(plan.FailedTGAllocs ?? {}).length > 0) return <Waiting failures={plan.FailedTGAllocs} />;
+  return <p class="good">All allocations can be placed.</p>;
+}
+
 async function planOf(region: string, source: string, variables: string): Promise<Planned> {
   const job = await jobOf(region, source, variables);
-  const target = { region, query: { namespace: job.Namespace || "default" } };
-  const plan = await api.call("PUT /v1/job/{id}/plan", { ...target, id: job.ID, body: { Job: job, Diff: true } });
-  return { job, source, variables, plan };
+  return { job, source, variables, ...(await planEverywhere(job, region)) };
 }
 
 /** JSON as the API has jobs is taken as it is; all else is for the server to read. */
@@ -187,17 +198,11 @@ function isApiJson(source: string): boolean {
   }
 }
 
-/** A multiregion job goes to all the regions that it names, whichever one it is sent to. */
-function regionsOf({ Multiregion }: Job, sentTo: string): string[] {
-  return Multiregion?.Regions?.length ? Multiregion.Regions.map(({ Name }) => Name) : [sentTo];
-}
-
 /** Only on top of what was planned: somebody else may have changed the job since. */
-async function run(region: string, { job, source, variables, plan }: Planned): Promise<void> {
+async function run({ job, source, variables, region, plan }: Planned): Promise<void> {
   const namespace = job.Namespace || "default";
   const Submission = { Source: source, Format: isApiJson(source) ? "json" : "hcl2", Variables: variables };
   const body = { Job: job, Submission, EnforceIndex: true, JobModifyIndex: plan.JobModifyIndex };
   await api.call("PUT /v1/jobs", { region, namespace, body });
-  const regions = regionsOf(job, region);
-  go(["jobs", `${job.ID}@${namespace}`], { region: regions.includes(region) ? region : regions[0] });
+  go(["jobs", `${job.ID}@${namespace}`], { region });
 }

@@ -5,7 +5,7 @@ import { isDark, readBody, statusIn } from "../api/read.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { bytesText } from "../bytes.ts";
 import { counted } from "../counted.ts";
-import { toneOf } from "../parts/badge.tsx";
+import { Badge } from "../parts/badge.tsx";
 import { Copied } from "../parts/copied.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { RegionChoice, useRegionNames } from "../parts/region-choice.tsx";
@@ -119,8 +119,7 @@ function NodeBox({ region, node, placed, job }: NodeBoxProps) {
   ];
   return (
     <div class="node">
-      <a href={to(["clients", node.ID], { region })}>{node.Name}</a>{" "}
-      <span class={`dot ${toneOf(status)}`} title={status} />
+      <a href={to(["clients", node.ID], { region })}>{node.Name}</a> {status !== "ready" && <Badge status={status} />}
       {bars.map(({ name, total, of }) => (
         <div
           key={name}

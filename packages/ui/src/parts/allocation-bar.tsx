@@ -34,7 +34,7 @@ export function AllocationBar({
         })}
       </svg>
       <span>
-        {running}
+        {running === 0 && counts.has("unknown") ? "?" : running}
         <span class="faint">/{wanted}</span>
       </span>
       <span class="hidden">{words}</span>

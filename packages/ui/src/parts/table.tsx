@@ -8,7 +8,8 @@ interface TableProps {
 
 export function Table({ heads, children }: TableProps) {
   return (
-    <div class="scroll">
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: on a narrow screen, the keyboard must be able to scroll it
+    <div class="scroll" tabIndex={0}>
       <table>
         <thead>
           <tr>

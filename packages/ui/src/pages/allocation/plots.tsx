@@ -127,7 +127,7 @@ function Plot({ name, unit, seconds, values, limit, colour }: PlotProps) {
         legend: { show: false },
         cursor: { y: false },
         scales: {
-          x: { range: (_plot, min, max) => [min, Math.max(max, min + SHORTEST_S)] },
+          x: { range: ({ data: [seconds] }) => timeSpan(seconds) },
           y: { range: (_plot, _min, max) => [0, Math.max(max, limit, 1) * 1.1] },
         },
         axes: [
@@ -166,6 +166,12 @@ function Plot({ name, unit, seconds, values, limit, colour }: PlotProps) {
       <div ref={place} class="plot" aria-hidden="true" />
     </figure>
   );
+}
+
+/** From the samples, because uPlot's own range around a single one is 1,000 days long. */
+function timeSpan(seconds: ArrayLike<number>): [number, number] {
+  const [first = 0, last = 0] = [seconds[0], seconds[seconds.length - 1]];
+  return [first, Math.max(last, first + SHORTEST_S)];
 }
 
 function clock(second: number): string {

@@ -16,7 +16,8 @@ export function onlyIn(regions: readonly string[], run: (region: string) => Prom
 /** The question before a global write, which the servers deliver to an unreachable region when they can. */
 export function globalQuestion(what: string, { Regions }: JobRegions): string {
   const away = namesOf((Regions ?? []).filter(({ Contact }) => Contact === "unreachable"));
-  return away.length === 0 ? `${what}?` : `${what}? A change for all regions reaches ${listed(away)} once reachable.`;
+  if (away.length === 0) return `${what}?`;
+  return `${what}? "In all regions" reaches ${listed(away)} when ${away.length === 1 ? "it returns" : "they return"}.`;
 }
 
 /** The properties of an action on something of the page's region that the API can also apply to all regions. */

@@ -14,7 +14,7 @@ export function Reasons({ reasons, withRegions }: ReasonsProps) {
   return (
     <section class="card" aria-labelledby="reasons">
       <h2 id="reasons">
-        {reasons.every(({ kind }) => kind === "restarted") ? "Recent failures" : "Why it is not running"}
+        {reasons.every(({ kind }) => kind === "restarted") ? "Recent failures" : "What is not running, and why"}
       </h2>
       <ul class="notes">
         {reasons.map((reason) => (

@@ -4,7 +4,7 @@ import { isDark, statusIn } from "../../api/read.ts";
 import { api } from "../../api/request.ts";
 import { ACTIVE_DEPLOYMENT } from "../../job-health.ts";
 import { Action } from "../../parts/action.tsx";
-import { Badge } from "../../parts/badge.tsx";
+import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Table } from "../../parts/table.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { hereOrEverywhere } from "./reach.ts";
@@ -29,13 +29,14 @@ export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
       reload();
     };
   const promote = (Global: boolean) => write("promote", { All: true, Global })();
+  const status = statusIn(name.region, Status);
   const where = overall ? ` in ${name.region}` : "";
   const others = overall ? " The job's on_failure decides what the other regions do." : "";
   return (
     <section class="card" aria-labelledby="rollout">
       <div class="title">
         <h2 id="rollout">Deployment of version {JobVersion}</h2>
-        <Badge status={statusIn(name.region, Status)} />
+        <Badge status={status} tone={status === "running" ? "busy" : toneOf(status)} />
         {isActive && (
           <span class="buttons">
             {waits && (
