@@ -80,6 +80,7 @@ test("one fault is undone alone, although it breaks the page's own API", async (
   await field("path").fill("/v1/");
   await click("Apply");
   await notice().getByRole("link", { name: "Open the UI on eu/server-1" }).waitFor();
+  await page.getByRole("region", { name: "Region eu" }).getByText("unknown", { exact: true }).waitFor();
   await click("Undo api-reset us -path /v1/");
   await notice().waitFor({ state: "detached" });
   expect(inEffect()).toEqual(["slow us eu -latency 1ms"]);

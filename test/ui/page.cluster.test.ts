@@ -4,7 +4,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
 import { fewestRunning } from "../kit/fewest-running.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
+import { demoJob, mockTaskJob } from "../kit/jobs.ts";
 import { seriousViolations } from "./accessibility.ts";
 import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
@@ -243,7 +243,9 @@ test("a multiregion job is one row, and is stopped in the regions that the user 
   const row = page.getByRole("row", { name: /^wide us, eu, ap healthy 3\s?\/3/ });
   await row.waitFor();
   expect(await page.getByRole("row").count()).toBe(2);
-  await row.getByRole("link").click();
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.getByRole("dialog").getByRole("searchbox").fill("wide");
+  await page.getByRole("listitem").filter({ hasText: "wide job in ap, eu and us" }).getByRole("link").click();
   const stopped = () => inEachRegion("wide", ({ Stop }) => Stop);
   await confirm(page, "Stop", "Only in eu");
   await health(page, "eu stopped");
@@ -336,14 +338,18 @@ test("the links that Nomad's CLI prints lead to their subjects, though they name
   await eu.request("PUT", "/v1/var/a/b", { Path: "a/b", Items: { key: "value" } });
   await eu.request("PUT", "/v1/jobs", { Job: mockTaskJob("report", { type: "batch", job: { ParameterizedJob: {} } }) });
   const { DispatchedJobID, EvalID } = (await eu.request<Json>("PUT", "/v1/job/report/dispatch", {})).body;
-  const [allocation] = (await eu.request<Json[]>("GET", "/v1/job/hello/allocations")).body;
+  await eu.request("PUT", "/v1/jobs", { Job: demoJob("linked") });
+  const allocation = await until("it runs", async () => {
+    const { body } = await eu.request<Json[]>("GET", "/v1/job/linked/allocations");
+    return body.find(({ ClientStatus }) => ClientStatus === "running");
+  });
   const page = await stage.open("us", "servers");
   await page.getByRole("list", { name: "Servers of eu" }).getByText("eu/server-1").waitFor();
   for (const [link, text] of [
     ["variables/var/a/b@default", "Save in eu"],
     ["variables/path/a/", "a/b"],
     [`jobs/${DispatchedJobID}@default`, "Parent job"],
-    ["jobs/hello/deployments", "Deployment of version 0"],
+    ["jobs/linked/deployments", "Deployment of version 0"],
     [`evaluations?currentEval=${EvalID}`, EvalID.slice(0, 8)],
     [`clients/${allocation.NodeID}`, "Attributes and metadata"],
     [`allocations/${allocation.ID}`, "of 32 MiB"],

@@ -16,6 +16,11 @@ export function homeOf(job: JobRegions, preferred: string): string | undefined {
   return names.includes(preferred) ? preferred : names[0];
 }
 
+/** Whether regions that take over have yet to run all that they want, or a drained one has yet to stop its own. */
+export function isMoving({ Regions }: JobRegions): boolean {
+  return (Regions ?? []).some((it) => (it.TakenOver > 0 && it.Running < it.Wanted) || (it.Draining && it.Running > 0));
+}
+
 /** The regions that now run allocations of the job in place of `region`. */
 export function takersOf(job: JobRegions, region: string): string[] {
   const left = job.Regions?.find(({ Region }) => Region === region);

@@ -73,6 +73,14 @@ test("the regions' records are joined where they overlap, and a failover lasts u
   ]);
 });
 
+test("a region has returned when the first other sees it, unless it is lost again", () => {
+  const returnOf = (...records: [number, number][]) =>
+    joinHistories(records.map(([CoverTime, ReturnTime]) => FailoverRecord.create({ CoverTime, ReturnTime })))[0]
+      ?.ReturnTime;
+  expect([returnOf([10, 50], [11, 20]), returnOf([10, 20], [11, 0])]).toEqual([20, 20]);
+  expect([returnOf([10, 20], [11, 0], [30, 0]), returnOf([10, 20], [11, 41], [30, 40])]).toEqual([0, 40]);
+});
+
 /** The region us, with a job that fails over, at the log version of the release before the history. */
 function region() {
   const ledger = new Ledger();

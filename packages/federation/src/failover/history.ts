@@ -48,7 +48,9 @@ export function joinHistories(records: readonly FailoverRecord[]): FailoverRecor
       continue;
     }
     last.LostTime ||= next.LostTime;
-    last.ReturnTime = Math.max(last.ReturnTime, next.ReturnTime);
+    // The first to see it counts, since another may have been cut off itself. A later cover follows a new loss.
+    const earlier = last.ReturnTime > next.CoverTime ? last.ReturnTime : 0;
+    last.ReturnTime = Math.min(earlier || next.ReturnTime, next.ReturnTime || earlier);
     last.EndTime = last.EndTime && next.EndTime && Math.max(last.EndTime, next.EndTime);
     last.TakenOverBy = [...new Set([...last.TakenOverBy, ...next.TakenOverBy])].sort();
   }

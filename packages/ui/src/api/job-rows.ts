@@ -1,8 +1,7 @@
 // The job list. The API lists a multiregion job once for each region, and here it becomes one row.
-import { ignoreApiError, type JobRegions, type JobStatus, type Query } from "@steppe/api-client";
-import { namesOf } from "../multiregion.ts";
+import type { JobRegions, JobStatus, Query } from "@steppe/api-client";
+import { readMultiregionJobs } from "./multiregion-jobs.ts";
 import { read } from "./read.ts";
-import { quietApi } from "./request.ts";
 
 const PER_PAGE = 25;
 
@@ -30,18 +29,13 @@ export async function readJobRows(
 ): Promise<JobRows> {
   const readPage = (more: Query) =>
     read("GET /v1/jobs/statuses", { region, namespace: "*", query: { ...query, per_page: PER_PAGE, ...more }, signal });
-  let [page, multiregion = []] = await Promise.all([
-    readPage({}),
-    quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }).catch(ignoreApiError),
-  ]);
-  const byName = new Map(multiregion.map((it) => [`${it.Namespace} ${it.ID}`, it]));
+  let [page, multiregionJobOf] = await Promise.all([readPage({}), readMultiregionJobs(signal)]);
   const rows = new Map<string, JobRow>();
   for (;;) {
     for (const status of page.body) {
-      const [name, from] = [`${status.Namespace} ${status.ID}`, status.Region ?? region];
-      // A region that the job does not name may have another job of the same ID.
-      const overall = namesOf(byName.get(name)?.Regions ?? []).includes(from) ? byName.get(name) : undefined;
-      const key = `${overall ? "*" : from} ${name}`;
+      const { Region: from = region, Namespace: namespace, ID: id } = status;
+      const overall = multiregionJobOf({ region: from, namespace, id });
+      const key = `${overall ? "*" : from} ${namespace} ${id}`;
       const isNewer = status.SubmitTime > (rows.get(key)?.status.SubmitTime ?? -1);
       if (isNewer && !earlier.has(key)) rows.set(key, { key, region: from, status, overall });
     }

@@ -1,7 +1,7 @@
 // Reads that fall back to the agent's copy of an unreachable region.
 import { signal } from "@preact/signals";
 import { ApiError, ignoreApiError, type OptionsFor, type Reply, type Route, type Routes } from "@steppe/api-client";
-import { api, EVERYWHERE, quietApi } from "./request.ts";
+import { api, EVERYWHERE, isAgentDown, quietApi } from "./request.ts";
 
 /** The regions that did not answer their last read, each with the Unix milliseconds of its copy, if there is one. */
 export const darkRegions = signal<ReadonlyMap<string, number | undefined>>(new Map());
@@ -10,12 +10,12 @@ export function isDark(region: string): boolean {
   return darkRegions.value.has(region);
 }
 
-/** Statuses that a copy cannot vouch for. */
+/** Statuses that old data cannot vouch for. */
 const LIVE = ["running", "pending", "ready", "initializing", "healthy", "degraded", "deploying"];
 
 /** The status to show for a job, allocation, task or node of a region. */
 export function statusIn(region: string, status: string): string {
-  return isDark(region) && LIVE.includes(status) ? "unknown" : status;
+  return (isDark(region) || isAgentDown.value) && LIVE.includes(status) ? "unknown" : status;
 }
 
 /** The first attempt is not `stale`, so that a page shows its own writes. */

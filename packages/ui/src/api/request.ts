@@ -24,12 +24,20 @@ export function useToken(secret: string): void {
   token.value = secret;
 }
 
-const send: Transport = (request) =>
-  fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } }).catch(
-    (error: unknown) => {
-      throw request.signal?.aborted ? error : new ApiError(0, `The agent at ${location.host} is unreachable.`);
-    },
-  );
+/** Whether the last request got no response from the agent that serves the page. What the page shows is then old. */
+export const isAgentDown = signal(false);
+
+const send: Transport = async (request) => {
+  try {
+    const response = await fetchTransport({ ...request, headers: { ...request.headers, ...tokenHeader(token.value) } });
+    isAgentDown.value = false;
+    return response;
+  } catch (error) {
+    if (request.signal?.aborted) throw error;
+    isAgentDown.value = true;
+    throw new ApiError(0, `The agent at ${location.host} is unreachable.`);
+  }
+};
 
 const sendOrAskForToken: Transport = async (request) => {
   const response = await send(request);

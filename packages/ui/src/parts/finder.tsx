@@ -4,22 +4,27 @@ import { useSignal } from "@preact/signals";
 import type { FuzzyMatches } from "@steppe/api-client";
 import { useEffect, useRef } from "preact/hooks";
 import { to, toJob } from "../address.ts";
+import { type MultiregionLookup, readMultiregionJobs } from "../api/multiregion-jobs.ts";
 import { readBody } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
+import { listed } from "../listed.ts";
+import { homeOf } from "../multiregion.ts";
+import { about } from "../regions.ts";
 import { Copied } from "./copied.tsx";
 import { Problem } from "./problem.tsx";
 import { Search } from "./search.tsx";
 
 interface Match {
+  readonly key: string;
   readonly kind: string;
   readonly name: string;
-  readonly region: string;
+  readonly regions: readonly string[];
   readonly href: string;
 }
 
 const SHOWN = 20;
-/** By the API's search context. */
+/** By the API's search context, those that have a page. */
 const KINDS: ReadonlyMap<string, string> = new Map([
   ["nodes", "node"],
   ["allocs", "allocation"],
@@ -74,7 +79,8 @@ export function Finder() {
 function Matches({ text, onChosen }: { readonly text: string; readonly onChosen: () => void }) {
   const loaded = useLoaded(`find ${text}`, async (signal) => {
     const body = { Text: text, Context: "all", Namespace: "*" };
-    return matchesOf(await readBody("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal }));
+    const found = readBody("POST /v1/search/fuzzy", { region: EVERYWHERE, namespace: "*", body, signal });
+    return matchesOf(...(await Promise.all([found, readMultiregionJobs(signal)])));
   });
   return (
     <>
@@ -82,13 +88,13 @@ function Matches({ text, onChosen }: { readonly text: string; readonly onChosen:
       <Copied />
       {loaded.value?.length === 0 && <p class="faint">No results</p>}
       <ul>
-        {(loaded.value ?? []).slice(0, SHOWN).map(({ kind, name, region, href }) => (
-          <li key={`${kind} ${region} ${href}`}>
+        {(loaded.value ?? []).slice(0, SHOWN).map(({ key, kind, name, regions, href }) => (
+          <li key={key}>
             <a href={href} onClick={onChosen}>
               {name}
             </a>{" "}
             <span class="faint">
-              {kind} in {region}
+              {kind} in {listed(regions)}
             </span>
           </li>
         ))}
@@ -97,30 +103,31 @@ function Matches({ text, onChosen }: { readonly text: string; readonly onChosen:
   );
 }
 
-function matchesOf({ Matches, Regions }: FuzzyMatches): Match[] {
+/** What the regions of a multiregion job have in common is one match. */
+function matchesOf({ Matches, Regions }: FuzzyMatches, multiregionJobOf: MultiregionLookup): Match[] {
   const regions = new Map(Object.entries(Regions));
-  return Object.entries(Matches).flatMap(([context, matches]) =>
+  const all = Object.entries(Matches).flatMap(([context, matches]) =>
     matches.flatMap(({ ID, Scope }, n) => {
-      const region = regions.get(context)?.[n] ?? "";
-      const href = hrefOf(context, ID, Scope ?? [], region);
-      return href === undefined ? [] : [{ kind: KINDS.get(context) ?? context, name: ID, region, href }];
+      const [kind, region = ""] = [KINDS.get(context), regions.get(context)?.[n]];
+      const href = hrefOf(context, ID, Scope ?? [], region, multiregionJobOf);
+      return kind === undefined ? [] : [{ key: JSON.stringify([kind, ID, href]), kind, name: ID, region, href }];
     }),
+  );
+  return [...Map.groupBy(all, ({ key }) => key).values()].flatMap((alike) =>
+    alike.slice(0, 1).map((first) => ({ ...first, regions: [...new Set(alike.map(({ region }) => region))] })),
   );
 }
 
-/** Undefined where there is no page of it. */
-function hrefOf(context: string, id: string, scope: readonly string[], region: string): string | undefined {
-  const [first = "", second = ""] = scope;
-  switch (context) {
-    case "nodes":
-      return to(["clients", first], { region });
-    case "allocs":
-      return to(["allocations", second], { region });
-    case "jobs":
-    case "groups":
-    case "tasks":
-      return toJob({ region, namespace: first, id: second || id });
-    default:
-      return undefined;
-  }
+function hrefOf(
+  context: string,
+  id: string,
+  [first = "", second = ""]: readonly string[],
+  region: string,
+  multiregionJobOf: MultiregionLookup,
+): string {
+  if (context === "nodes") return to(["clients", first], { region });
+  if (context === "allocs") return to(["allocations", second], { region });
+  const name = { region, namespace: first, id: second || id };
+  const overall = multiregionJobOf(name);
+  return toJob({ ...name, region: (overall && homeOf(overall, about.value.Region)) ?? region });
 }

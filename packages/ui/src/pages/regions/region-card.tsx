@@ -6,7 +6,7 @@ import { useLoaded } from "../../api/use-loaded.ts";
 import { counted } from "../../counted.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
-import { about, note, regions, type Seen } from "../../regions.ts";
+import { about, isBehindDeadAgent, note, regions, type Seen } from "../../regions.ts";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
 import { MovedJobs } from "./moved-jobs.tsx";
@@ -31,14 +31,15 @@ export function RegionCard({ name, members, status, jobs, reload }: RegionCardPr
   useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
   const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
   const isDark = failure !== undefined || status?.Reachable === false;
+  const absence = isBehindDeadAgent(name) ? "unknown" : "unreachable";
   return (
-    <section class={`card region ${isDark ? "dark" : ""}`} aria-label={`Region ${name}`}>
+    <section class={`card region ${isDark && absence === "unreachable" ? "dark" : ""}`} aria-label={`Region ${name}`}>
       <header>
         <h2>
           <a href={to(["jobs"], { region: name })}>{name}</a>
         </h2>
         {name === about.value.Region && <span class="faint">serves this UI</span>}
-        {isDark ? <Badge status="unreachable" /> : seen && <Badge status={status?.Status ?? "reachable"} />}
+        {isDark ? <Badge status={absence} /> : seen && <Badge status={status?.Status ?? "reachable"} />}
       </header>
       {isDark && (
         <p class="old" role="status">

@@ -1,5 +1,5 @@
 import { cluster } from "../../api/faults.ts";
-import { regions } from "../../regions.ts";
+import { isBehindDeadAgent, regions } from "../../regions.ts";
 import { conditionsOf } from "./link-conditions.ts";
 
 type Link = "up" | "down" | "unknown";
@@ -48,7 +48,16 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
           </g>
         ))}
         {places.map(({ name, x, y }) => (
-          <g key={name} class={regions.value.get(name)?.failure === undefined ? "place" : "place dark"}>
+          <g
+            key={name}
+            class={
+              isBehindDeadAgent(name)
+                ? "place unknown"
+                : regions.value.get(name)?.failure === undefined
+                  ? "place"
+                  : "place dark"
+            }
+          >
             <circle cx={x} cy={y} r="30" />
             <text x={x} y={y + 5}>
               {name}
