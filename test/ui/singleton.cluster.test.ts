@@ -14,6 +14,8 @@ test("the page hands a singleton over, and follows it through a crash", {
   await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
   await votersAreReady(stage.cluster);
   const Job = mockTaskJob("one", {
+    // The successor learns the reason only if it sees the holder stopping.
+    config: { run_for: "1h", kill_after: "2s" },
     group: { Update: { MinHealthyTime: 1e9 } },
     job: {
       Meta: { steppe_singleton: "true", steppe_failover_after: "15s" },
@@ -48,9 +50,9 @@ test("the page hands a singleton over, and follows it through a crash", {
     .poll(() => card.getByRole("table").last().getByRole("row").allInnerTexts())
     .toEqual([
       expect.stringMatching(/^Acquired/i),
-      expect.stringMatching(/us\s+\d+\s+the lease of region "ap" expired$/),
+      expect.stringMatching(/us\s+\d+\s+the lease of region "ap" expired\s+–$/),
       expect.stringMatching(/ap\s+\d+\s+region "us" released the lease: an operator handed it over/),
-      expect.stringMatching(/us\s+\d+\s+it is the job's first region$/),
+      expect.stringMatching(/us\s+\d+\s+it is the job's first region\s+an operator handed it over to region "ap"$/),
     ]);
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Regions", exact: true }).click();

@@ -67,7 +67,7 @@ test("log entries", () => {
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("9: 14e2b9bce9bb");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("9: 9c926f7ad7b6");
 });
 
 test("snapshot files", async () => {

@@ -126,7 +126,7 @@ test("a singleton's last ten leases are recorded, once the log version is raised
   };
   expect(holdAndEnd(1)).toEqual([]);
   raise(FAILOVER_HISTORY_LOG_VERSION);
-  expect(holdAndEnd(2)).toEqual([{ Holder: "us", Epoch: 2, Time: ledger.now, Reason: "held" }]);
+  expect(holdAndEnd(2)).toEqual([{ Holder: "us", Epoch: 2, Time: ledger.now, Reason: "held", EndReason: "ended" }]);
   for (let epoch = 3; epoch < 12; epoch++) holdAndEnd(epoch);
   expect(holdAndEnd(12).map(({ Epoch }) => Epoch)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
 });

@@ -5,6 +5,7 @@ import {
   type AdmitAllocation,
   DeregisterJob,
   type Job,
+  type LeaseRecord,
   type MissedLaunch,
   type Outcome,
   type SingletonLease,
@@ -47,9 +48,7 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
   const Missed = [...(before?.Missed ?? []), ...command.Missed, ...interrupted].slice(-MISSED_KEPT);
   const Since = same?.Status === Status ? same.Since : step.time;
   const Allocations = same?.Allocations ?? [];
-  const isAcquired = !same && Ballot && Status === "held" && state.logVersion >= FAILOVER_HISTORY_LOG_VERSION;
-  const acquired = isAcquired ? [{ Holder: Ballot.Holder, Epoch: Ballot.Epoch, Time: step.time, Reason }] : [];
-  const History = [...(before?.History ?? []), ...acquired].slice(-LEASES_KEPT);
+  const History = state.logVersion < FAILOVER_HISTORY_LOG_VERSION ? [] : historyAfter(before, command, step.time);
   state.putSingleton(step, { Namespace, JobID, Ballot, Status, Reason, Since, Allocations, Missed, History });
 
   const job = state.jobs.byKey.get(key);
@@ -60,6 +59,15 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
   createEvaluation(state, step, job.job, "region-failover");
   state.refreshStatus(step, job);
   return done(step);
+}
+
+function historyAfter(before: SingletonLease | undefined, command: UpdateLease, Time: number): LeaseRecord[] {
+  const { Ballot, Status, Reason } = command;
+  const { Holder = "", Epoch = 0 } = Ballot ?? {};
+  const history = before?.History ?? [];
+  if (Status !== "held") return history.map((it) => (it.Epoch === Epoch ? { ...it, EndReason: Reason } : it));
+  if (sameLease(before?.Ballot, Ballot)) return history;
+  return [...history, { Holder, Epoch, Time, Reason, EndReason: "" }].slice(-LEASES_KEPT);
 }
 
 /** A launch must not go on when the region holds the lease again. Its parent may have been purged. */

@@ -62,7 +62,7 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
       {job.LeaseHistory && job.LeaseHistory.length > 0 && (
         <>
           <h3>Leases</h3>
-          <Table heads={["Acquired", "By", ">Epoch", "Reason"]}>
+          <Table heads={["Acquired", "By", ">Epoch", "Reason", "Given up because"]}>
             {job.LeaseHistory.toReversed().map((it) => (
               <tr key={it.Epoch}>
                 <td>
@@ -71,6 +71,7 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
                 <td>{it.Holder}</td>
                 <td class="right">{it.Epoch}</td>
                 <td>{it.Reason}</td>
+                <td>{it.EndReason || "–"}</td>
               </tr>
             ))}
           </Table>
