@@ -8,7 +8,7 @@ function jobOf(Type: string, Status: string, allocations: string): JobStatus {
     const [ClientStatus, NodeID = "a"] = text.split("@");
     return { ClientStatus, NodeID, Group: "web", JobVersion: 0 };
   });
-  return { Type, Status, Allocs, Version: 0, GroupCountSum: 2, ChildStatuses: null } as JobStatus;
+  return { Type, Status, Allocs, Version: 0, GroupCountSum: 2, ChildStatuses: null } as unknown as JobStatus;
 }
 
 test.each([

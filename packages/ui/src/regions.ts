@@ -1,7 +1,6 @@
 // What is known of each region: shown on every page, and still there of one that no longer answers.
 import { effect, signal } from "@preact/signals";
 import type { RegionLog, RegionSummary } from "@steppe/api-client";
-import { isAgentDown } from "./api/request.ts";
 
 export interface Seen {
   readonly summary: RegionSummary;
@@ -40,11 +39,6 @@ export interface About {
 }
 
 export const about = signal<About>({ Region: "", Version: "", Controls: null, Label: null });
-
-/** Other regions are read through the agent that serves the page, so while that is down, they may well be reachable. */
-export function isBehindDeadAgent(name: string): boolean {
-  return isAgentDown.value && name !== about.value.Region;
-}
 
 export async function learnAbout(): Promise<void> {
   about.value = (await (await fetch("agent.json")).json()) as About;

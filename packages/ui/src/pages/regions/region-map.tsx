@@ -1,5 +1,6 @@
 import { cluster } from "../../api/faults.ts";
-import { isBehindDeadAgent, regions } from "../../regions.ts";
+import { regions } from "../../regions.ts";
+import { isBehindDeadAgent } from "./behind-dead-agent.ts";
 import { conditionsOf } from "./link-conditions.ts";
 
 type Link = "up" | "down" | "unknown";
@@ -48,16 +49,7 @@ export function RegionMap({ names }: { readonly names: readonly string[] }) {
           </g>
         ))}
         {places.map(({ name, x, y }) => (
-          <g
-            key={name}
-            class={
-              isBehindDeadAgent(name)
-                ? "place unknown"
-                : regions.value.get(name)?.failure === undefined
-                  ? "place"
-                  : "place dark"
-            }
-          >
+          <g key={name} class={placeClassOf(name)}>
             <circle cx={x} cy={y} r="30" />
             <text x={x} y={y + 5}>
               {name}
@@ -96,4 +88,9 @@ function reaches(from: string, to: string): boolean | undefined {
   const state = regions.value.get(from);
   if (state?.failure !== undefined) return undefined;
   return state?.seen?.summary.Regions?.includes(to);
+}
+
+function placeClassOf(region: string): string {
+  if (isBehindDeadAgent(region)) return "place unknown";
+  return regions.value.get(region)?.failure === undefined ? "place" : "place dark";
 }
