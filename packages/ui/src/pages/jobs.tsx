@@ -3,7 +3,7 @@ import { useRef } from "preact/hooks";
 import { address, choose, to, toJob } from "../address.ts";
 import { type JobRow as Row, readJobRows } from "../api/job-rows.ts";
 import { statusIn } from "../api/read.ts";
-import { EVERYWHERE } from "../api/request.ts";
+import { EVERYWHERE, isAgentDown } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { useReasons } from "../api/use-reasons.ts";
 import { counted } from "../counted.ts";
@@ -127,7 +127,10 @@ function JobRow({ row, preferred }: { readonly row: Row; readonly preferred: str
             {overall && ` in ${region}`}
           </span>
         ) : overall ? (
-          <AllocationBar counts={new Map([["running", overall.Running]])} wanted={overall.Total} />
+          <AllocationBar
+            counts={new Map([[isAgentDown.value ? "unknown" : "running", overall.Running]])}
+            wanted={overall.Total}
+          />
         ) : (
           <AllocationBar
             counts={countBy(Allocs ?? [], ({ ClientStatus }) => statusIn(region, ClientStatus))}
