@@ -17,6 +17,9 @@ import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
 import type { Registration } from "./submit.ts";
 import { agentOf, type JobTarget } from "./target.ts";
 
+/** Longer than a server waits for a region that has just been lost, so that the lost region is blamed. */
+const ALL_REGIONS_TIMEOUT_MS = 15_000;
+
 interface Finding {
   readonly text: string;
   /** Why, one line each. */
@@ -41,7 +44,7 @@ export async function findObstacles(target: JobTarget, spec: JobSpec, registrati
     });
   }
   // Only the region that received the registration is sure to know that the others should have it.
-  const options = { id: spec.ID, namespace: namespaceOf(spec) };
+  const options = { id: spec.ID, namespace: namespaceOf(spec), timeoutMs: ALL_REGIONS_TIMEOUT_MS };
   const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options).catch((error: Error) => error);
   if (view instanceof Error) return [{ region: home, text: view.message }];
   const withoutLease = isSingleton(spec) ? leaseObstacle(view) : undefined;
