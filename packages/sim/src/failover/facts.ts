@@ -13,6 +13,8 @@ export interface Instance {
   readonly id: string;
   readonly revision: number;
   readonly isCanary: boolean;
+  /** It replaces one that has failed. */
+  readonly isRescheduled: boolean;
   /** Its servers mean it to run. */
   readonly isPlaced: boolean;
   /** Its servers have ended it, and not because they lost its node. */
@@ -20,6 +22,8 @@ export interface Instance {
   /** Its deployment waits for the progress deadline, also if it has recovered since. */
   readonly missedDeadline: boolean;
   readonly runs: boolean;
+  /** Its restart policy makes it wait, which can outlast the flaw by the policy's whole interval. */
+  readonly awaitsRestart: boolean;
   readonly isHealthy: boolean;
   /** It is so, or its servers cannot know yet that it no longer is. */
   readonly seemsHealthy: boolean;
@@ -84,6 +88,8 @@ export function factsOf(world: World, { model, draining, failed }: Operator, bef
       return [other, { ...known, own: model.countOf(known, other) }] as const;
     };
     const hasGhost = nodes.some(({ life, nodeId }) => life === undefined && registered.get(nodeId)?.Status === "ready");
+    const isRecovering = placed.some((it) => it.awaitsRestart && it.revision === asked.spec.revision);
+    const isFlawed = region.flaws.length > 0 || asked.spec.flaw !== "" || isRecovering;
     return {
       name,
       asked,
@@ -91,7 +97,7 @@ export function factsOf(world: World, { model, draining, failed }: Operator, bef
       known: new Map(regions.map((it) => knownOf(it.name))),
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
-      isAble: region.flaws.length === 0 && asked.spec.flaw === "" && !asked.isStopped && !hasGhost,
+      isAble: !isFlawed && !asked.isStopped && !hasGhost,
       isDraining: draining.has(name),
       isFailed: failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed),
       reaches,
@@ -123,10 +129,12 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
     id: ID,
     revision: revisionOf(Job),
     isCanary,
+    isRescheduled: allocation.RescheduleTracker !== undefined,
     isPlaced: !terminal,
     isStopped: DesiredStatus !== "run" && ClientStatus !== "lost",
     missedDeadline: allocation.isHealthy === false,
     runs: task?.clientStatus === "running",
+    awaitsRestart: task?.awaitsRestart ?? false,
     isHealthy: task?.isHealthy ?? false,
     seemsHealthy: task !== undefined && nowMs - task.healthyAtMs < SILENCE_MS,
     seemsPassing: task !== undefined && nowMs - task.passingAtMs < SILENCE_MS,

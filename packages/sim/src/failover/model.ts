@@ -69,9 +69,7 @@ export class Model {
     const isAccepted = await send();
     this.observe();
     this.open = undefined;
-    if (!isAccepted || [...this.writes.values()].includes(write)) return;
-    const before = this.askedOf(origin.name);
-    this.#asked.set(origin.name, { ...effect(before, origin.name), write: before.write });
+    if (isAccepted && ![...this.writes.values()].includes(write)) this.#applyLocally(write);
   }
 
   observe(): void {
@@ -81,6 +79,13 @@ export class Model {
       else if (!this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
       const { isCountOpen, ...asked } = this.after(write, this.askedOf(name), name);
       this.#asked.set(name, isCountOpen ? { ...asked, scaled: job?.TaskGroups[0]?.Count } : asked);
+      // The response to a local start waits for the other regions' warnings, while its instances already run.
+      if (this.open?.origin.name === name && asked.isStopped && job?.Stop === false) this.#applyLocally(this.open);
     }
+  }
+
+  #applyLocally({ effect, origin: { name } }: Write): void {
+    const before = this.askedOf(name);
+    this.#asked.set(name, { ...effect(before, name), write: before.write });
   }
 }

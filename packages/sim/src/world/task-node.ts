@@ -151,6 +151,10 @@ export class Task {
     return this.#state.State === "dead";
   }
 
+  get awaitsRestart(): boolean {
+    return this.#state.State === "pending" && this.#state.Restarts > 0;
+  }
+
   get clientStatus(): string {
     return clientStatus([this.#state]).status;
   }

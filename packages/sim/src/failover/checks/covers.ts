@@ -14,7 +14,8 @@ export function* takeover(history: History): Iterable<string> {
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
     if (placed.length <= before.placed.length) continue;
-    // An instance that is kept for a move of counts is rescheduled like any other.
+    // An instance that is kept for the total, after a failback or a move of counts, is replaced like any other.
+    if (placed.every((it) => it.isRescheduled || before.placed.some(({ id }) => id === it.id))) continue;
     const earlier = history.of(name, RECOVER_MS).slice(0, -1);
     if (earlier.some((it) => it.covers.length === 0 && it.placed.length >= placed.length)) continue;
     const hasReason = (it: Facts) => it.covers.length > 0 || hasCanary(it);

@@ -28,8 +28,11 @@ export function* spread(history: History): Iterable<string> {
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
-    // After a stop there is no earlier revision, so a takeover starts this one out of turn.
-    const hasNoChoice = (it: Facts) => it.covers.length > 0 && history.of(it.name).some((was) => was.asked.isStopped);
+    // After a stop there is no earlier revision, so a takeover or a local start runs this one out of turn.
+    const hasNoChoice = (it: Facts) =>
+      history
+        .of(it.name)
+        .some((was) => was.asked.isStopped && (it.covers.length > 0 || (it.hasLeftRollout && !has(was, revision))));
     const first = others.find((it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it) && !hasNoChoice(it));
     if (first !== undefined && !hasNoChoice(region))
       yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
@@ -75,7 +78,9 @@ export function* rollout(history: History): Iterable<string> {
     if (room === 0 || outdated(region) === 0) continue;
     const ageMs = model.ageOf(asked.write) + NOTICE_MS;
     const isLostInTurn = (it: Facts) =>
-      !hears.includes(it.name) && history.of(it.name, ageMs).some((was) => !history.isLost(was));
+      hears.includes(it.name)
+        ? it.room === 0 && has(it, asked.spec.revision)
+        : history.of(it.name, ageMs).some((was) => !history.isLost(was));
     if (isProved(history, asked.spec.revision) || !now.some(isLostInTurn))
       yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
   }
