@@ -50,6 +50,7 @@ export class FailoverDecisions {
       const recorded = state.failovers.get(key) ?? none;
       const [policy, here] = [failoverPolicyOf(job), this.#here.get(key)];
       if (policy === undefined) return none;
+      // First for the recorded decision: a cover from before this log version has no record yet, and may end now.
       const withHistory = (decision: JobFailover) =>
         state.logVersion < FAILOVER_HISTORY_LOG_VERSION
           ? decision
