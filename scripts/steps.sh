@@ -1,4 +1,4 @@
-# Sourced by the gate and the release tests. The times of all steps are printed at the end.
+# Sourced by the gate. The times of all steps are printed at the end.
 steps=$(mktemp -d)
 touch "$steps/times"
 trap 'echo; cat "$steps/times"; printf "%5d s  in all\n" $SECONDS; rm -r "$steps"' EXIT

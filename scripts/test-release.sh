@@ -1,33 +1,77 @@
 #!/usr/bin/env bash
-# npm run test:release: what takes too long for the gate. Needs root on Debian, and the npm registry.
+# Usage: npm run test:release [-- --resume]
+#
+# What takes too long for the gate. Needs root on Debian, and the npm registry. With --resume, runs the parts that the last
+# run has not passed, with its seed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-source scripts/steps.sh
 
-export STEPPE_SEED="${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}"
+results=.cache/release
+case "$*" in
+  "")
+    rm -rf $results
+    mkdir -p $results
+    echo "${STEPPE_SEED:-$((RANDOM * 32768 + RANDOM))}" >$results/seed
+    ;;
+  --resume) [ -f $results/seed ] || { echo "There is no run to resume in $results." >&2; exit 2; } ;;
+  *) echo "Usage: npm run test:release [-- --resume]" >&2; exit 2 ;;
+esac
+export STEPPE_SEED=$(<$results/seed)
 echo "To repeat this run: STEPPE_SEED=$STEPPE_SEED npm run test:release"
-step scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql \
+source scripts/parts.sh
+
+# Isolated parts have no network, so what they need is installed first.
+scripts/install-test-programs.sh traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql \
   pytest go-nocgo:go actionlint
+node -e 'import("./test/upgrade/releases.ts").then((it) => it.RELEASES.map(it.releaseCommand))'
+# The guides are followed with the package. Outside the checkout, it cannot use anything that was not packed.
+project=$(mktemp -d)
+trap 'rm -rf "$project"' EXIT
+(cd "$project" && npm pack --silent "$OLDPWD" && npm install --silent --prefix . ./steppe-*.tgz)
+export STEPPE_PACKAGE=$project/node_modules/steppe
 
-# The run is long, so it goes on after a failure and reports them all.
-failed=0
-attempt() { step "$@" || failed=1; }
+slow_files=$(scripts/test-tagged.sh slow --list)
+slow=(scripts/isolated.sh vitest run --tags-filter=slow)
+# On a machine that has a network.
+on_loopback=(scripts/isolated.sh scripts/loopback-only.sh)
 
-attempt env STEPPE_FUZZ_RUNS=20000 npm run test:unit
-attempt env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
-attempt npm run sim -- --seeds 300 --first "$STEPPE_SEED"
-attempt npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
-attempt npm run sim -- --singleton --seeds 200 --first "$STEPPE_SEED"
-attempt env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
-attempt vitest run --project release
-attempt scripts/isolated.sh npm run test:slow
-# What a newcomer runs, on a machine that has a network.
-on_loopback() { attempt scripts/isolated.sh scripts/loopback-only.sh "$@"; }
-on_loopback npm test
-on_loopback npm run demo
-on_loopback vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
-  test/guides test/cli/pages test/agent/examples examples/testing
-for release in 5c748c9 cb24cca 3dc1b24a; do
-  attempt scripts/isolated.sh npm run test:upgrade -- --from $release
+# Virtual time has no timeouts, so these take what the others leave.
+simulations() {
+  part nice -19 npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
+  part nice -19 npm run sim -- --singleton --seeds 200 --first "$STEPPE_SEED"
+  part nice -19 npm run sim -- --seeds 300 --first "$STEPPE_SEED"
+}
+
+# One at a time, because each builds its images from dist/.
+containers() {
+  for file in $(grep '\.docker\.' <<<"$slow_files"); do part "${slow[@]}" "$file"; done
+  for release in 5c748c9 cb24cca 3dc1b24a; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
+}
+
+# The long repetitions come last, so that most failures show early.
+processes() {
+  local long='^test/(systems|agent)/'
+  for file in $(grep -vE "\.docker\.|^test/guides/|$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
+  part_when_idle "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
+    test/guides test/cli/pages test/agent/examples examples/testing
+  part_when_idle "${on_loopback[@]}" npm run demo
+  part_when_idle "${on_loopback[@]}" npm test
+  part_when_idle env STEPPE_FUZZ_RUNS=20000 npm run test:unit
+  part_when_idle env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
+  part_when_idle env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
+  for file in $(git ls-files '*.release.test.ts'); do
+    # These download, and isolate what they start themselves.
+    if [[ $file == test/install/* ]]; then part_when_idle vitest run "$file"
+    else part_when_idle scripts/isolated.sh vitest run "$file"; fi
+  done
+  for file in $(grep -E "$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
+  wait
+}
+
+lanes=()
+for lane in simulations containers processes; do
+  $lane &
+  lanes+=($!)
 done
-exit $failed
+for lane in "${lanes[@]}"; do wait "$lane"; done
+summarize
