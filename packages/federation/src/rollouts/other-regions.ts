@@ -104,13 +104,16 @@ function otherRegionOf(
     const isReached = !isLost && witnessesOf(view, name).length > 0;
     const isAway = isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS;
     const record = view.records.get(name);
+    // A region works on its own: what was submitted to it does not wait for a majority.
+    const mayBeRunning = !isLost && (isReached || !isOrigin);
+    // When a partition heals, the registration can arrive before the reports of those that have tried it meanwhile.
+    const hasJustArrived = (view.now - job.SubmitTime) / MILLISECOND < AWAY_AFTER_MS;
     return {
       ...known,
       phase: isAway ? "away" : "waiting",
-      isAwaited: !isAway && (!peer.isPolled || isReached),
+      isAwaited: isAway ? mayBeRunning && hasJustArrived : !peer.isPolled || isReached,
       unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
-      // A region works on its own: what was submitted to it does not wait for a majority.
-      mayBeRunning: !isLost && (isReached || !isOrigin),
+      mayBeRunning,
     };
   }
   const cover = isCovered && peer ? coverOf(view, key, name) : undefined;

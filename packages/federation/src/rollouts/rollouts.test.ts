@@ -38,8 +38,9 @@ async function world(health: (region: string, version: string | undefined) => bo
   const cut = new Set<string>();
   const refusing = new Set<string>();
   const of = (name: string) => clusters.get(name) as TestCluster;
-  /** `cut` has regions, and links such as "eu us". */
-  const isOpen = (from: string, to: string) => ![from, to, [from, to].sort().join(" ")].some((it) => cut.has(it));
+  /** `cut` has regions, links such as "eu us", and calls such as "from us". */
+  const isOpen = (from: string, to: string) =>
+    ![from, to, `from ${from}`, [from, to].sort().join(" ")].some((it) => cut.has(it));
   const route = (from: string, name: string): RegionServices => {
     if (!isOpen(from, name)) {
       const gone = async () => Promise.reject(new SteppeError("no-path-to-region", "No path to region"));
@@ -294,6 +295,20 @@ describe("an unproved version", () => {
     await it.pass(60);
     expect(it.versions()).toEqual(["aa", "aa", "aa"]);
     expect(it.describe("eu")).toContain('region "us" has reverted it');
+  });
+
+  test("does not start in a first region that returns, and gets it before it hears the others", async () => {
+    const it = await running();
+    it.cut.add("us").add("from us");
+    await it.pass(5);
+    await it.register("asia", withCanary("b"));
+    await it.pass(60);
+    it.cut.delete("us");
+    while (it.statuses()[0] === "successful") await it.pass(1);
+    await it.pass(5);
+    it.cut.clear();
+    await it.pass(30);
+    expect(it.versions()).toEqual(["aa", "aab", "aa"]);
   });
 
   test("is held in a region that was skipped, once it has failed in a later one", async () => {
