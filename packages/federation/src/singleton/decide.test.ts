@@ -1,5 +1,5 @@
 import { SECOND } from "@steppe/model";
-import { SingletonReport } from "@steppe/proto";
+import { Ballot, SingletonReport } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { decideSingleton, type SingletonCase } from "./decide.ts";
 import { singletonStatusOf } from "./status.ts";
@@ -53,6 +53,15 @@ test.each<[string, Record<string, Report>, string[]]>([
   ],
 ])("who asks for the lease: %s", (_, heard, asking) => {
   expect(Object.keys(heard).filter((name) => decide(name, heard).kind === "acquire")).toEqual(asking);
+});
+
+test("a failed request for the lease is not taken for a lease that was released", () => {
+  const heard = { eu: voted("eu", { Epoch: 6, Released: true, Successor: "eu" }), ap: expired("us") };
+  const reason = 'the lease of region "us" expired';
+  const lastFailure = { ballot: Ballot.create(ballot("eu", { Epoch: 6 })), reason };
+
+  expect(decide("eu", heard, { lastFailure })).toEqual({ kind: "acquire", reason });
+  expect(decide("eu", heard)).toMatchObject({ reason: expect.stringContaining('request of region "eu" failed') });
 });
 
 test("a region asks out of turn once the one ahead has had a whole TTL", () => {

@@ -29,6 +29,8 @@ export interface SingletonCase {
   readonly hasLostAllocation: boolean;
   /** Whether allocations or launches of the job are meant to run here. */
   readonly isBusy: boolean;
+  /** This leader's last failed request for the lease. It has replaced the last holder's ballot at some voters. */
+  readonly lastFailure?: { readonly ballot: Ballot; readonly reason: string } | undefined;
 }
 
 export type SingletonStep =
@@ -115,7 +117,8 @@ export function isFounded({ voters: Voters }: SingletonPolicy, reports: readonly
   return reports.some(({ Vote }) => Vote?.Founded && Vote.Ballot !== undefined && sameVoters(Vote.Ballot, { Voters }));
 }
 
-function reasonFor({ region, regions, here, others }: SingletonCase, last: Ballot | undefined): string {
+function reasonFor({ region, regions, here, others, lastFailure }: SingletonCase, last: Ballot | undefined): string {
+  if (lastFailure !== undefined && sameLease(lastFailure.ballot, last)) return lastFailure.reason;
   if (last === undefined || (last.Released && last.Successor === "")) {
     const first = regions[0] ?? region;
     if (first === region) return "it is the job's first region";
@@ -123,7 +126,10 @@ function reasonFor({ region, regions, here, others }: SingletonCase, last: Ballo
     return `the job's first region "${first}" did not take it: ${obstacle}`;
   }
   if (!last.Released) return `the lease of region "${last.Holder}" expired`;
-  const lease = (last.Holder === region ? here : others.get(last.Holder))?.Lease;
+  const report = last.Holder === region ? here : others.get(last.Holder);
+  const lease = report?.Lease;
+  if (report !== undefined && last.Successor === last.Holder && !sameLease(lease?.Ballot, last))
+    return `the lease was free, and an earlier request of region "${last.Holder}" failed`;
   const why = sameLease(lease?.Ballot, last) && lease?.Status !== "held" ? `: ${lease?.Reason}` : "";
   return `region "${last.Holder}" released the lease${why}`;
 }

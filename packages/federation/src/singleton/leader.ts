@@ -36,6 +36,7 @@ interface Memory {
   renewedAt: number;
   freeSince?: number | undefined;
   blockedSince?: number | undefined;
+  lastFailure?: SingletonCase["lastFailure"];
   /** The last that was logged. */
   problem?: string | undefined;
 }
@@ -135,6 +136,7 @@ export class SingletonLeader {
       hasLapsed: lease?.Ballot !== undefined && singletons.voter.hasLapsed(lease.Ballot),
       hasLostAllocation: lease?.Allocations.some(({ ID }) => isLost(state.allocations.get(ID))) ?? false,
       isBusy: entry !== undefined && isBusy(state, entry),
+      lastFailure: memory.lastFailure,
     };
   }
 
@@ -144,7 +146,7 @@ export class SingletonLeader {
     const { quorum } = this.#context.singletons;
     switch (step.kind) {
       case "acquire":
-        return await this.#acquire(given, step.reason);
+        return await this.#acquire(given, step.reason, memory);
       case "keep":
         return await this.#keep(given, ballot, memory);
       case "stop":
@@ -159,7 +161,7 @@ export class SingletonLeader {
     }
   }
 
-  async #acquire(given: SingletonCase, reason: string): Promise<void> {
+  async #acquire(given: SingletonCase, reason: string, memory: Memory): Promise<void> {
     const { region: Holder, clock, random, singletons } = this.#context;
     const { policy, here } = given;
     if (policy === undefined) return;
@@ -172,6 +174,7 @@ export class SingletonLeader {
     const ballot = Ballot.create({ ...terms, Key: here.Key, ID: random.id(), Epoch, Holder });
     const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, isFounded(policy, reports));
     if (!isGranted) {
+      memory.lastFailure = { ballot, reason };
       // The votes that it did get would hold up the next attempt for a whole TTL.
       await singletons.quorum.release({ ...ballot, Successor: Holder });
       throw new Error(problems.join("; "));
