@@ -42,10 +42,16 @@ simulations() {
   part nice -19 npm run sim -- --seeds 300 --first "$STEPPE_SEED"
 }
 
+# Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
+scenarios=test/docker/scenarios.docker.test.ts
+large_clusters() {
+  part "${slow[@]}" $scenarios
+  for release in 5c748c9 cb24cca 3dc1b24a; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
+}
+
 # One at a time, because each builds its images from dist/.
 containers() {
-  for file in $(grep '\.docker\.' <<<"$slow_files"); do part "${slow[@]}" "$file"; done
-  for release in 5c748c9 cb24cca 3dc1b24a; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
+  for file in $(grep '\.docker\.' <<<"$slow_files" | grep -vxF $scenarios); do part "${slow[@]}" "$file"; done
 }
 
 # The long repetitions come last, so that most failures show early.
@@ -68,10 +74,18 @@ processes() {
   wait
 }
 
+# Ctrl-C does not reach a script's background jobs. Each lane gets a process group, which can be ended as a whole.
+set -m
 lanes=()
-for lane in simulations containers processes; do
-  $lane &
+trap 'kill -- "${lanes[@]/#/-}" 2>/dev/null || true; exit 130' INT TERM HUP
+start() {
+  "$1" &
   lanes+=($!)
-done
+}
+start simulations
+start large_clusters
+wait $!
+start containers
+start processes
 for lane in "${lanes[@]}"; do wait "$lane"; done
 summarize
