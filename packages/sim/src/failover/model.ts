@@ -1,5 +1,5 @@
 // What the operator has asked of each region. The effect of a command is the model's own. A region's log only says
-// which global write has arrived there, by the number that the write was given.
+// which global write has arrived there, by the number that the write was given, and when a local one has.
 import type { Region, World } from "../world/world.ts";
 import { JOB_ID, type Spec } from "./job.ts";
 import type { Scenario } from "./plan.ts";
@@ -36,6 +36,8 @@ export class Model {
   readonly #world: World;
   readonly #scenario: Scenario;
   readonly #asked: Map<string, Asked> = new Map();
+  /** By region, the job's version when it was last observed. */
+  readonly #versions: Map<string, number | undefined> = new Map();
 
   constructor(world: World, scenario: Scenario) {
     this.#world = world;
@@ -75,12 +77,15 @@ export class Model {
   observe(): void {
     for (const { name, witness } of this.#world.regions) {
       const { rollout: write = 0, job } = witness.state.jobs.get("default", JOB_ID) ?? {};
+      const isLocalChange =
+        write > 0 && write === this.askedOf(name).write && job?.Version !== this.#versions.get(name);
+      this.#versions.set(name, job?.Version);
       if (write === 0) this.#asked.delete(name);
       else if (!this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
       const { isCountOpen, ...asked } = this.after(write, this.askedOf(name), name);
       this.#asked.set(name, isCountOpen ? { ...asked, scaled: job?.TaskGroups[0]?.Count } : asked);
-      // The response to a local start waits for the other regions' warnings, while its instances already run.
-      if (this.open?.origin.name === name && asked.isStopped && job?.Stop === false) this.#applyLocally(this.open);
+      // A local command takes effect before its response arrives.
+      if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
     }
   }
 
