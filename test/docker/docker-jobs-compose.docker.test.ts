@@ -40,25 +40,14 @@ test("with containers.yaml docker jobs answer the host and other regions, and `d
   };
   const [command = "", ...first] = composeCommand();
   const files = ["compose.yaml", "containers.yaml"].flatMap((file) => ["-f", join(ROOT, "deploy", file)]);
-  // Agents look up peers that this test does not start. Offline, each such lookup would delay the others by 10 s.
-  const agents = [
-    "us-server-1",
-    "us-worker-1",
-    "us-client-1",
-    "us-client-2",
-    "eu-server-1",
-    "eu-worker-1",
-    "eu-client-1",
-  ];
-  const services = Object.fromEntries(agents.map((name) => [name, { dns: "127.0.0.1" }]));
-  writeFileSync(join(folder, "no-dns.json"), JSON.stringify({ services }));
-  files.push("-f", join(folder, "no-dns.json"));
   const compose = (...args: string[]) => run(command, [...first, "-p", project, ...files, ...args], { env });
-  onTestFinished(async () => {
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === "fail") console.error((await compose("logs", "--no-color", "--tail=40")).stdout);
     await compose("down", "-v");
     rmSync(folder, { recursive: true });
   }, PATIENCE.timeoutMs);
 
+  // The agents also look up servers that are not started. Offline, each such lookup hangs for 10 s.
   await compose("up", "-d", "us-nats-1", "us-server-1", "us-worker-1", "us-client-2");
   await compose("up", "-d", "eu-nats-1", "eu-server-1", "eu-worker-1", "eu-client-1");
   const api = `http://${address}:4646`;

@@ -1,13 +1,15 @@
-// Guards the one private method of grpc-js that is used: see `credentialsOf`.
+// Guards the one private method of grpc-js that is used (see `credentialsOf`), and its experimental resolver API.
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import { createStepClock } from "@steppe/runtime/internal";
-import { afterEach, expect, test } from "vitest";
+import { createStepClock, settle } from "@steppe/runtime/internal";
+import { afterEach, expect, test, vi } from "vitest";
 import manifest from "../package.json" with { type: "json" };
 import { Channel } from "./channel.ts";
+import { HostLookups } from "./host-lookups.ts";
 import { Cleanup, listenTcp } from "./testing/world.ts";
 import { TlsIdentity } from "./tls-identity.ts";
 
+const clock = createStepClock();
 const cleanup = new Cleanup();
 afterEach(() => cleanup.run());
 
@@ -21,7 +23,7 @@ test.each([
 ])("the socket is closed when the %s handshake times out", async (_, tls) => {
   const accepted = Promise.withResolvers<Socket>();
   const port = await listenTcp(cleanup, accepted.resolve);
-  const channel = new Channel({ address: `127.0.0.1:${port}`, region: undefined }, createStepClock(), tls);
+  const channel = new Channel({ address: `127.0.0.1:${port}`, region: undefined }, clock, tls, new HostLookups(clock));
   cleanup.add(() => channel.close());
   channel.warm();
   const socket = await accepted.promise;
@@ -31,4 +33,35 @@ test.each([
 
   await new Promise((resolve) => socket.once("close", resolve));
   expect(channel.state).toBe("down");
+});
+
+test("a lookup that outlasts the connect timeout serves the next attempt", async () => {
+  const accepted = Promise.withResolvers<Socket>();
+  const port = await listenTcp(cleanup, accepted.resolve);
+  const answer = Promise.withResolvers<string[]>();
+  const lookUp = vi.fn(() => answer.promise);
+  const clock = createStepClock();
+  const destination = { address: `eu.invalid:${port}`, region: undefined };
+  const channel = new Channel(destination, clock, undefined, new HostLookups(clock, lookUp));
+  cleanup.add(() => channel.close());
+  channel.warm();
+  await expect.poll(() => lookUp).toHaveBeenCalled();
+  channel.tick(2_000, 0);
+  await expect.poll(() => channel.state).toBe("down");
+  await clock.advance(2_000);
+
+  channel.warm();
+  await settle();
+  answer.resolve(["127.0.0.1"]);
+
+  await accepted.promise;
+  expect(lookUp.mock.calls).toEqual([["eu.invalid"]]);
+});
+
+test("a name that does not exist fails the attempt without a timeout", async () => {
+  const lookups = new HostLookups(clock, () => Promise.reject(new Error("ENOTFOUND")));
+  const channel = new Channel({ address: "eu.invalid:4647", region: undefined }, clock, undefined, lookups);
+  cleanup.add(() => channel.close());
+  channel.warm();
+  await expect.poll(() => channel.state).toBe("down");
 });

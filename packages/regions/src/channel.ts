@@ -23,6 +23,7 @@ import { MESSAGE_BYTES_MAX, WINDOW_BYTES } from "./call-batches.ts";
 import { type CertificateName, certificateNames } from "./certificate-names.ts";
 import { asBuffer, type GrpcMethod } from "./grpc-definition.ts";
 import { CODE_TRAILER, decodeError } from "./grpc-errors.ts";
+import { type HostLookups, resolvedBy } from "./host-lookups.ts";
 import { Keepalive } from "./keepalive.ts";
 import { SharedStream, type UnaryOptions } from "./shared-stream.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
@@ -99,6 +100,7 @@ export class Channel implements ServerChannel {
   readonly #region: string | undefined;
   readonly #clock: Clock;
   readonly #tls: TlsIdentity | undefined;
+  readonly #lookups: HostLookups;
   /** Takes the new calls. */
   #current: Connection | undefined;
   /** Also those that are left, while calls or streams are open on them. */
@@ -106,11 +108,12 @@ export class Channel implements ServerChannel {
   #failed: { readonly untilMs: number; readonly cause: unknown } | undefined;
   #isClosed = false;
 
-  constructor({ address, region }: Destination, clock: Clock, tls: TlsIdentity | undefined) {
+  constructor({ address, region }: Destination, clock: Clock, tls: TlsIdentity | undefined, lookups: HostLookups) {
     this.address = address;
     this.#region = region;
     this.#clock = clock;
     this.#tls = tls;
+    this.#lookups = lookups;
   }
 
   get state(): ChannelState {
@@ -215,8 +218,11 @@ export class Channel implements ServerChannel {
       connection.keepalive = new Keepalive(socket, (responded) => calls.probe(responded));
     });
     // An address is not allowed as the name that TLS asks for.
-    const name = isIP(host) === 0 ? {} : { "grpc.ssl_target_name_override": "server.steppe" };
-    const client = new Client(this.address, credentials, { ...OPTIONS, ...name });
+    const [target, options] =
+      isIP(host) === 0
+        ? resolvedBy(this.#lookups, this.address)
+        : [this.address, { "grpc.ssl_target_name_override": "server.steppe" }];
+    const client = new Client(target, credentials, { ...OPTIONS, ...options });
     const calls = new SharedStream(client, this.address, {
       onEnd: (cause) => this.#ended(connection, cause),
       onUploadAdvanced: () => connection.keepalive?.uploadAdvanced(),

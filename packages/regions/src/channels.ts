@@ -1,6 +1,7 @@
 // Channels to servers by address, and the one loop that watches over their deadlines.
 import type { Clock, Logger } from "@steppe/model";
 import { Channel, type ServerChannel } from "./channel.ts";
+import { HostLookups } from "./host-lookups.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /** How late a deadline may be noticed. */
@@ -24,6 +25,7 @@ export function createChannels(options: {
 }): Channels {
   const { clock, logger, tls } = options;
   const channels = new Map<string, Channel>();
+  const lookups = new HostLookups(clock);
   const closing = new AbortController();
 
   async function watch(): Promise<void> {
@@ -46,7 +48,7 @@ export function createChannels(options: {
       const key = `${region ?? ""} ${address} ${lane}`;
       let channel = channels.get(key);
       if (channel === undefined) {
-        channel = new Channel({ address, region }, clock, tls);
+        channel = new Channel({ address, region }, clock, tls, lookups);
         channels.set(key, channel);
       }
       return channel;
