@@ -234,6 +234,7 @@ describe("what is wrong", () => {
   test.each([
     ["", 'input.hcl: "job" block not found'],
     ['job "a" {}\njob "b" {}', 'input.hcl:2:1: only one "job" block is allowed'],
+    ['job "a" {\ntask "t" {\nconfig = "x"\nconfig { a = 1 }\n}\n}', "input.hcl:3:10: config: expected a map"],
     ["job {}", 'input.hcl:1:1: block "job" needs a label: job "name" { … }'],
     ['job "a" {\n  typ = "x"\n}', 'input.hcl:2:3: an option named "typ" is not expected here'],
     ['job "a" {\n  grup "x" {}\n}', 'input.hcl:2:3: blocks of type "grup" are not expected here'],

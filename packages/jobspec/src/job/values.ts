@@ -33,7 +33,7 @@ const READ: Readonly<Record<AttributeType, (value: Value) => unknown>> = {
   ints: (value) => listOf(value).map(toInteger),
   texts: (value) => mapOf(value, toText),
   lists: (value) => mapOf(value, (item) => (isList(item) ? item.map(toText) : [toText(item)])),
-  free: jsonOf,
+  free: (value) => jsonOf(objectOf(value)),
 };
 
 function duration(value: Value): number {
@@ -60,9 +60,13 @@ function listOf(value: Value): readonly Value[] {
   throw new SteppeError("invalid", `expected a list, got ${describe(value)}`);
 }
 
+function objectOf(value: Value): { readonly [key: string]: Value } {
+  if (isObject(value)) return value;
+  throw new SteppeError("invalid", `expected a map, got ${describe(value)}`);
+}
+
 /** Null entries are left out. */
 function mapOf<T>(value: Value, of: (item: Value) => T): Record<string, T> {
-  if (!isObject(value)) throw new SteppeError("invalid", `expected a map, got ${describe(value)}`);
-  const entries = Object.entries(value).filter(([, item]) => item !== null);
+  const entries = Object.entries(objectOf(value)).filter(([, item]) => item !== null);
   return Object.fromEntries(entries.map(([key, item]) => [key, of(item)] as const));
 }
