@@ -161,10 +161,11 @@ describe("parse", () => {
     ),
   }));
 
-  test("property: a value printed as an HCL literal parses to itself", () => {
+  test("property: a value printed as an HCL literal parses to itself, with its text in NFC as in Nomad", () => {
     fc.assert(
       fc.property(tree, (value) => {
-        expect(rounded(evaluated(print(value)))).toEqual(value);
+        const normalized = JSON.parse(JSON.stringify(value), (_, it) => (typeof it === "string" ? it.normalize() : it));
+        expect(rounded(evaluated(print(value)))).toEqual(normalized);
       }),
     );
   });
