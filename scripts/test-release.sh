@@ -61,8 +61,7 @@ processes() {
   part_when_idle "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
     test/guides test/cli/pages test/agent/examples examples/testing
   part_when_idle "${on_loopback[@]}" npm run demo
-  part_when_idle "${on_loopback[@]}" npm test
-  part_when_idle env STEPPE_FUZZ_RUNS=20000 npm run test:unit
+  part_when_idle env STEPPE_FUZZ_RUNS=20000 "${on_loopback[@]}" npm test
   part_when_idle env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
   part_when_idle env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
   for file in $(git ls-files '*.release.test.ts'); do

@@ -132,6 +132,7 @@ describe("exchange", () => {
       "us:4648": `127.0.0.1:${REFUSING_PORT}`,
       "us:4647": `127.0.0.1:${us.server.port}`,
       "none:4648": `127.0.0.1:${REFUSING_PORT}`,
+      "none:5648": `127.0.0.1:${REFUSING_PORT}`,
       "none:4647": `127.0.0.1:${REFUSING_PORT}`,
     };
     const named = { ...channels, to: (address: string) => channels.to(real[address] ?? address, undefined) };
