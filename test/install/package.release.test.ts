@@ -1,5 +1,6 @@
 // The installed package on plain Node 20, and its first start on a current Docker.
 import { join } from "node:path";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Machine, README_INSTALL, ROOT } from "./machine.ts";
 
@@ -9,6 +10,8 @@ const machine = new Machine();
 
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
+  // The clusters start offline, where they could not download it.
+  await machine.online(`cp "${findNatsServer()}" ../tools/node_modules/.bin/nats-server`);
   await machine.online(`${README_INSTALL}
     npm install --save-dev @types/node@20
     cp "$ROOT/test/install/use-library.js" use-library.mjs
