@@ -85,7 +85,10 @@ export function factsOf(world: World, { model, draining, failed }: Operator, bef
     const knownOf = (other: string) => {
       const last = other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
       const known = model.after(asked.write, last ?? model.askedOf(other), other);
-      return [other, { ...known, own: model.countOf(known, other) }] as const;
+      // A reverted registration is not delivered, so it does not start a region that is still stopped.
+      const { write, isStopped } = model.askedOf(other);
+      const staysStopped = asked.revertedFrom !== undefined && isStopped && write > 0 && write < asked.write;
+      return [other, { ...known, own: staysStopped ? 0 : model.countOf(known, other) }] as const;
     };
     const hasGhost = nodes.some(({ life, nodeId }) => life === undefined && registered.get(nodeId)?.Status === "ready");
     const isRecovering = placed.some((it) => it.awaitsRestart && it.revision === asked.spec.revision);
