@@ -23,7 +23,8 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  * 2. The life of a claim counts from before it was sent, and a tenth of it is never used, so the
  *    holder ends first and others begin later, whatever their clocks say: a claim names the last
  *    change of the lease that it waited out, and is refused if there was a later one.
- * 3. Where 2 fails (a process that stood still), the term in each command fences the old holder off.
+ * 3. Where 2 fails, the term in each command fences the old holder off. It fails for a process that stood still, and for
+ *    a server that starts just after log time has jumped past the lease, and so takes it for released.
  * 4. A claim carries the digest of the own state, so that every replica checks itself against it.
  * 5. A claim or renewal that the log took only after an outage leaves a lease that nobody acts on. The server that
  *    it names gives it back, so that none has to wait it out.
