@@ -110,7 +110,10 @@ function laterEvents(
     size,
     events() {
       made ??= [
-        ...changed.jobs.map((job) => jobEvent(index, typeOf("Job"), job, changed.purged.has(job))),
+        ...changed.jobs.map((job) => {
+          const isPurged = changed.purged.has(job);
+          return jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
+        }),
         ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
         ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
         ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),

@@ -55,10 +55,14 @@ const MADE_FOR: Readonly<Record<EventTopicName, readonly string[]>> = {
  * What is said of an entry's changes, by topic. All changes of one command have its name, also those of other
  * topics that follow from it, as the API has it: a job that a plan made run is a `PlanResult`.
  */
-export function eventTypes(commands: readonly Command[]): (topic: EventTopicName) => string {
+export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isStoppedJob?: boolean) => string {
   const names = new Set(commands.map(({ Kind: kind }) => kind && BY_COMMAND[kind.$case]));
   names.delete(undefined);
   const [first, ...others] = names as Set<string>;
   if (first !== undefined && others.length === 0) return () => first;
-  return (topic) => MADE_FOR[topic].find((name) => names.has(name)) ?? first ?? BY_TOPIC[topic];
+  return (topic, isStoppedJob) => {
+    // Concurrent writes share an entry, so one job can be stopped while another is registered.
+    if (isStoppedJob && names.has("JobDeregistered")) return "JobDeregistered";
+    return MADE_FOR[topic].find((name) => names.has(name)) ?? first ?? BY_TOPIC[topic];
+  };
 }
