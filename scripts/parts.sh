@@ -1,6 +1,7 @@
 # Sourced by the release tests, which take hours. Each part has a log of its own and a line in "$results/parts", so that
 # parts can run at the same time, and a run can be resumed. The caller sets $results to an existing directory.
 commit=$(git describe --always --dirty)
+background=()
 touch "$results/parts"
 sed -i '/^passed/!d' "$results/parts"
 
@@ -25,6 +26,15 @@ part_when_idle() {
   has_passed "$@" && return
   while [ -n "$(jobs -r)" ] && ! is_idle; do :; done
   part "$@" &
+  background+=($!)
+}
+
+# Fails if a part was killed before it recorded a verdict, which a bare `wait` would hide.
+wait_for_parts() {
+  local pid status=0
+  for pid in "${background[@]}"; do wait "$pid" || status=1; done
+  [ $status = 0 ] || echo "A part ended without a verdict. Run again with --resume." >&2
+  return $status
 }
 
 # Whether a quarter of the next 6 s is idle, or goes to processes under `nice`.

@@ -70,7 +70,7 @@ processes() {
     else part_when_idle scripts/isolated.sh vitest run "$file"; fi
   done
   for file in $(grep -E "$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
-  wait
+  wait_for_parts
 }
 
 # Ctrl-C does not reach a script's background jobs. Each lane gets a process group, which can be ended as a whole.
