@@ -24,7 +24,7 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  *    holder ends first and others begin later, whatever their clocks say: a claim names the last
  *    change of the lease that it waited out, and is refused if there was a later one.
  * 3. Where 2 fails, the term in each command fences the old holder off. It fails for a process that stood still, and for
- *    a server that starts just after log time has jumped past the lease, and so takes it for released.
+ *    a server that starts with a fast wall clock while the holder is cut off from the log (`seeAtStart`).
  * 4. A claim carries the digest of the own state, so that every replica checks itself against it.
  * 5. A claim or renewal that the log took only after an outage leaves a lease that nobody acts on. The server that
  *    it names gives it back, so that none has to wait it out.
@@ -48,7 +48,7 @@ export class Leadership {
     this.#onGain = onGain;
     this.#timing = timingOf(options.ttlMs ?? TTL_MS);
     const { view, clock } = needs;
-    this.#seen = seeAtStart(view.lease, view.time, clock.wallNs(), clock.monotonicMs(), this.#timing);
+    this.#seen = seeAtStart(view, options.holder, clock.wallNs(), clock.monotonicMs(), this.#timing);
   }
 
   /** The term this server acts in, or undefined when it does not lead. */

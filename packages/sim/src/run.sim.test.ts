@@ -45,6 +45,10 @@ test.each([40, 100_000])(
   },
 );
 
+test("simulator: a server that starts after a jump of log time waits for the leader", { tags: ["slow"] }, async () => {
+  expect((await run(planOf(1065433718))).failures).toEqual([]);
+});
+
 test("simulator: an old server that returns during an upgrade stops, and nothing is lost", async () => {
   const { failures, trace } = await run(oldServerReturns(1));
   expect(failures).toEqual([]);

@@ -31,7 +31,18 @@ describe("lease, seen by others", () => {
     ["the holder may just have died", 104 * S, 3_000],
     ["the own clock is behind", 50 * S, 3_000],
   ])("at start, %s", (_, wallNs, runsOutMs) => {
-    expect(seeAtStart(lease({ Expires: 103 * S }), 100 * S, wallNs, 0, timing).runsOutMs).toBe(runsOutMs);
+    const view = { lease: lease({ Expires: 103 * S }), index: 7, time: 100 * S };
+    expect(seeAtStart(view, "b", wallNs, 0, timing).runsOutMs).toBe(runsOutMs);
+  });
+
+  test.each([
+    ["log time may have jumped past another server's lease", "b", 8, 160 * S, 3_000],
+    ["log time may have jumped to near its end", "b", 8, 102 * S, 3_000],
+    ["the last entry released it", "b", 7, 103 * S, 0],
+    ["the own lease has expired", "a", 8, 160 * S, 0],
+  ])("at start, %s", (_, self, index, time, runsOutMs) => {
+    const view = { lease: lease({ Expires: 103 * S }), index, time };
+    expect(seeAtStart(view, self, 101 * S, 0, timing).runsOutMs).toBe(runsOutMs);
   });
 
   test("jitter, is a tenth of its life, and much less when it is free", () => {

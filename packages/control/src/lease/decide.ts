@@ -1,4 +1,5 @@
 import type { Lease } from "@steppe/proto";
+import type { LeaseNeeds } from "./needs.ts";
 
 /** What follows from the life of a claim. All milliseconds. */
 export interface LeaseTiming {
@@ -44,19 +45,26 @@ export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs
 }
 
 /**
- * As `see`, for the lease found at start. Log time stands still in a region that was down, so the
- * wall clock is asked too: where it says that the lease ran out longer ago than its life, half a
- * life of silence is enough. A holder renews in less, should the wall clock be wrong.
+ * As `see`, for the lease that the server `self` finds at start.
+ *
+ * Any entry after the lease's last change may have made log time jump, so another server's lease then counts as just
+ * renewed. That does not delay a region's restart, because the last holder need not wait for itself.
+ *
+ * Log time stands still in a region that was down, so the wall clock is asked too: where it says that the lease ran out
+ * longer ago than its life, half a life of silence is enough. A holder renews in less, should the wall clock be wrong.
  */
 export function seeAtStart(
-  lease: Readonly<Lease> | undefined,
-  logTimeNs: number,
+  { lease, index, time }: LeaseNeeds["view"],
+  self: string,
   wallNs: number,
   nowMs: number,
   timing: LeaseTiming,
 ): SeenLease {
-  const seen = see(lease, logTimeNs, nowMs);
-  const longPast = lease !== undefined && wallNs - lease.Expires >= timing.ttlMs * 1e6;
+  if (lease === undefined) return see(lease, time, nowMs);
+  const ttlNs = timing.ttlMs * 1e6;
+  const mayBeHeld = lease.Holder !== self && lease.Index < index;
+  const seen = see(lease, mayBeHeld ? Math.min(time, lease.Expires - ttlNs) : time, nowMs);
+  const longPast = wallNs - lease.Expires >= ttlNs;
   return longPast ? { ...seen, runsOutMs: Math.min(seen.runsOutMs, nowMs + timing.ttlMs / 2) } : seen;
 }
 
