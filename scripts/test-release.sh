@@ -43,6 +43,7 @@ simulations() {
 }
 
 # Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
+# That includes the simulations, because `nice` does not yield to other control groups.
 scenarios=test/docker/scenarios.docker.test.ts
 large_clusters() {
   part "${slow[@]}" $scenarios
@@ -81,9 +82,9 @@ start() {
   "$1" &
   lanes+=($!)
 }
-start simulations
 start large_clusters
 wait $!
+start simulations
 start containers
 start processes
 for lane in "${lanes[@]}"; do wait "$lane"; done
