@@ -254,7 +254,12 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     running.readReplicas = keepReadReplicas({
       ...running,
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
-      members: () => running.keeper?.server?.directory.members(running.clock.monotonicMs()) ?? [],
+      members: () => {
+        const server = running.keeper?.server;
+        // Clients wait for the own region's replay, so other regions must not compete with it for the processor.
+        if (server === undefined || server.opened.isReplaying()) return [];
+        return server.directory.members(running.clock.monotonicMs());
+      },
     });
     const start = await serverStart(running);
     const keeper = new ServerKeeper(start, { ...running, onFatal });

@@ -26,7 +26,7 @@ export interface ReadReplicasDeps {
   readonly rpcTls: TlsIdentity | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The servers of all regions; empty until they are known. */
+  /** The servers of all regions; empty while the server starts. */
   members(): readonly Member[];
 }
 

@@ -53,6 +53,8 @@ export interface OpenedReplica {
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly logPosition: RegionConnection["logPosition"];
+  /** Whether entries that the journal had at the start are still to be applied. */
+  isReplaying(): boolean;
   readonly settings: {
     /** "jetstream" or "embedded". */
     readonly kind: string;
@@ -104,6 +106,9 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   // Behind the proposer: who wrote is answered before who waits.
   applier.onDurable(({ changes }) => watches.publish(changes));
   const freshness = createFreshness(log, proposer);
+  const journalEnd = local?.store?.journal.last ?? 0;
+  const isReplaying = () => state.index < journalEnd;
+  if (isReplaying()) logger.info({ from: state.index + 1, to: journalEnd }, "replaying the journal");
   applier.start();
   const close = async () => {
     await proposer.close();
@@ -117,6 +122,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     oldWorkers: new OldWorkers(bus, clock),
     replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
     logPosition,
+    isReplaying,
     settings: { kind, payloadMax: log.payloadMax },
   };
 }
