@@ -38,6 +38,7 @@ async function threeRegions(): Promise<void> {
   await allocations(stage, page, allocation.ID);
   await lists(page, allocation.NodeID);
   await partition(stage, page);
+  await unreachableDetails(stage, page);
   await otherFaults(stage, page);
   for (const complaint of stage.complaints) process.stderr.write(`${complaint}\n`);
 }
@@ -131,6 +132,32 @@ async function partition(stage: Stage, page: Page): Promise<void> {
     await shoot(other, `jobs-${name}`, "#/jobs", "cannot place");
     await other.close();
   }
+}
+
+/** The pages of single objects in the partitioned region. Some need its nodes, for which a read replica is no help. */
+async function unreachableDetails(stage: Stage, page: Page): Promise<void> {
+  const { body } = await stage.cluster.region("ap").request<Allocation[]>("GET", "/v1/job/web/allocations");
+  const { ID, NodeID } = body.find(({ ClientStatus }) => ClientStatus === "running") as Allocation;
+  const paths = {
+    "job-definition": "jobs/shop@default/definition",
+    "job-logs": "jobs/shop@default/logs",
+    allocation: `allocations/${ID}`,
+    logs: `allocations/${ID}/serve/logs`,
+    files: `allocations/${ID}/fs`,
+    node: `clients/${NodeID}`,
+    variable: "variables/nomad/jobs/web",
+  };
+  for (const [name, path] of Object.entries(paths)) await shoot(page, `${name}-cut`, `#/${path}?region=ap`, "", 3000);
+  await page.goto(new URL("#/jobs/run?region=ap", page.url()).href);
+  await click(page, "Plan");
+  await shoot(page, "run-cut", undefined, "", 3000);
+  await click(page, "Search");
+  await page.getByRole("dialog").getByRole("searchbox").fill("shop");
+  await shoot(page, "search-cut", undefined, "job in");
+  for (const _ of [1, 2]) await page.keyboard.press("Escape");
+  const terminal = await stage.open("us", `terminal.html#region=ap&allocation=${ID}&task=serve`);
+  await shoot(terminal, "terminal-cut", undefined, "", 3000);
+  await terminal.close();
 }
 
 async function otherFaults({ cluster }: Stage, page: Page): Promise<void> {
