@@ -122,9 +122,16 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText(/Region eu is unreachable. Showing data from its read replica, last updated \d/).waitFor();
   await page.getByRole("row", { name: /^hello eu unknown \?\s?\/3/ }).waitFor();
+  const logs = await stage.open("us", "#/jobs/hello@default?region=eu");
+  await card(logs, "Allocations").getByRole("link", { name: "logs" }).first().click();
+  await logs.getByRole("alert").getByText("The region is unreachable").waitFor();
+  expect(await logs.getByRole("log").textContent()).toBe("");
   await page.getByRole("link", { name: "Regions" }).click();
   await page.getByRole("button", { name: "Heal all links" }).click();
   await eu.getByText("reachable", { exact: true }).waitFor({ timeout: 60_000 });
+  await logs.getByRole("button", { name: "Retry" }).click();
+  await logs.getByRole("log").locator("div").first().waitFor();
+  await logs.close();
   await page.close();
 });
 

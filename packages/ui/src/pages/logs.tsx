@@ -94,6 +94,7 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
   const type = address.value.query.get("type") === "stderr" ? "stderr" : "stdout";
   const lines = useSignal<readonly Line[]>([]);
   const failure = useSignal<Error | undefined>(undefined);
+  const retries = useSignal(0);
   const search = useSignal("");
   const isFollowing = useSignal(true);
   const box = useRef<HTMLPreElement>(null);
@@ -124,7 +125,7 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
       over.abort();
       clearInterval(timer);
     };
-  }, [type, region]);
+  }, [type, region, retries.value]);
   const wanted = search.value.toLowerCase();
   const shown = wanted === "" ? lines.value : lines.value.filter(({ text }) => text.toLowerCase().includes(wanted));
   const lastTop = useRef(0);
@@ -158,12 +159,17 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
       </div>
       {failure.value && (
         <p class="problem" role="alert">
-          {reasonOf(failure.value)}
+          {reasonOf(failure.value)}{" "}
+          <button type="button" onClick={() => retries.value++}>
+            Retry
+          </button>
         </p>
       )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys */}
       <pre ref={box} role="log" aria-live="off" tabIndex={0} onScroll={onScroll}>
-        {shown.length === 0 && <span class="faint">{wanted === "" ? "No output yet." : "No matching lines."}</span>}
+        {shown.length === 0 && !failure.value && (
+          <span class="faint">{wanted === "" ? "No output yet." : "No matching lines."}</span>
+        )}
         {shown.map(({ key, source, text }) => (
           <div key={key}>
             {sources.length > 1 && (
