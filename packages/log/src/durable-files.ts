@@ -2,8 +2,22 @@ import { copyFile, link, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Files } from "@steppe/model";
 
-/** Puts `bytes` under `path` so that a crash at any point leaves the file as it was or as it should be. */
-export async function replaceFile(files: Files, path: string, bytes: Uint8Array): Promise<void> {
+/** By file system and path. */
+const lastReplacements = new WeakMap<Files, Map<string, Promise<void>>>();
+
+/**
+ * Puts `bytes` under `path` so that a crash at any point leaves the file as it was or as it should be. Calls for one path
+ * run in order, because they share a temporary file.
+ */
+export function replaceFile(files: Files, path: string, bytes: Uint8Array): Promise<void> {
+  const byPath = lastReplacements.get(files) ?? new Map<string, Promise<void>>();
+  const replace = () => writeAndRename(files, path, bytes);
+  const replacement = byPath.get(path)?.then(replace, replace) ?? replace();
+  lastReplacements.set(files, byPath.set(path, replacement));
+  return replacement;
+}
+
+async function writeAndRename(files: Files, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.new`;
   const file = await files.create(temporary);
   try {

@@ -20,9 +20,12 @@ const CODES: Readonly<Record<string, readonly [code: FileErrorCode, text: string
  */
 const SYNCED_BY_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 
+/** One object for all callers, so that `replaceFile` can order their writes. */
+let files: Files | undefined;
+
 /** The files of the machine. Every call runs in libuv's threads, so a slow disk does not hold up the event loop. */
 export function createFiles(): Files {
-  return {
+  files ??= {
     makeFolder: (path) =>
       attempt("create directory", path, async () => {
         // Only the folder itself is private: tasks of other users have to pass through the data directory above it.
@@ -60,6 +63,7 @@ export function createFiles(): Files {
     remove: (path) => attempt("remove", path, () => rm(path, { force: true })),
     syncFolder: (folder) => attempt("sync directory", folder, () => syncFolder(folder)),
   };
+  return files;
 }
 
 class NodeFile implements AppendFile {
