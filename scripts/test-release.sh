@@ -58,6 +58,8 @@ containers() {
 # The long repetitions come last, so that most failures show early.
 processes() {
   local long='^test/(systems|agent)/'
+  # These download, and isolate what they start themselves. Beside the many servers of test/agent, their builds starve.
+  for file in test/install/*.release.test.ts; do part_when_idle vitest run "$file"; done
   for file in $(grep -vE "\.docker\.|^test/guides/|$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
   part_when_idle "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
     test/guides test/cli/pages test/agent/examples examples/testing
@@ -65,11 +67,7 @@ processes() {
   part_when_idle env STEPPE_FUZZ_RUNS=20000 "${on_loopback[@]}" npm test
   part_when_idle env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
   part_when_idle env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
-  for file in $(git ls-files '*.release.test.ts'); do
-    # These download, and isolate what they start themselves.
-    if [[ $file == test/install/* ]]; then part_when_idle vitest run "$file"
-    else part_when_idle scripts/isolated.sh vitest run "$file"; fi
-  done
+  for file in $(git ls-files '*.release.test.ts' ':!test/install'); do part_when_idle scripts/isolated.sh vitest run "$file"; done
   for file in $(grep -E "$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
   wait_for_parts
 }
