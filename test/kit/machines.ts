@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort } from "@steppe/log/internal";
+import { freePort, releasePort } from "@steppe/log/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
@@ -140,6 +140,7 @@ export class Machines implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#all.map((it) => it.crash()));
+    for (const { ports } of this.#all) for (const port of [ports.http, ports.serf]) releasePort(port);
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
 }

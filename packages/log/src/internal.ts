@@ -12,6 +12,7 @@ export {
   type NatsRoutes,
   type NatsServer,
   type NatsServerOptions,
+  releasePort,
   startNats,
   startNatsCluster,
 } from "./testing/nats-server.ts";

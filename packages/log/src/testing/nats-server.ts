@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
@@ -232,22 +232,34 @@ function findBinary(): string {
   return found;
 }
 
+const PORTS = 749;
+const portLocks = new Map<number, Server>();
+
 /**
  * A port of loopback for a program that cannot listen on port 0, below those that the kernel, clusters and schedulers hand
  * out. The next one is left for Vault, and the one after that is held as a lock against other tests.
  */
 export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = 7001 + 4 * randomInt(749);
+  const first = randomInt(PORTS);
+  for (let n = 0; n < PORTS; n++) {
+    const port = 7001 + 4 * ((first + n) % PORTS);
     const [lock, probe] = [createServer().unref(), createServer()];
     try {
       await once(lock.listen(port + 2, "127.0.0.1"), "listening");
       await once(probe.listen(port, "127.0.0.1"), "listening");
       await once(probe.close(), "close");
+      portLocks.set(port, lock);
       return port;
     } catch (error) {
       lock.close();
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }
   }
+  throw new Error(`all ${PORTS} ports for tests are taken, ${portLocks.size} by this process: call releasePort`);
+}
+
+/** Without this, a port from `freePort` stays taken until the process exits. */
+export function releasePort(port: number): void {
+  portLocks.get(port)?.close();
+  portLocks.delete(port);
 }
