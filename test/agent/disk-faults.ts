@@ -41,11 +41,12 @@ export function filesOf({ dataDir }: Machine, pattern: string): string[] {
     .sort();
 }
 
-/** `where`: from 0, the start of the file, to below 1. */
-export function flipBit(path: string | undefined, where = 0.5): void {
+/** `where`: a fraction of the file's size, or an offset. */
+export function flipBit(path: string | undefined, where: number | { byte: number } = 0.5): void {
   if (path === undefined) throw new Error("there is no such file to damage");
   const file = openSync(path, "r+");
-  const [byte, position] = [Buffer.alloc(1), Math.floor(statSync(path).size * where)];
+  const position = typeof where === "number" ? Math.floor(statSync(path).size * where) : where.byte;
+  const byte = Buffer.alloc(1);
   readSync(file, byte, 0, 1, position);
   writeSync(file, Buffer.of(byte.readUInt8() ^ 0x10), 0, 1, position);
   closeSync(file);

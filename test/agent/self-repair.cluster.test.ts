@@ -146,7 +146,8 @@ describe.concurrent("three servers", () => {
     ["NATS's snapshot of the log's group", "nats/jetstream/SYSTEM/_js_/S-*/snapshots/*", 0.5],
     ["the region's snapshot in NATS", "nats/jetstream/STEPPE/streams/OBJ_*/msgs/*.blk", 0.5],
     ["the stream's configuration", "nats/jetstream/STEPPE/streams/STEPPE_global/meta.inf", 0.5],
-    ["the head of the server's snapshots", "snapshots/*.snapshot", 0.002],
+    ["the header of the server's snapshots", "snapshots/*.snapshot", { byte: 20 }],
+    ["the format number of the server's snapshots and journal", "{snapshots/*.snapshot,journal/*}", { byte: 5 }],
     ["the journal", "journal/*", 0.5],
   ])("a server starts with a flipped bit in %s", SLOW, async (_, pattern, where) => {
     await using machines = new Machines();
@@ -175,9 +176,8 @@ describe.concurrent("three servers", () => {
     await untilHealthy(three);
     await damaged.stop();
     const [block = ""] = filesOf(damaged, LOG_BLOCKS);
-    const bytes = readFileSync(block);
     // The highest byte of the second record's sequence number.
-    flipBit(block, (bytes.readUInt16LE(0) + 11.5) / bytes.length);
+    flipBit(block, { byte: readFileSync(block).readUInt16LE(0) + 11 });
     await damaged.launch();
     await logged(damaged, "nats-server cannot use its store");
     await untilHealthy(three, RESET_MS);

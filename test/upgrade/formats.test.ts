@@ -6,6 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { crc32 } from "node:zlib";
 import { openEmbeddedLog, openJournal, SnapshotFolder } from "@steppe/log";
 import { silentLogger as logger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
@@ -49,7 +50,9 @@ function advanceFile(): string {
   const path = join(folder, readdirSync(folder).join());
   const bytes = readFileSync(path);
   const before = fingerprint(bytes.readUInt16BE(4), bytes);
-  bytes.writeUInt16BE(bytes.readUInt16BE(4) + 1, 4);
+  const next = bytes.readUInt16BE(4) + 1;
+  bytes.writeUInt16BE(next, 4);
+  bytes.writeUInt32BE(crc32(bytes.subarray(14, 14 + bytes.readUInt32BE(6)), next - 1), 10);
   writeFileSync(path, bytes);
   return before;
 }

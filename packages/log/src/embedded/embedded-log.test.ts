@@ -153,7 +153,7 @@ describe("embedded log", () => {
     const path = await snapshotFile(folder, 2, payload(2));
     await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow(`${path} has index 2, expected 1`);
     await writeFile(path, "STPSnapshot it is not");
-    await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow("the snapshot has format");
+    await expect(log.saveSnapshotFile(1, path, ever)).rejects.toThrow("the snapshot is truncated");
     await expect(log.saveSnapshotFile(1, `${path}-absent`, ever)).rejects.toThrow("no such file");
     expect(await log.loadSnapshot()).toEqual({ index: 1, data: before });
     expect(await log.append(payload(2))).toBe(2);

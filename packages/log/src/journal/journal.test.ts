@@ -91,6 +91,23 @@ describe("journal", () => {
     expect(readdirSync(folder)).toEqual(["0000000000000001.journal.0.orphaned", "0000000000000010.journal"]);
   });
 
+  test("a segment with a flipped bit anywhere in its header is moved aside", async () => {
+    const folder = temporaryFolder();
+    const journal = await open(folder);
+    await journal.restart(LOG, 0);
+    const path = join(folder, "0000000000000001.journal");
+    const headerSize = readFileSync(path).length;
+    await journal.append(records(1, 10));
+    await journal.close();
+    const whole = readFileSync(path);
+    for (let at = 0; at < headerSize; at++) {
+      const damaged = Buffer.from(whole.with(at, whole.readUInt8(at) ^ 1));
+      writeFileSync(path, damaged);
+      expect(await open(folder), `byte ${at}`).toMatchObject({ identity: undefined });
+      expect(readFileSync(`${path}.unused`)).toEqual(damaged);
+    }
+  });
+
   test("records that do not follow, are refused", async () => {
     const journal = await open(temporaryFolder());
     await journal.restart(LOG, 5);

@@ -33,6 +33,8 @@ interface Segment {
 }
 
 const SEGMENT_BYTES = 16 * 1024 * 1024;
+/** A segment that is longer has had records. */
+const HEADER_MAX_BYTES = 256;
 /** Read at a time: to check and take apart more would hold up the event loop. */
 const READ_BYTES = 256 * 1024;
 
@@ -153,10 +155,12 @@ export class Journal {
     const { files, folder, logger } = this.#options;
     for (const name of names) {
       const path = `${folder}/${name}`;
+      const bytes = await files.read(path);
+      const isDamaged = readSegment(bytes) === undefined;
       // A new segment whose header never became durable is nothing to keep.
-      if (readSegment(await files.read(path)) === undefined) await files.remove(path);
+      if (isDamaged && bytes.length <= HEADER_MAX_BYTES) await files.remove(path);
       else {
-        logger.error({ path }, `a journal segment ${why}; moving it aside`);
+        logger.error({ path }, `a journal segment ${isDamaged ? "has a damaged header" : why}; moving it aside`);
         await files.rename(path, `${path}.unused`);
       }
     }

@@ -1,5 +1,6 @@
 // The bytes of a journal: a segment is a header and records, each with its length and checksum.
 import { crc32 } from "node:zlib";
+import { decodeFileHeader, encodeFileHeader, fileHeaderSize } from "../file-header.ts";
 import type { LogIdentity } from "../identity.ts";
 import type { LogRecord } from "../log.ts";
 
@@ -20,14 +21,7 @@ export interface SegmentHeader {
 }
 
 export function encodeHeader({ identity, first }: SegmentHeader): Uint8Array {
-  const body = new TextEncoder().encode(JSON.stringify({ ...identity, first }));
-  const bytes = Buffer.alloc(14 + body.length);
-  bytes.writeUInt32BE(MAGIC, 0);
-  bytes.writeUInt16BE(FORMAT, 4);
-  bytes.writeUInt32BE(body.length, 6);
-  bytes.writeUInt32BE(crc32(body), 10);
-  bytes.set(body, 14);
-  return bytes;
+  return encodeFileHeader(MAGIC, FORMAT, { ...identity, first });
 }
 
 export function encodeRecord(record: LogRecord): Uint8Array {
@@ -87,12 +81,13 @@ export function sizeAt(bytes: Uint8Array): number {
 /** Undefined when it is not whole. Throws when another version wrote it. */
 export function readHeader(given: Uint8Array): (SegmentHeader & { readonly size: number }) | undefined {
   const bytes = Buffer.from(given.buffer, given.byteOffset, given.byteLength);
-  if (bytes.length < 14 || bytes.readUInt32BE(0) !== MAGIC) return undefined;
-  const format = bytes.readUInt16BE(4);
-  const size = 14 + bytes.readUInt32BE(6);
-  if (size > bytes.length || crc32(bytes.subarray(14, size)) !== bytes.readUInt32BE(10)) return undefined;
+  const size = fileHeaderSize(MAGIC, bytes);
+  if (size === undefined || size > bytes.length) return undefined;
+  const header = decodeFileHeader(bytes.subarray(0, size));
+  if (header === undefined) return undefined;
+  const { format, content } = header;
   if (format !== FORMAT) throw new Error(`journal has format ${format}; this version reads format ${FORMAT}`);
-  const { epoch, id, base, first } = JSON.parse(bytes.toString("utf8", 14, size)) as LogIdentity & { first: number };
+  const { epoch, id, base, first } = content as LogIdentity & { first: number };
   return { identity: { epoch, id, base }, first, size };
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { encodeFileHeader } from "../file-header.ts";
 import { encodeSnapshotFile, readSnapshotFile, type SnapshotAbout } from "./snapshot-file.ts";
 
 const ABOUT: SnapshotAbout = {
@@ -42,13 +43,14 @@ test("snapshot file: cut at any byte, is refused", async () => {
   }
 });
 
-test("snapshot file: any byte changed or one more, is refused", async () => {
+test("snapshot file: any byte changed or one more, is refused as damaged", async () => {
   const file = await fileOf();
   for (let at = 0; at < file.length; at++) {
     const rotten = Buffer.from(file);
     rotten[at] = (rotten[at] as number) ^ 0x40;
-    await expect(read(rotten), `byte ${at}`).rejects.toThrow("the snapshot");
+    await expect(read(rotten), `byte ${at}`).rejects.toThrow(/is (damaged|truncated|not a Steppe snapshot)/);
   }
+  await expect(read(Buffer.from(file).fill(0, 6))).rejects.toThrow("is damaged");
   await expect(read(Buffer.concat([file, Buffer.from("x")]))).rejects.toThrow("has unexpected data after its end");
 });
 
@@ -62,7 +64,6 @@ test("snapshot file: of one piece, however large, has chunks that a reader takes
 });
 
 test("snapshot file: of a later format, says which", async () => {
-  const file = await fileOf();
-  file.writeUInt16BE(9, 4);
+  const file = encodeFileHeader((await fileOf()).readUInt32BE(0), 9, ABOUT);
   await expect(read(file)).rejects.toThrow("has format 9; this version reads format 1");
 });

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import type { Files } from "@steppe/model";
+import { decodeFileHeader, encodeFileHeader, fileHeaderSize, HEADER_PREFIX_BYTES } from "../file-header.ts";
 import type { LogIdentity } from "../identity.ts";
 
 export const SNAPSHOT_FILE_FORMAT = 1;
@@ -23,7 +24,6 @@ export interface SnapshotAbout {
 
 /** "STPS" */
 const MAGIC = 0x53545053;
-const HEAD_BYTES = 14;
 const CHUNK_HEAD_BYTES = 8;
 const DIGEST_BYTES = 32;
 /** Larger than any chunk: what claims more is damaged. */
@@ -48,7 +48,7 @@ async function* parts(
   about: SnapshotAbout,
   records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  yield encodeHead(about);
+  yield encodeFileHeader(MAGIC, SNAPSHOT_FILE_FORMAT, about);
   for await (const piece of records) {
     for (let at = 0; at < piece.length; at += CHUNK_WRITTEN) {
       const body = piece.subarray(at, at + CHUNK_WRITTEN);
@@ -74,17 +74,16 @@ export async function readSnapshotFile(
   source: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly about: SnapshotAbout; readonly records: AsyncGenerator<Uint8Array> }> {
   const pieces = new Pieces(source);
-  const hash = createHash("sha256");
-  const head = await pieces.take(HEAD_BYTES);
-  if (head.readUInt32BE(0) !== MAGIC) throw new SnapshotFileError("is not a Steppe snapshot");
-  const format = head.readUInt16BE(4);
-  if (format !== SNAPSHOT_FILE_FORMAT) {
-    throw new SnapshotFormatError(`has format ${format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
+  const prefix = await pieces.take(HEADER_PREFIX_BYTES);
+  const size = fileHeaderSize(MAGIC, prefix);
+  if (size === undefined) throw new SnapshotFileError("is not a Steppe snapshot");
+  const bytes = Buffer.concat([prefix, await pieces.take(size - prefix.length)]);
+  const header = decodeFileHeader(bytes);
+  if (header === undefined) throw new SnapshotFileError("is damaged: its header fails its checksum");
+  if (header.format !== SNAPSHOT_FILE_FORMAT) {
+    throw new SnapshotFormatError(`has format ${header.format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
   }
-  const body = await pieces.take(head.readUInt32BE(6));
-  if (crc32(body) !== head.readUInt32BE(10)) throw new SnapshotFileError("is damaged: its header fails its checksum");
-  hash.update(head).update(body);
-  return { about: JSON.parse(body.toString()) as SnapshotAbout, records: chunks(pieces, hash) };
+  return { about: header.content as SnapshotAbout, records: chunks(pieces, createHash("sha256").update(bytes)) };
 }
 
 async function* chunks(pieces: Pieces, hash: ReturnType<typeof createHash>): AsyncGenerator<Uint8Array> {
@@ -101,16 +100,6 @@ async function* chunks(pieces: Pieces, hash: ReturnType<typeof createHash>): Asy
   const digest = await pieces.take(DIGEST_BYTES);
   if (!digest.equals(hash.digest())) throw new SnapshotFileError("is damaged: its SHA-256 digest does not match");
   await pieces.end();
-}
-
-function encodeHead(about: SnapshotAbout): Uint8Array {
-  const body = Buffer.from(JSON.stringify(about));
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.writeUInt32BE(MAGIC, 0);
-  head.writeUInt16BE(SNAPSHOT_FILE_FORMAT, 4);
-  head.writeUInt32BE(body.length, 6);
-  head.writeUInt32BE(crc32(body), 10);
-  return Buffer.concat([head, body]);
 }
 
 function encodeChunkHead(body: Uint8Array): Uint8Array {
