@@ -40,6 +40,10 @@ test("the page hands a singleton over, and follows it through a crash", {
     .getByText(/released the lease: an operator handed it over/)
     .waitFor();
 
+  // The job counts as moved from ap only if the read replica has seen it run there.
+  await expect
+    .poll(() => stage.cluster.region("us").request("GET", "/v1/job/one/allocations?region=ap&max_stale=1m"))
+    .toMatchObject({ headers: { "steppe-copied-regions": "ap" }, body: [{ ClientStatus: "running" }] });
   await stage.cluster.apply({ kind: "crash", target: "ap" });
   await card.getByText("its lease has not expired").waitFor();
   expect(await handOver.isDisabled()).toBe(true);
