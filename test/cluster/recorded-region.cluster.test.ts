@@ -1,5 +1,6 @@
 // The read-replica process starts only when it is needed.
 import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { expect, test } from "vitest";
 import { call, type Json } from "../kit/api.ts";
 import { mockTaskJob } from "../kit/jobs.ts";
@@ -63,4 +64,22 @@ test("a server that had to replay its journal records other regions again", { ta
   await call("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
   expect(await logs(us, "replaying the journal")).toMatchObject({ from: 1 });
   expect(await logs(us, "read replica recorded")).toMatchObject({ region: "eu" });
+});
+
+test("a region starts again without its data: its replica follows the new log, which is shorter", {
+  tags: ["slow"],
+}, async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  const replicaHas = (ID: string) =>
+    expect
+      .poll(() => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=2s`), { timeout: WAIT_MS })
+      .toMatchObject({ headers: { "steppe-copied-regions": "eu" }, body: [{ ID }] });
+  for (let n = 0; n < 200; n++) await call("PUT", `${eu.http}/v1/var/filling`, { Items: { n: String(n) } });
+  await replicaHas("web");
+  await eu.crash();
+  rmSync(eu.dataDir, { recursive: true });
+  await eu.start();
+  await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob("new", { count: 0 }) });
+  await replicaHas("new");
 });

@@ -30,7 +30,7 @@ export {
   type MemberGossipOptions,
   type MemberGossipOptions as ExchangeOptions,
 } from "./member-gossip.ts";
-export { describeRival, type MemberLog } from "./member-logs.ts";
+export { describeRival, logOf, type MemberLog } from "./member-logs.ts";
 export {
   type AnyMethod,
   type AnyStream,

@@ -18,7 +18,7 @@ import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
 import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
 import { NOTHING_HELD, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
-import type { Channels, Implementations } from "@steppe/regions";
+import { type Channels, type Implementations, logOf } from "@steppe/regions";
 import {
   createWriter,
   type Leader,
@@ -98,7 +98,13 @@ export function createServed(
     keepsWrites,
     keepsInterpolation: () =>
       replica.view.logVersion >= INTERPOLATION_LOG_VERSION || membership.logVersion() >= INTERPOLATION_LOG_VERSION,
-    feed: createFeed({ ...parts, replica, local: opened.local, takeSnapshot: () => leader.snapshots.take() }),
+    feed: createFeed({
+      ...parts,
+      replica,
+      local: opened.local,
+      createdMs: () => logOf(membership.self).createdMs,
+      takeSnapshot: () => leader.snapshots.take(),
+    }),
     forward,
     peers,
     nearestFirst: (names) => membership.nearestFirst(names),

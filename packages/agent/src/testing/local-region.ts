@@ -93,7 +93,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
     readReplicas: options.readReplicas,
     clientCalls: NO_NODES,
     serverCalls: NO_SERVERS,
-    feed: createFeed({ replica, local: undefined, clock, takeSnapshot: async () => 0 }),
+    feed: createFeed({ replica, local: undefined, clock, createdMs: () => 0, takeSnapshot: async () => 0 }),
     resetIndex: async () => 0,
     nodes,
     keepsWrites: () => true,

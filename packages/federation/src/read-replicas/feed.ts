@@ -19,11 +19,13 @@ export interface FeedDeps {
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
   readonly compression?: Compression;
+  /** When the region's log was created, in Unix milliseconds. All its servers agree on it. */
+  createdMs(): number;
   /** Takes a snapshot of the current state, and resolves with its index. */
   takeSnapshot(): Promise<number>;
 }
 
-export function createFeed({ replica, local, clock, takeSnapshot, compression = DEFLATE }: FeedDeps): Feed {
+export function createFeed({ replica, local, clock, createdMs, takeSnapshot, compression = DEFLATE }: FeedDeps): Feed {
   const { applier, log } = replica;
   const disk = (): LocalDisk => {
     if (local === undefined)
@@ -42,7 +44,14 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
       try {
         const path = snapshots.pathOf(index);
         const Size = index === 0 ? 0 : ((await files.size(path)) ?? 0);
-        yield { Epoch: identity.epoch, LogID: identity.id, Index: index, Size, Packed: NOTHING };
+        yield {
+          Epoch: identity.epoch,
+          LogID: identity.id,
+          CreatedMs: createdMs(),
+          Index: index,
+          Size,
+          Packed: NOTHING,
+        };
         if (index === 0) return;
         for await (const chunk of readInPieces(files, path))
           yield { ...CHUNK, Packed: await compression.compress(chunk) };
@@ -51,10 +60,11 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
       }
     },
 
-    async entries({ Epoch, LogID, After, WaitMs }, { signal }) {
+    async entries({ Epoch, LogID, CreatedMs, After, WaitMs }, { signal }) {
       const beganMs = clock.monotonicMs();
       const { identity, ...rest } = disk();
       if (identity.epoch !== Epoch || identity.id !== LogID) return GONE;
+      if (CreatedMs !== 0 && CreatedMs !== createdMs()) return GONE;
       if (After >= applier.durableIndex) await waitForEntry(After + 1, Math.min(WaitMs, WAIT_MAX_MS), signal);
       const [HeldMs, Last] = [clock.monotonicMs() - beganMs, applier.durableIndex];
       const SilentMs = log.silenceMs();
@@ -86,7 +96,7 @@ export function createFeed({ replica, local, clock, takeSnapshot, compression = 
 
 const NOTHING_NEW = new Error("no entry came");
 const NOTHING = new Uint8Array(0);
-const CHUNK: CopyPiece = { Epoch: 0, LogID: "", Index: 0, Size: 0, Packed: NOTHING };
+const CHUNK: CopyPiece = { Epoch: 0, LogID: "", CreatedMs: 0, Index: 0, Size: 0, Packed: NOTHING };
 const GONE: CopyEntries = { Gone: true, Packed: NOTHING, Last: 0, HeldMs: 0, SilentMs: 0 };
 
 /** The first entries of the range, up to `RESPONSE_BYTES`. */

@@ -31,7 +31,7 @@ async function openWorld() {
   const digests = new Map<number, number>();
   replica.applier.onApplied(({ index }) => digests.set(index, replica.state.digest.value));
   const snapshots = keepSnapshots({ ...deps, config, replica, local, leads: () => true });
-  const feed = createFeed({ ...deps, replica, local, takeSnapshot: () => snapshots.take() });
+  const feed = createFeed({ ...deps, replica, local, createdMs: () => 1, takeSnapshot: () => snapshots.take() });
   const writer = createWriter(replica, deps.clock);
   const link = { isCut: false, asked: 0 };
   const pass = () => {

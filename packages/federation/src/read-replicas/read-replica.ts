@@ -1,6 +1,6 @@
 // The read replica of one region. It runs in the read-replica process.
 //
-// 1. It serves reads only after it has caught up with the region once, and never from an earlier index than before.
+// 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
 // 2. When the region no longer has the entries that follow it, it is rebuilt. The old state serves reads until then.
 import { createLocalBus, orAborted } from "@steppe/log";
 import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
@@ -94,7 +94,7 @@ export class ReadReplica {
   async #open(recording?: ReceivedRecording): Promise<Serving> {
     const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#deps;
     const token = config.acl.replicationToken;
-    const atLeast = this.#serving?.replica.view.index ?? 0;
+    const old = this.#serving;
     const log = new RemoteLog({
       region,
       federation,
@@ -102,7 +102,7 @@ export class ReadReplica {
       compression,
       clock,
       logger,
-      atLeast,
+      replaces: old && { index: old.replica.view.index, createdMs: old.log.identity.CreatedMs },
       recording,
       admit: (bytes) => this.#admit(bytes),
     });

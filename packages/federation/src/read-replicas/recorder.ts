@@ -52,7 +52,7 @@ export class Recorder {
   async #record(signal: AbortSignal): Promise<void> {
     const { config, compression = DEFLATE, logger, region } = this.#deps;
     const token = config.acl.replicationToken;
-    const log = new RemoteLog({ ...this.#deps, token, compression, atLeast: 0, admit: requireRoom });
+    const log = new RemoteLog({ ...this.#deps, token, compression, admit: requireRoom });
     const snapshot = await log.loadSnapshot();
     // Its pages take memory only as they are written.
     const records = Buffer.allocUnsafeSlow(RECORDING_BYTES);

@@ -19,7 +19,7 @@ test("a region that always has a new entry: is polled at once until caught up, t
   const asIs = async (bytes: Uint8Array) => bytes;
   const compression = { compress: asIs, decompress: asIs };
   const parts = { federation, compression, clock, logger: silentLogger };
-  const log = new RemoteLog({ ...parts, region: "eu", token: "", atLeast: 0, admit: () => undefined });
+  const log = new RemoteLog({ ...parts, region: "eu", token: "", admit: () => undefined });
   const stopping = new AbortController();
   onTestFinished(() => stopping.abort());
   void log.tail(0, () => undefined, stopping.signal);

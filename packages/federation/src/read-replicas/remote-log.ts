@@ -21,8 +21,10 @@ export function isTransient(error: unknown): boolean {
   return error instanceof SteppeError && TRANSIENT.has(error.code);
 }
 
+type RemoteLogIdentity = Pick<CopyRequest, "Epoch" | "LogID" | "CreatedMs">;
+
 /** The beginning of a region's log, as a `Recorder` has fetched it. */
-export interface Recording extends Pick<CopyRequest, "Epoch" | "LogID"> {
+export interface Recording extends RemoteLogIdentity {
   readonly snapshot: Awaited<ReturnType<ReplicatedLog["loadSnapshot"]>>;
   /** Those after the snapshot, encoded as in a journal. */
   readonly records: Uint8Array;
@@ -45,8 +47,8 @@ export interface RemoteLogDeps {
   readonly compression: Compression;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The index of the replica that this one replaces. Reads must not go back behind it. */
-  readonly atLeast: number;
+  /** The replica that this one replaces: its index, and when its log was created. */
+  readonly replaces?: { readonly index: number; readonly createdMs: number } | undefined;
   /** Throws for a snapshot that is too large to replicate. */
   admit(bytes: number): void;
   /** The region is asked only for what follows this. */
@@ -57,7 +59,7 @@ export class RemoteLog implements ReplicatedLog {
   readonly payloadMax = 0;
   readonly #deps: RemoteLogDeps;
   readonly #query: QueryOptions;
-  #log: Pick<CopyRequest, "Epoch" | "LogID"> = { Epoch: 0, LogID: "" };
+  #log: RemoteLogIdentity = { Epoch: 0, LogID: "", CreatedMs: 0 };
   #last = 0;
   readonly #completed = Promise.withResolvers<void>();
   /** On the monotonic clock: the replica has every entry that the region had served by then. */
@@ -74,14 +76,14 @@ export class RemoteLog implements ReplicatedLog {
   }
 
   /** Known once the snapshot is loaded. */
-  get identity(): Pick<CopyRequest, "Epoch" | "LogID"> {
+  get identity(): RemoteLogIdentity {
     return this.#log;
   }
 
   loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
     const { recording } = this.#deps;
     if (recording !== undefined) {
-      this.#log = { Epoch: recording.Epoch, LogID: recording.LogID };
+      this.#log = { Epoch: recording.Epoch, LogID: recording.LogID, CreatedMs: recording.CreatedMs };
       return Promise.resolve(recording.snapshot);
     }
     const late = () => new SteppeError("timeout", "timed out waiting for the region's snapshot");
@@ -97,7 +99,7 @@ export class RemoteLog implements ReplicatedLog {
       const { value: head } = await chunks.next();
       if (head === undefined) throw new SteppeError("no-leader", "the region did not send a snapshot");
       admit(head.Size);
-      this.#log = { Epoch: head.Epoch, LogID: head.LogID };
+      this.#log = { Epoch: head.Epoch, LogID: head.LogID, CreatedMs: head.CreatedMs };
       if (head.Index === 0) return undefined;
       const { about, records } = await readSnapshotFile(decompressed(chunks, compression));
       const data: Uint8Array[] = [];
@@ -113,7 +115,8 @@ export class RemoteLog implements ReplicatedLog {
     deliver: (records: readonly LogRecord[]) => void | Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { federation, compression, clock, logger, region, atLeast, recording } = this.#deps;
+    const { federation, compression, clock, logger, region, recording } = this.#deps;
+    const atLeast = this.#minimumIndex();
     let index = after;
     const deliverAll = async (bytes: Uint8Array) => {
       for await (const records of recordsIn(once(bytes), index + 1)) {
@@ -146,6 +149,12 @@ export class RemoteLog implements ReplicatedLog {
         await pause(clock, isTransient(err) ? RETRY_MS : RETRY_LATE_MS, signal);
       }
     }
+  }
+
+  /** Reads must not go back in time. A newer log is ahead at any index: that of a wiped region starts again at 1. */
+  #minimumIndex(): number {
+    const { index = 0, createdMs = 0 } = this.#deps.replaces ?? {};
+    return createdMs > 0 && this.#log.CreatedMs > createdMs ? 0 : index;
   }
 
   #complete(ms: number): void {
