@@ -63,5 +63,9 @@ export async function expectClientsOnTheirSide(cluster: ChaosTarget): Promise<vo
   const cutOff = result.workloads?.map(({ clients }) =>
     clients.filter(({ unknown }) => unknown > 0).map(({ name }) => name),
   );
-  expect(cutOff).toEqual([["us#1"], ["us#1"], ["us#1"]]);
+  expect(cutOff, JSON.stringify(result.workloads?.map(({ clients }) => clients))).toEqual([
+    ["us#1"],
+    ["us#1"],
+    ["us#1"],
+  ]);
 }
