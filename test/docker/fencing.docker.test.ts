@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SingletonNode, STUBBORN_SCRIPT } from "@steppe/client/internal";
+import { Resources } from "@steppe/proto";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Process } from "../kit/process.ts";
@@ -40,7 +41,9 @@ afterAll(async () => {
 async function running(Driver: "docker" | "podman", KillSignal = "SIGTERM"): Promise<SingletonNode> {
   const Config = { image: IMAGE, command: "sh", args: ["-c", STUBBORN_SCRIPT], network_mode: "none" };
   const driverOptions = { docker: { endpoint, gc: { image: false } }, podman: { socket_path } };
-  const node = new SingletonNode({ Driver, Config, KillSignal }, TTL_MS, { drivers: [Driver], driverOptions });
+  // A job's default. Without any, the container gets 2 CPU shares, and is slow to exit on a busy machine.
+  const task = { Driver, Config, KillSignal, Resources: Resources.create({ CPU: 100 }) };
+  const node = new SingletonNode(task, TTL_MS, { drivers: [Driver], driverOptions });
   onTestFinished(async () => {
     await node.remove();
     const engine = ["-H", Driver === "docker" ? endpoint : socket_path];
