@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { dockerWith, streamDocker } from "./docker.ts";
+import { dockerWith, pauseContainer, streamDocker } from "./docker.ts";
 
 // Like a CLI whose engine hangs: it ignores SIGTERM, and a plugin of its own keeps its output open.
 const folder = mkdtempSync(join(tmpdir(), "steppe-docker-"));
@@ -19,4 +19,28 @@ test("a call that the engine never finishes rejects at its deadline", async () =
 test("a stream that never ends rejects at its deadline", async () => {
   const streaming = streamDocker(HUNG, ["pull"], ({ stdout }) => stdout.resume());
   await expect(streaming).rejects.toThrow("docker pull did not finish within 0.1 s");
+});
+
+/** A CLI whose first calls fail with the message. */
+function failingDocker(failures: number, message: string) {
+  const bin = mkdtempSync(join(folder, "failing-"));
+  const script = `echo >>"$0.calls"\n[ $(wc -l <"$0.calls") -gt ${failures} ] || { echo "${message}" >&2; exit 1; }`;
+  writeFileSync(join(bin, "docker"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return { env: { PATH: `${bin}:${process.env.PATH}` }, calls: () => readFileSync(join(bin, "docker.calls")).length };
+}
+const UNABLE_TO_FREEZE = "Cannot pause container web: OCI runtime pause failed: unable to freeze: unknown";
+
+test("a pause is retried until the container freezes", async () => {
+  const cli = failingDocker(2, UNABLE_TO_FREEZE);
+  await pauseContainer("web", cli);
+  expect(cli.calls()).toBe(3);
+});
+
+test.each([
+  [UNABLE_TO_FREEZE, 30],
+  ["Container web is not running", 1],
+])("a pause that keeps failing with %j rejects after %i calls", async (message, calls) => {
+  const cli = failingDocker(100, message);
+  await expect(pauseContainer("web", cli)).rejects.toThrow(`docker pause: ${message}`);
+  expect(cli.calls()).toBe(calls);
 });

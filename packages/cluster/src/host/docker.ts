@@ -14,6 +14,7 @@ export interface DockerOptions {
 /** For calls whose duration depends on the user's image, command or data. */
 export const LONG: DockerOptions = { timeoutMs: 3_600_000 };
 const TIMEOUT_MS = 120_000;
+const PAUSE_ATTEMPTS = 30;
 
 /** Runs `docker` and resolves with its trimmed output. Rejects with the engine's message. */
 export function docker(...args: readonly string[]): Promise<string> {
@@ -57,6 +58,17 @@ export async function streamDocker(
     });
   });
   return (await Promise.all([exited, read(child)]))[0];
+}
+
+/** With cgroups v1, runc gives up on a container that waits too long for a processor, and leaves it running. */
+export async function pauseContainer(container: string, options: DockerOptions = {}): Promise<string> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await dockerWith(options, "pause", container);
+    } catch (error) {
+      if (attempt >= PAUSE_ATTEMPTS || !String(error).includes("unable to freeze")) throw error;
+    }
+  }
 }
 
 export async function engineAddress(): Promise<string> {

@@ -1,6 +1,14 @@
 // The backend for a process in a Docker container.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ContainerInspection, docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
+import {
+  type ContainerInspection,
+  docker,
+  dockerWith,
+  inspect,
+  isUp,
+  LONG,
+  pauseContainer,
+} from "../../host/docker.ts";
 import { request } from "../../http/request.ts";
 import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
 import { ManagedProcess } from "../../lifecycle/managed-process.ts";
@@ -32,12 +40,12 @@ export interface ContainerSetup {
 }
 
 /** Unlike a signal to its first process, these act on everything in the container. */
-const COMMANDS: Readonly<Record<Signal, readonly string[]>> = {
+const COMMANDS: Readonly<Record<Signal, (container: string) => Promise<string>>> = {
   // Longer than any grace period, which ends with SIGKILL.
-  SIGTERM: ["stop", "-t", "60"],
-  SIGKILL: ["kill"],
-  SIGSTOP: ["pause"],
-  SIGCONT: ["unpause"],
+  SIGTERM: (container) => docker("stop", "-t", "60", container),
+  SIGKILL: (container) => docker("kill", container),
+  SIGSTOP: pauseContainer,
+  SIGCONT: (container) => docker("unpause", container),
 };
 const EXIT_STATUSES: Readonly<Record<number, Inspection["status"]>> = { 0: "stopped", 137: "killed", 143: "stopped" };
 const READY_POLL_MS = 100;
@@ -89,7 +97,7 @@ export class ContainerBackend implements Backend {
 
   async signal(signal: Signal): Promise<void> {
     this.#checkOpen();
-    await docker(...COMMANDS[signal], this.name).catch(async (error: unknown) => {
+    await COMMANDS[signal](this.name).catch(async (error: unknown) => {
       // The container may exit by itself at any moment.
       if (isUp(await inspect(this.name))) throw error;
     });
