@@ -23,6 +23,7 @@ import {
 import { OldWorkers } from "../upgrade/old-workers.ts";
 import type { LocalDisk, OpenRegion, RegionConnection, RegionNeeds } from "./open-region.ts";
 import { serverFolder } from "./operator-files.ts";
+import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
 
 export interface ReplicaNeeds {
@@ -107,8 +108,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   applier.onDurable(({ changes }) => watches.publish(changes));
   const freshness = createFreshness(log, proposer);
   const journalEnd = local?.store?.journal.last ?? 0;
-  const isReplaying = () => state.index < journalEnd;
-  if (isReplaying()) logger.info({ from: state.index + 1, to: journalEnd }, "replaying the journal");
+  logReplayProgress(applier, journalEnd, needs);
   applier.start();
   const close = async () => {
     await proposer.close();
@@ -122,7 +122,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     oldWorkers: new OldWorkers(bus, clock),
     replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
     logPosition,
-    isReplaying,
+    isReplaying: () => state.index < journalEnd,
     settings: { kind, payloadMax: log.payloadMax },
   };
 }
