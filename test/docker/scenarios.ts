@@ -9,6 +9,8 @@ import { ask } from "./load.ts";
 
 const run = promisify(execFile);
 const PATIENT = { timeoutMs: 60_000, pauseMs: 200 };
+/** The journal to replay grows while other regions have their turn, and the server shares two cores with all of them. */
+const REPLAY = { ...PATIENT, timeoutMs: 300_000 };
 
 export interface Injected {
   /** What was broken, in words. */
@@ -241,7 +243,7 @@ function drain(): Scenario {
 export async function serves({ token = "" }: ContainerCluster, { id, http }: Part): Promise<void> {
   const options = { headers: { "X-Nomad-Token": token }, timeoutMs: 2_000 };
   const list = () => request("GET", `${http}/v1/jobs?prefix=none`, undefined, options);
-  await until(`${id} serves`, async () => (await list()).status === 200, PATIENT);
+  await until(`${id} serves`, async () => (await list()).status === 200, REPLAY);
 }
 
 /** What NATS tells of itself, on a port that only its own container reaches. Rejects for any status but 200. */
