@@ -80,10 +80,11 @@ start() {
   "$1" &
   lanes+=($!)
 }
-start large_clusters
-wait $!
 start simulations
 start containers
 start processes
 for lane in "${lanes[@]}"; do wait "$lane"; done
+# Last, because these four parts keep all others waiting for up to an hour.
+start large_clusters
+wait $!
 summarize
