@@ -70,7 +70,12 @@ export default defineConfig({
       }),
       suite("parity", { globalSetup: ["test/runner/prepare-processes.ts"] }),
       suite("docker", { env: {} }),
-      suite("release", { globalSetup: ["test/runner/prepare-processes.ts"] }),
+      suite("release", {
+        globalSetup: ["test/runner/prepare-processes.ts"],
+        // An installation builds the package from a bare clone, while other parts of the release tests run.
+        testTimeout: 1_800_000,
+        hookTimeout: 1_800_000,
+      }),
     ],
   },
 });
