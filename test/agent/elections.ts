@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { LEASES_MS, type Loss, loseUnderLoad, type Registration } from "../bench/nomad/steady-writes.ts";
+import { LEASES_MS, type Loss, loseUnderLoad, type Registration, SteadyWrites } from "../bench/nomad/steady-writes.ts";
 import { FreshReads } from "../kit/fresh-reads.ts";
 import type { Machine } from "../kit/machines.ts";
 import { untilReplicas } from "./replicated.ts";
@@ -15,6 +15,9 @@ export async function loseLeader(three: readonly Machine[], loss: Loss): Promise
   const lost = await untilReplicas(three);
   const acknowledged: Registration[] = [];
   await using reads = new FreshReads(three, () => acknowledged.at(-1)?.jobId);
+  // The loss's own clients may give up so soon that a busy machine acknowledges none of their writes. These wait.
+  const survivors = three.filter((it) => it !== lost);
+  await using _patient = new SteadyWrites(survivors, acknowledged);
   const { lostAt } = await loseUnderLoad(loss, three, lost, acknowledged);
   expect(reads.answered).toBeGreaterThan(0);
   expect(reads.stale).toEqual([]);
