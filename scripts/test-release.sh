@@ -35,17 +35,28 @@ slow=(scripts/isolated.sh vitest run --tags-filter=slow)
 # On a machine that has a network.
 on_loopback=(scripts/isolated.sh scripts/loopback-only.sh)
 
+# batches SEEDS SIZE
+#
+# Prints the first seed of each batch. A batch is a part, so a failure or an interruption costs minutes, not an hour.
+batches() { seq "$STEPPE_SEED" "$2" $((STEPPE_SEED + $1 - 1)); }
+
 # Virtual time has no timeouts, so these take what the others leave.
 simulations() {
-  part nice -19 npm run sim -- --failover --seeds 200 --first "$STEPPE_SEED"
-  part nice -19 npm run sim -- --singleton --seeds 200 --first "$STEPPE_SEED"
-  part nice -19 npm run sim -- --seeds 300 --first "$STEPPE_SEED"
+  for seed in $(batches 200 20); do part nice -19 npm run sim -- --failover --seeds 20 --first "$seed"; done
+  for seed in $(batches 200 20); do part nice -19 npm run sim -- --singleton --seeds 20 --first "$seed"; done
+  for seed in $(batches 300 50); do part nice -19 npm run sim -- --seeds 50 --first "$seed"; done
 }
 
-# Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
-# That includes the simulations, because `nice` does not yield to other control groups.
 scenarios=test/docker/scenarios.docker.test.ts
-large_clusters() {
+elections=test/agent/elections.cluster.test.ts
+alone() {
+  # An early election has to beat NATS's own timeout.
+  part "${slow[@]}" $elections
+  # The guides show what an idle machine prints, such as "us accepted writes throughout".
+  part "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
+    test/guides test/cli/pages test/agent/examples examples/testing
+  # Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
+  # That includes the simulations, because `nice` does not yield to other control groups.
   part "${slow[@]}" $scenarios
   for release in 5c748c9 cb24cca 3dc1b24a; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
 }
@@ -57,18 +68,19 @@ containers() {
 
 # The long repetitions come last, so that most failures show early.
 processes() {
-  local long='^test/(systems|agent)/'
+  local long='^test/(systems|agent)/' health=test/agent/health-promise.cluster.test.ts
   # These download, and isolate what they start themselves. Beside the many servers of test/agent, their builds starve.
   for file in test/install/*.release.test.ts; do part_when_idle vitest run "$file"; done
   for file in $(grep -vE "\.docker\.|^test/guides/|$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
-  part_when_idle "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
-    test/guides test/cli/pages test/agent/examples examples/testing
   part_when_idle "${on_loopback[@]}" npm run demo
   part_when_idle env STEPPE_FUZZ_RUNS=20000 "${on_loopback[@]}" npm test
   part_when_idle env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers
-  part_when_idle env STEPPE_JOBS=500 scripts/isolated.sh npm run test:parity -- scenarios -t generated
+  for seed in $(batches 500 100); do
+    part_when_idle env STEPPE_SEED="$seed" STEPPE_JOBS=100 scripts/isolated.sh npm run test:parity -- scenarios -t generated
+  done
   for file in $(git ls-files '*.release.test.ts' ':!test/install'); do part_when_idle scripts/isolated.sh vitest run "$file"; done
-  for file in $(grep -E "$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
+  for file in $(grep -E "$long" <<<"$slow_files" | grep -vxF -e $health -e $elections); do part_when_idle "${slow[@]}" "$file"; done
+  for seed in $(batches 100 10); do part_when_idle env STEPPE_SEED="$seed" STEPPE_SEQUENCES=10 "${slow[@]}" $health; done
   wait_for_parts
 }
 
@@ -84,7 +96,7 @@ start simulations
 start containers
 start processes
 for lane in "${lanes[@]}"; do wait "$lane"; done
-# Last, because these four parts keep all others waiting for up to an hour.
-start large_clusters
+# Last, because these parts keep all others waiting for up to an hour.
+start alone
 wait $!
 summarize
