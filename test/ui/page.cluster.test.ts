@@ -1,17 +1,26 @@
 // The web page in a real browser, over three regions of real processes.
 import { until } from "@steppe/cluster";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { call, type Json, watchUntil } from "../kit/api.ts";
 import { fewestRunning } from "../kit/fewest-running.ts";
 import { demoJob, mockTaskJob } from "../kit/jobs.ts";
 import { seriousViolations } from "./accessibility.ts";
 import { registerBatchJobs, type Stage, showJobs, startStage } from "./browser.ts";
 
+// A browser and three regions share the processors with three other test files.
+vi.setConfig({ testTimeout: 300_000 });
+
 let stage: Stage;
 beforeAll(async () => {
   stage = await startStage({ regions: ["us", { name: "eu", servers: 2 }, "ap"], servers: 1, clients: 1 });
 }, 120_000);
+// The tests share the cluster, so a failed one must leave no partition and no open page to the next.
+afterEach(async ({ task }) => {
+  if (task.result?.state !== "fail") return;
+  await Promise.all(stage.browser.contexts().map((context) => context.close()));
+  await stage.cluster.apply("heal");
+});
 afterAll(async () => {
   await stage[Symbol.asyncDispose]();
   expect(stage.complaints).toEqual([]);
