@@ -3,7 +3,7 @@ import {
   createApplier,
   createFreshness,
   createProposer,
-  type LogGapError,
+  LogGapError,
   type OtherServers,
   type RegionBus,
   type ReplicatedLog,
@@ -93,7 +93,12 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   });
   const watches = new Watches(clock);
   meterPlans(applier, meter);
-  applier.onFatal((error) => needs.onFatal(error));
+  // A restore ends the old log before it creates the new one. A restart in between would close its connection.
+  const restores = new Set<Promise<number>>();
+  applier.onFatal((error) => {
+    if (restores.size === 0 || !(error instanceof LogGapError)) return needs.onFatal(error);
+    void Promise.allSettled(restores).then(() => needs.onFatal(error));
+  });
   watchReports?.((error) => needs.onFatal(error));
   const given = createProposer({
     log,
@@ -120,7 +125,13 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     bus,
     local,
     oldWorkers: new OldWorkers(bus, clock),
-    replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
+    replace:
+      replace &&
+      (async (restored) => {
+        const restore = replace(await complete(restored, isAccepted));
+        restores.add(restore);
+        return await restore.finally(() => restores.delete(restore));
+      }),
     logPosition,
     isReplaying: () => state.index < journalEnd,
     settings: { kind, payloadMax: log.payloadMax },
