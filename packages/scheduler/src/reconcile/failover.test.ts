@@ -67,6 +67,16 @@ describe("while a new version is unproved", () => {
     expect(world.finish().versions).toEqual([0, 0, 0]);
   });
 
+  it.each([
+    ["adds to the instances that the raised count has absorbed", 2, 4],
+    ["does not start the instances that wait for the rollout", 0, 2],
+  ])("a takeover %s", (_, extra, placed) => {
+    const world = stable(1).extra(extra).turnHealthy();
+    for (const group of world.job.TaskGroups) group.Count = 3;
+    expect(world.submit().extra(0).versions).toEqual(Array(placed - 1).fill(0));
+    expect(world.extra(1).turnHealthy().extra(1).versions).toEqual(Array(placed).fill(0));
+  });
+
   it("a version from before a stop does not come back", () => {
     const world = stable(2);
     world.process(world.deregister(world.job));

@@ -39,7 +39,10 @@ export function failoverOf(
   const before = groupOf(proven, group.Name);
   if (before === undefined) return { ...current, guaranteed: 0 };
   const isFallbackFailing = allocations.some((it) => it.Job.Version === proven.Version && isUnreplacedFailure(it));
-  return { ...current, guaranteed: pass.countOf(before), fallback: proven, isFallbackFailing };
+  // A raised count can turn extra instances into the region's own. A later takeover comes on top of those.
+  const inherited = allocations.filter((it) => runsSinceBefore(it, pass.job)).length;
+  const guaranteed = Math.max(pass.countOf(before), inherited + count - own);
+  return { ...current, guaranteed, fallback: proven, isFallbackFailing };
 }
 
 /**
@@ -57,6 +60,10 @@ function provenVersion({ job, versions }: JobView, allocations: readonly Allocat
     of(version).some(isHealthy) && of(version).every((it) => it.isHealthy !== false);
   const proven = candidates.find((it) => (it === stable ? runs(it) : runsHealthy(it)));
   return proven ?? stable ?? candidates.find((it) => it !== job && runs(it));
+}
+
+function runsSinceBefore({ terminal, isCanary, CreateIndex }: AllocationView, version: Job): boolean {
+  return !terminal && !isCanary && CreateIndex < version.JobModifyIndex;
 }
 
 /** How the group's instance number `position`, from 0, is placed if it is missing; undefined if it has to wait. */
