@@ -1,9 +1,11 @@
 // Steppe's own replicated region under real packet drops. Unlike `cut`, whose proxy resets connections when it is undone,
 // these leave each connection waiting for TCP's next retransmission, which comes later the longer the partition lasted.
 /** @module-tag slow */
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, request, until } from "@steppe/cluster/testing";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { eventually, type Json } from "../kit/api.ts";
 
 /** Retransmissions come after about 26 s and 53 s, so a connection that only waits is 23 s late. */
 const PARTITION_MS = 30_000;
@@ -25,6 +27,25 @@ beforeAll(async () => {
 });
 
 afterAll(() => cluster?.close());
+
+// A server accepts writes before its NATS node has caught up. To cut off another node then would leave one current replica.
+beforeEach(async () => {
+  await cluster.heal();
+  await eventually("the log's followers are current", 60_000, async () => {
+    expect((await streamInfo()).cluster.replicas).toMatchObject([{ current: true }, { current: true }]);
+  });
+});
+
+/** NATS is only reachable through a tunnel, which its client library cannot use. */
+async function streamInfo(): Promise<Json> {
+  const { hostname, port } = new URL(`nats://${cluster.region("us").nats[0]?.rpc}`);
+  const socket = await cluster.connect(hostname, Number(port));
+  using _ = { [Symbol.dispose]: () => void socket.destroy() };
+  socket.write("CONNECT {}\r\nSUB reply 1\r\nPUB $JS.API.STREAM.INFO.STEPPE_us reply 0\r\n\r\n");
+  for await (const line of createInterface({ input: socket, signal: AbortSignal.timeout(2_000) }))
+    if (line.startsWith("{")) return JSON.parse(line);
+  throw new Error("the log has no leader");
+}
 
 async function acceptsWrites(server: string, query = ""): Promise<boolean> {
   const url = `${cluster.process(server).http}/v1/var/probe${query}`;
