@@ -3,7 +3,7 @@ import { type FailoverPolicy, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, Job, JobFailover, JobReport } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
 import type { Counts } from "../regional-jobs/counts.ts";
-import type { ObservedJob } from "../view/observed-jobs.ts";
+import { extrasOf, type ObservedJob } from "../view/observed-jobs.ts";
 import { type FederationView, isDraining, isFailed, lostForMs } from "../view/view.ts";
 
 export interface Decision extends Pick<JobFailover, "Covers" | "Extra"> {
@@ -90,12 +90,13 @@ export function movableShortfall(
   view: FederationView,
   given: FailoverCase,
   { shortfall }: Pick<JobRegion, "shortfall">,
-  { Name, Own, Wanted, Blocked }: GroupReport,
+  group: GroupReport,
 ): number {
+  const { Name, Blocked } = group;
   const { job, policy } = given;
   if (!policy.movesUnhealthy) return 0;
   // What it lacks of its extras is passed on as a share, whether or not the job opts in.
-  const missing = shortfall(Name, policy.afterMs) - Math.max(0, Wanted - Own);
+  const missing = shortfall(Name, policy.afterMs) - extrasOf(group);
   // A lack of capacity says nothing against a version that has been stable.
   return missing > 0 && ((Blocked && job.Stable) || isHealthySomewhere(view, given, Name)) ? missing : 0;
 }

@@ -71,7 +71,10 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
   const isHealthy = !isDraining && report.Groups.every(({ Own, Current }) => Current >= Own);
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
-    const before = last?.shortSinceMs?.get(group.Name);
+    const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
+    // Extras count as missing first. The time for which it lacked dropped ones must not pass to its own instances.
+    const dropped = Math.max(0, extrasOf(lastGroup) - extrasOf(group));
+    const before = last?.shortSinceMs?.get(group.Name)?.slice(dropped);
     return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? nowMs);
   };
   return {
@@ -85,4 +88,8 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
 /** An instance that only awaits `min_healthy_time`, or its region's turn in a rollout, is not missing. */
 function missingIn({ Wanted, Healthy, Starting, Held }: GroupReport): number {
   return Math.max(0, Wanted - Healthy - Starting - Held);
+}
+
+export function extrasOf({ Wanted, Own }: GroupReport): number {
+  return Math.max(0, Wanted - Own);
 }
