@@ -16,8 +16,9 @@ test.each([1])(TITLE, OPTIONS, keepsPromises);
 test.each(EPISODE_NAMES.map((_, n) => 100 + n))(TITLE, { ...OPTIONS, tags: ["slow"] }, keepsPromises);
 // A local start during a rollout, extras that outlast a failback, a long restart delay, nodes lost with a canary,
 // a first region that returns to a bad version, a revert between two samples, a revert beside a lost, stopped region,
-// a takeover during a held update that moves counts.
-const RARE = [5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719];
+// a takeover during a held update that moves counts, a revert beside extras that had no room,
+// an update that only lowers a count.
+const RARE = [5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719, 623982772, 623982777];
 test.each(RARE)(TITLE, { ...OPTIONS, tags: ["slow"] }, keepsPromises);
 
 test.each<EpisodeName>([

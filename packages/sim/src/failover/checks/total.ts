@@ -11,7 +11,10 @@ export function* stop(history: History): Iterable<string> {
     );
     if (stopped.length === 0 || placed.length >= before.placed.length) continue;
     const lately = history.of(name, NOTICE_MS);
-    const isAskedHere = asked.isStopped || lately.some((it) => it.asked.write === asked.write && it.own > own);
+    const movesCounts = (was: Facts) =>
+      was.asked.write !== asked.write &&
+      [...region.known].some(([other, it]) => it.own > (was.known.get(other)?.own ?? 0));
+    const isAskedHere = asked.isStopped || lately.some((was) => was.own > own && !movesCounts(was));
     const isPromotion = lately.some(hasCanary);
     if (isAskedHere || isPromotion) continue;
     // A rolling update may have one instance down.
