@@ -4,6 +4,7 @@ import { GroupReport, type JobPart, type JobRegion, type JobRegions, type Undeli
 import { jobKey } from "@steppe/state";
 import { joinHistories } from "../failover/history.ts";
 import { singletonStatusOf } from "../singleton/status.ts";
+import { extrasOf } from "../view/observed-jobs.ts";
 
 export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
   readonly Contact: "reachable" | "unreachable" | "unreadable" | "unknown";
@@ -102,7 +103,7 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
     Running: isReachable ? sum(reported, "Running") : 0,
     Healthy: isReachable ? sum(reported, "Healthy") : 0,
     LastRunning: isReachable ? 0 : sum(reported, "Running"),
-    TakenOver: reported.reduce((total, { Own, Wanted }) => total + Math.max(0, Wanted - Own), 0),
+    TakenOver: reported.reduce((total, group) => total + extrasOf(group), 0),
     Covers: local?.Covers.filter(({ Region }) => Region !== source.Region) ?? [],
     Blocked: reported.some(({ Blocked }) => Blocked),
     Differences: jobs === undefined ? [] : differences(local, named !== undefined, job.newest),
