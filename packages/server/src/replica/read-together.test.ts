@@ -1,7 +1,7 @@
 // How fresh reads that come together are.
 import { type Clock, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import { State } from "@steppe/state";
+import { DigestMismatchError, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
 import { describe, expect, it } from "vitest";
 import { createReader, type ReadReplica } from "./read.ts";
@@ -9,7 +9,7 @@ import { createReader, type ReadReplica } from "./read.ts";
 const CONSISTENT = QueryOptions.create({ Consistent: true });
 
 /** A replica of a log on another machine, in turns that the test ends. */
-function world({ isCutOff = false }: { isCutOff?: boolean } = {}) {
+function world({ isCutOff = false, failure }: { isCutOff?: boolean; failure?: Error } = {}) {
   const questions: { kind: "default" | "consistent"; answer: (index: number) => void; fail: (error: Error) => void }[] =
     [];
   const ask = (kind: "default" | "consistent") => {
@@ -24,7 +24,7 @@ function world({ isCutOff = false }: { isCutOff?: boolean } = {}) {
     log: { lastIndexHere: undefined, silenceMs: () => (isCutOff ? Number.POSITIVE_INFINITY : 0) },
     freshness: { lastIndex: () => ask("default") },
     proposer: { barrier: () => ask("consistent") },
-    applier: { durableIndex: 7, waitFor: async (index) => void waitedFor.push(index), hold: (work) => work() },
+    applier: { durableIndex: 7, failure, waitFor: async (index) => void waitedFor.push(index), hold: (work) => work() },
   };
   const turns: (() => void)[] = [];
   const clock: Clock = {
@@ -44,6 +44,12 @@ function world({ isCutOff = false }: { isCutOff?: boolean } = {}) {
   };
   return { read, endTurn, questions, waitedFor };
 }
+
+it("a replica whose digest differs refuses even stale reads", async () => {
+  const stale = QueryOptions.create({ AllowStale: true });
+  expect((await world().read(stale)).value).toBe("found");
+  await expect(world({ failure: new DigestMismatchError("differs") }).read(stale)).rejects.toThrow("No cluster leader");
+});
 
 describe("reads together", () => {
   it("reads of one turn, ask the log once, when all of them are there", async () => {

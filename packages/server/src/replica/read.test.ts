@@ -15,6 +15,7 @@ function world() {
   const keep = Promise.withResolvers<void>();
   let durableIndex = 6;
   const applier = {
+    failure: undefined,
     get durableIndex() {
       return durableIndex;
     },

@@ -1,7 +1,7 @@
 import { noQuorum } from "@steppe/log";
 import { type Call, type Clock, SteppeError, type Steps, within } from "@steppe/model";
 import { type QueryMeta, QueryOptions } from "@steppe/proto";
-import type { StateView, TableName } from "@steppe/state";
+import { DigestMismatchError, type StateView, type TableName } from "@steppe/state";
 import { blockingQuery, type Found, type WatchKey } from "@steppe/watch";
 import { refuseIfCutOff } from "./cut-off.ts";
 import type { Replica } from "./replica.ts";
@@ -52,7 +52,7 @@ export function foundIn<T>({ indexes }: StateView, tables: readonly TableName[],
 export type ReadReplica = Pick<Replica, "view" | "watches" | "freshness"> & {
   readonly log: Pick<Replica["log"], "lastIndexHere" | "silenceMs">;
   readonly proposer: Pick<Replica["proposer"], "barrier">;
-  readonly applier: Pick<Replica["applier"], "durableIndex" | "waitFor" | "hold">;
+  readonly applier: Pick<Replica["applier"], "durableIndex" | "failure" | "waitFor" | "hold">;
 };
 
 export function createReader(replica: ReadReplica, clock: Clock, fraction: () => number): Reader {
@@ -71,6 +71,8 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
         minIndex === 0
           ? find(view)
           : await blockingQuery(() => find(view), { minIndex, maxTime, key, call }, watches, clock, fraction);
+      // Calls from other servers still arrive while a diverged one closes.
+      if (replica.applier.failure instanceof DigestMismatchError) throw noQuorum(replica.applier.failure);
       if (found.index > replica.applier.durableIndex) await untilKept(replica, found.index, query, call, clock);
       return { value: found.value, meta: queryMeta(replica, clock, found.hashed || found.index) };
     },
