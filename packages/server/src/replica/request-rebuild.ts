@@ -1,5 +1,5 @@
 // The operator's side of `operator log rebuild`: leaves a request in a server's data directory, and watches what comes of it.
-import { MILLISECOND } from "@steppe/model";
+import { type Clock, MILLISECOND } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
 import { inspectLog } from "./inspect-log.ts";
 import { askForRebuild, isRebuildAsked, readLogStatus, serverFolder, takeRebuildRequest } from "./operator-files.ts";
@@ -7,8 +7,8 @@ import { askForRebuild, isRebuildAsked, readLogStatus, serverFolder, takeRebuild
 const POLL_MS = 200;
 /** A server that needs a rebuild says so within this time: it waits out one NATS election first. */
 const REACT_MS = 15_000;
-/** Enough to reset NATS, elect its leader and find the log missing. */
-const BEGIN_MS = 60_000;
+/** For each step before the rebuild: to reset NATS, to elect its leader, to find the log missing. */
+const STEP_MS = 60_000;
 const FINISH_MS = 600_000;
 /** A server that waits writes its status at least this often, and one that rebuilds does not. */
 const WAITING_MS = 5000;
@@ -24,8 +24,9 @@ export async function requestRebuild(
   dataDir: string,
   onStatus: (status: string) => void,
   signal: AbortSignal,
+  clock: Clock = createClock(),
 ): Promise<number> {
-  const [files, clock] = [createFiles(), createClock()];
+  const files = createFiles();
   const before = await readLogStatus(files, dataDir);
   if (before === undefined) {
     throw new Error(`${serverFolder(dataDir)} is not the directory of a server that keeps a journal of a log in NATS`);
@@ -37,6 +38,9 @@ export async function requestRebuild(
   await askForRebuild(files, dataDir);
   onStatus("rebuild requested; waiting for the server");
   const startedMs = clock.monotonicMs();
+  // Only a new step is progress: a server that is stuck may alternate between errors.
+  const steps = new Set<string>();
+  let progressMs = startedMs;
   let shown = "";
   try {
     for (;;) {
@@ -47,9 +51,13 @@ export async function requestRebuild(
       if (hasReacted && status !== shown) onStatus(status);
       if (hasReacted) shown = status;
       const isTaken = !(await isRebuildAsked(files, dataDir));
+      const step = `${isTaken} ${shown}`;
+      const nowMs = clock.monotonicMs();
+      if (!steps.has(step)) progressMs = nowMs;
+      steps.add(step);
       const isRebuilding = isTaken && clock.wallNs() - time > WAITING_MS * MILLISECOND;
-      const limitMs = isRebuilding ? FINISH_MS : hasReacted || isTaken ? BEGIN_MS : REACT_MS;
-      if (clock.monotonicMs() - startedMs < limitMs) continue;
+      const isStuck = !isRebuilding && nowMs - progressMs >= (hasReacted || isTaken ? STEP_MS : REACT_MS);
+      if (!isStuck && nowMs - startedMs < FINISH_MS) continue;
       const idle = status === "following" ? NOT_LOST : "the server is not running";
       throw new Error(`the log was not rebuilt: ${hasReacted ? status : idle}`);
     }
