@@ -3,19 +3,20 @@ import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
 import { DigestMismatchError } from "@steppe/state";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Server } from "./server.ts";
 import { ServerKeeper, type StartNeeds } from "./server-keeper.ts";
 
 function keeper() {
   const starts: StartNeeds[] = [];
   const fatal: Error[] = [];
+  const close = vi.fn(async () => undefined);
   const start = async (needs: StartNeeds) => {
     starts.push(needs);
-    return { close: async () => undefined } as Server;
+    return { close } as unknown as Server;
   };
   const needs = { clock: createClock(), logger: silentLogger, onFatal: (error: Error) => void fatal.push(error) };
-  return { starts, fatal, it: new ServerKeeper(start, needs) };
+  return { starts, fatal, close, it: new ServerKeeper(start, needs) };
 }
 
 /** Fails the server that runs, and waits until it runs again. */
@@ -33,6 +34,15 @@ test("the log was lost, starts again knowing why", async () => {
   await fail(it, starts, lost);
   expect(starts.map((needs) => needs.lost)).toEqual([undefined, lost]);
   expect(fatal).toEqual([]);
+});
+
+test("a restart during the shutdown does not close the server twice", async () => {
+  const { it, starts, close } = keeper();
+  await it.start();
+  close.mockImplementationOnce(async () => void (await it.restart(new LogGapError("restored"))));
+  await it.close();
+  expect(close).toHaveBeenCalledOnce();
+  expect(starts.length).toBe(1);
 });
 
 test("its state differs from the leader's, starts again three times, then ends", async () => {

@@ -52,8 +52,9 @@ export class ServerKeeper {
     });
   }
 
-  /** Closes the server and starts it again. */
+  /** Closes the server and starts it again, unless the agent is shutting down. */
   restart(why: unknown): Promise<void> {
+    if (this.#closing.signal.aborted) return Promise.resolve();
     this.#restarting ??= this.#again(why).finally(() => {
       this.#restarting = undefined;
     });

@@ -170,7 +170,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     rpcAddress: formatEndpoint({ host: self.Address, port: self.GrpcPort }),
     handOver: () => leadership.stop(),
     async close() {
-      await Promise.all([leadership.stop(), workers.stop()]);
+      await Promise.all([leadership.stop(), workers.stop(), leader.snapshotService.close()]);
       await gossip.leave();
       await grpc.close(CLOSE_GRACE_MS);
       stopping.abort();

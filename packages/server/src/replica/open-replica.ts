@@ -3,7 +3,7 @@ import {
   createApplier,
   createFreshness,
   createProposer,
-  LogGapError,
+  type LogGapError,
   type OtherServers,
   type RegionBus,
   type ReplicatedLog,
@@ -93,12 +93,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   });
   const watches = new Watches(clock);
   meterPlans(applier, meter);
-  // A restore ends the old log before it creates the new one. A restart in between would close its connection.
-  const restores = new Set<Promise<number>>();
-  applier.onFatal((error) => {
-    if (restores.size === 0 || !(error instanceof LogGapError)) return needs.onFatal(error);
-    void Promise.allSettled(restores).then(() => needs.onFatal(error));
-  });
+  applier.onFatal((error) => needs.onFatal(error));
   watchReports?.((error) => needs.onFatal(error));
   const given = createProposer({
     log,
@@ -125,13 +120,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     bus,
     local,
     oldWorkers: new OldWorkers(bus, clock),
-    replace:
-      replace &&
-      (async (restored) => {
-        const restore = replace(await complete(restored, isAccepted));
-        restores.add(restore);
-        return await restore.finally(() => restores.delete(restore));
-      }),
+    replace: replace && (async (restored) => replace(await complete(restored, isAccepted))),
     logPosition,
     isReplaying: () => state.index < journalEnd,
     settings: { kind, payloadMax: log.payloadMax },

@@ -19,6 +19,11 @@ export interface SnapshotService {
    * nothing when the file is damaged or another region's.
    */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
+  /**
+   * Refuses further restores, and waits for those that have begun to replace the log. They seal the old log before they
+   * create the new one, so the connection must not be closed under them.
+   */
+  close(): Promise<void>;
 }
 
 export interface DoorNeeds {
@@ -39,6 +44,8 @@ export function createSnapshotService({
   keys,
   onReplaced,
 }: DoorNeeds): SnapshotService {
+  const replacements = new Set<Promise<number>>();
+  let isClosed = false;
   return {
     async *save() {
       if (local === undefined) throw new SteppeError("refused", "this server does not store snapshots");
@@ -57,9 +64,18 @@ export function createSnapshotService({
       const state = await decode(file, region);
       // No reason to refuse: the rest of the state is of use without the key, which can still be put back afterwards.
       const Warnings = (await keys?.monitor.problemOf(state)) ?? "";
-      const Index = await replace(state);
+      if (isClosed)
+        throw new SteppeError("no-quorum", "the snapshot was not restored: this server is stopping; try again");
+      const replacement = replace(state);
+      replacements.add(replacement);
+      const Index = await replacement.finally(() => replacements.delete(replacement));
       onReplaced(new LogGapError("the region's state was restored from a snapshot"));
       return { Index, Warnings };
+    },
+
+    async close() {
+      isClosed = true;
+      await Promise.allSettled(replacements);
     },
   };
 }

@@ -1,0 +1,67 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { setImmediate } from "node:timers/promises";
+import { silentLogger } from "@steppe/model";
+import { createChannels } from "@steppe/regions";
+import { createClock, createRandom } from "@steppe/runtime";
+import { openRegion } from "@steppe/server";
+import { apply } from "@steppe/state";
+import { assert, expect, onTestFinished, test, vi } from "vitest";
+import { devConfig } from "../config/index.ts";
+import { startServer } from "./server.ts";
+
+test.each(["succeeds", "fails"])("a server closes only after its restore %s, and refuses another", async (outcome) => {
+  const dataDir = await mkdtemp(join(tmpdir(), "steppe-restore-"));
+  onTestFinished(() => rm(dataDir, { recursive: true }));
+  const clock = createClock();
+  const channels = createChannels({ clock, logger: silentLogger });
+  onTestFinished(() => channels.close());
+  const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const events: string[] = [];
+  const server = await startServer({
+    config: { ...devConfig().config, dataDir },
+    apply,
+    channels,
+    clock,
+    random: createRandom(),
+    logger: silentLogger,
+    httpPort: 0,
+    onFatal: vi.fn(),
+    listen: async () => ({ port: 0, close: async () => void events.push("gRPC closes") }),
+    async openRegion(needs) {
+      const region = await openRegion(needs);
+      return {
+        ...region,
+        closeTransport: async () => void events.push("log closes"),
+        async replace(state) {
+          assert(region.replace);
+          begun.resolve();
+          await released.promise;
+          const index = await region.replace(state);
+          events.push("restore ends");
+          if (outcome === "fails") throw new Error("NATS is down");
+          return index;
+        },
+      };
+    },
+  });
+  await server.opened.replica.proposer.barrier();
+  const file = await buffer(server.snapshots.save());
+  const restore = () => server.snapshots.restore(Readable.from([file]));
+
+  const restored = Promise.allSettled([restore()]);
+  await begun.promise;
+  const closed = server.close();
+  await expect(restore()).rejects.toThrow("the snapshot was not restored");
+  // After these, only the restore holds the server up.
+  await Promise.all([server.leadership.stop(), server.workers.stop()]);
+  await setImmediate();
+  released.resolve();
+  await closed;
+
+  expect(await restored).toMatchObject([{ status: outcome === "fails" ? "rejected" : "fulfilled" }]);
+  expect(events).toEqual(["restore ends", "gRPC closes", "log closes"]);
+});
