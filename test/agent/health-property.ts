@@ -60,10 +60,11 @@ class Region {
       const machine = pick(this.members, this.#draw.step());
       this.history.push(`${name}: ${machine.name}`);
       await step(machine, this.#draw.step());
-      await this.#testPromise();
+      await this.#testPromise(this.#draw.test() * WATCH_MS);
     }
     await this.#heal();
-    if (!this.history.some((it) => it.includes("tolerance"))) await this.#testPromise();
+    // Every sequence has to test the promise, and on a busy machine a healed region's tolerance can drop again for a while.
+    if (!this.history.some((it) => it.includes("tolerance"))) await this.#testPromise(HEAL_MS);
     await this.#heal();
     for (const machine of this.members) await expectVariables(machine, this.#written);
   }
@@ -106,14 +107,8 @@ class Region {
     "damage any file": (machine, fraction) => this.#damage(machine, "{nats/jetstream,journal,snapshots}/**", fraction),
   };
 
-  async #testPromise(): Promise<void> {
-    const [watchMs, ...fractions] = [
-      this.#draw.test() * WATCH_MS,
-      this.#draw.test(),
-      this.#draw.test(),
-      this.#draw.test(),
-    ];
-    const [first = 0, second = 0, how = 0] = fractions;
+  async #testPromise(watchMs: number): Promise<void> {
+    const [first, second, how] = [this.#draw.test(), this.#draw.test(), this.#draw.test()];
     const endMs = performance.now() + watchMs;
     let tolerance = await this.#tolerance();
     for (; tolerance === 0 && performance.now() < endMs; await sleep(200)) tolerance = await this.#tolerance();
