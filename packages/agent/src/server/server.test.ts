@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setImmediate } from "node:timers/promises";
+import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createChannels } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
 import { openRegion } from "@steppe/server";
 import { apply } from "@steppe/state";
-import { assert, expect, onTestFinished, test, vi } from "vitest";
+import { assert, expect, onTestFinished, test } from "vitest";
 import { devConfig } from "../config/index.ts";
 import { startServer } from "./server.ts";
 
@@ -20,6 +21,7 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
   const channels = createChannels({ clock, logger: silentLogger });
   onTestFinished(() => channels.close());
   const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const restart = Promise.withResolvers<Error>();
   const events: string[] = [];
   const server = await startServer({
     config: { ...devConfig().config, dataDir },
@@ -29,7 +31,7 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
     random: createRandom(),
     logger: silentLogger,
     httpPort: 0,
-    onFatal: vi.fn(),
+    onFatal: restart.resolve,
     listen: async () => ({ port: 0, close: async () => void events.push("gRPC closes") }),
     async openRegion(needs) {
       const region = await openRegion(needs);
@@ -41,6 +43,8 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
           begun.resolve();
           await released.promise;
           const index = await region.replace(state);
+          // On NATS, the server can notice that the old log is sealed before the new one is created.
+          await restart.promise;
           events.push("restore ends");
           if (outcome === "fails") throw new Error("NATS is down");
           return index;
@@ -63,5 +67,6 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
   await closed;
 
   expect(await restored).toMatchObject([{ status: outcome === "fails" ? "rejected" : "fulfilled" }]);
+  expect(await restart.promise).toBeInstanceOf(LogGapError);
   expect(events).toEqual(["restore ends", "gRPC closes", "log closes"]);
 });
