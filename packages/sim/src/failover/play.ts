@@ -45,6 +45,7 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
     if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${describeFacts(history.now)}`);
   };
   let shown = "";
+  const judgeResponses = watchStatus(world, history, BEGIN_MS);
   const watchUntil = async (untilMs: number, checks: Partial<typeof CHECKS> = CHECKS) => {
     while (kernel.nowMs < untilMs && !hasFailed()) {
       await kernel.runUntil(kernel.nowMs + SAMPLE_MS, hasFailed);
@@ -52,10 +53,10 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
       const text = describeFacts(history.now);
       if (text !== shown) world.tell(text);
       shown = text;
+      judgeResponses();
       for (const [name, check] of Object.entries(checks)) for (const wrong of check(history)) world.fail(name, wrong);
     }
   };
-  watchStatus(world, history, BEGIN_MS);
   await watchUntil(BEGIN_MS - SAMPLE_MS, {});
   expectSettled("before any fault");
   await watchUntil(calmMs);

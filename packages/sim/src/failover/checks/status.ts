@@ -10,32 +10,38 @@ const EVERY_MS = 1500;
 /** A response may wait for a region that has just gone, and is then that old. */
 const TIMEOUT_MS = 3000;
 
-export function watchStatus(world: World, history: History, fromMs: number): void {
+/** Returns a function to call after each sample. A response is judged only then, because it can be newer than the last one. */
+export function watchStatus(world: World, history: History, fromMs: number): () => void {
+  const unjudged: (() => void)[] = [];
   const clients = world.regions.map((region) => ({ region, client: new Client(world, `${region.name}-viewer`) }));
   const look = async () => {
     const { region, client } = world.random.child(`viewer ${world.kernel.nowMs}`).pick(clients);
     const Query = client.query(region);
     const once = { address: client.random.pick(region.servers).address, tries: 1, timeoutMs: TIMEOUT_MS };
-    const fail = (check: string, claims: Iterable<string>) => {
-      for (const claim of claims) world.fail(check, `${region.name} ${claim}`);
-    };
+    const judge = <T>(check: string, falseClaims: (history: History, response: T) => Iterable<string>, response: T) =>
+      unjudged.push(() => {
+        for (const claim of falseClaims(history, response)) world.fail(check, `${region.name} ${claim}`);
+      });
     const job = await client.call("jobs", "regions", { Query, JobID: JOB_ID }, once);
-    if (job.kind === "ok" && job.value.Job !== undefined) fail("status", ofJob(history, job.value.Job));
+    if (job.kind === "ok" && job.value.Job !== undefined) judge("status", ofJob, job.value.Job);
     const regions = await client.call("operator", "regions", { Query, Name: "" }, once);
-    if (regions.kind === "ok") fail("status", ofRegions(history, regions.value.Regions));
+    if (regions.kind === "ok") judge("status", ofRegions, regions.value.Regions);
     const found = await client.call(
       "services",
       "nearest",
       ServiceGetRequest.create({ Query, ServiceName: JOB_ID }),
       once,
     );
-    if (found.kind === "ok") fail("traffic", ofLookup(history, found.value.Registrations));
+    if (found.kind === "ok") judge("traffic", ofLookup, found.value.Registrations);
   };
   const tick = () => {
     void look();
     world.kernel.after(EVERY_MS, "viewer", tick);
   };
   world.kernel.at(fromMs, "viewer", tick);
+  return () => {
+    for (const judge of unjudged.splice(0)) judge();
+  };
 }
 
 function* ofJob(history: History, { Status, Regions }: JobRegions): Iterable<string> {
