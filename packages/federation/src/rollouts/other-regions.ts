@@ -1,9 +1,11 @@
 // What the view says about the other regions of one rollout, and the order of their turns.
+import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, regionsOf } from "@steppe/model";
 import type { RolloutProgress } from "@steppe/proto";
-import type { JobKey, JobView, StateView } from "@steppe/state";
+import type { JobView, StateView } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
+import { jobReportOf } from "../view/job-report.ts";
 import { progressOf } from "../view/progress.ts";
 import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
 import type { OtherRegion, Situation } from "./next-step.ts";
@@ -25,28 +27,45 @@ interface Rollout {
   readonly origin: string | undefined;
 }
 
-type Context = Pick<LeaderContext, "state" | "membershipOf">;
+export interface RolloutContext extends LeaderContext {
+  readonly nodes: NodeLiveness;
+}
 
 /** Updates the memory. */
 export function otherRegionsOf(
   view: FederationView,
-  context: Context,
+  context: RolloutContext,
   rollout: Rollout,
   memory: RolloutMemory,
 ): Pick<Situation, "before" | "after"> {
   const names = regionsOf(rollout.entry.job);
-  const covered = coveredRegions(view, context.state, rollout.entry);
+  const covered = coveredRegions(view, context, rollout.entry);
   const others = names
     .filter((name) => name !== view.region)
     .map((name) => otherRegionOf(name, covered.has(name), view, context, rollout, memory));
   // The others skip a covered region, so it goes last.
   const turn = covered.has(view.region) ? others.length : names.indexOf(view.region);
-  return { before: others.slice(0, turn), after: others.slice(turn) };
+  const skippers = unheardMajority(view, rollout);
+  const { before = [], after = [] } = Object.groupBy(others, ({ name }, position) =>
+    position < turn || skippers.includes(name) ? "before" : "after",
+  );
+  return { before, after };
+}
+
+/**
+ * The regions that are not heard, if they are a majority and the version came from one of them. They will skip this
+ * region, so their turns come first.
+ */
+function unheardMajority(view: FederationView, { origin = view.region }: Rollout): string[] {
+  const unheard = [...view.peers].flatMap(([name, { silentForMs }]) =>
+    silentForMs === undefined || isFailed(view, name) ? [] : name,
+  );
+  return unheard.length >= view.majority && unheard.includes(origin) ? unheard : [];
 }
 
 /** Those whose work runs elsewhere. None beside an older release, which would wait for them while they wait for it. */
-function coveredRegions(view: FederationView, state: StateView, entry: JobView): Set<string> {
-  const [{ peers }, { job, key }] = [view, entry];
+function coveredRegions(view: FederationView, context: RolloutContext, entry: JobView): Set<string> {
+  const [{ peers }, { state }, { job, key }] = [view, context, entry];
   const heard = regionsOf(job).filter((name) => peers.get(name)?.report);
   if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Set();
   const here = state.failovers.get(key)?.Covers.map(({ Region }) => Region) ?? [];
@@ -54,7 +73,7 @@ function coveredRegions(view: FederationView, state: StateView, entry: JobView):
   // If all went last, all would start at once.
   const areAllCovered = [view.region, ...heard].every((name) => covered.includes(name));
   const keepsTurn = (name: string) =>
-    coverOf(view, key, name) === "unhealthy" && (areAllCovered || hasBadVersion(view, state, entry, name));
+    coverOf(view, context, entry, name) === "unhealthy" && (areAllCovered || hasBadVersion(view, state, entry, name));
   return new Set(covered.filter((name) => !keepsTurn(name)));
 }
 
@@ -73,13 +92,13 @@ function otherRegionOf(
   name: string,
   isCovered: boolean,
   view: FederationView,
-  { state, membershipOf }: Context,
+  context: RolloutContext,
   { entry, origin }: Rollout,
   { lastSeen, lackingSince }: RolloutMemory,
 ): OtherRegion {
   const { job, key, rollout: Rollout } = entry;
   const isOrigin = (origin ?? view.region) === view.region;
-  const membership = membershipOf(name);
+  const membership = context.membershipOf(name);
   const peer = view.peers.get(name);
   const there = peer?.progress(key);
   const isSilent = there === undefined || there.Rollout < Rollout;
@@ -95,7 +114,7 @@ function otherRegionOf(
     last: lastSeen.get(name),
     rejection:
       isOrigin && isSilent && membership !== "removed"
-        ? rejectionOf(state, registration, name)?.StatusDescription
+        ? rejectionOf(context.state, registration, name)?.StatusDescription
         : undefined,
   };
 
@@ -116,7 +135,7 @@ function otherRegionOf(
       mayBeRunning,
     };
   }
-  const cover = isCovered && peer ? coverOf(view, key, name) : undefined;
+  const cover = isCovered && peer ? coverOf(view, context, entry, name) : undefined;
   if (!isSilent && there.Rollout > Rollout) return { ...known, cover, phase: "over", isAhead: true };
   if (!isSilent) return { ...known, cover, phase: phaseOf(there.Status) };
   const lackingForMs = (view.now - (lackingSince.get(name) ?? view.now)) / MILLISECOND;
@@ -124,8 +143,15 @@ function otherRegionOf(
   return { ...known, cover, phase, isAwaited: !isLacking };
 }
 
-function coverOf({ peers, records }: FederationView, key: JobKey, name: string): OtherRegion["cover"] {
+/** This region judges itself by the report that the others get, so that all agree on the order of turns. */
+function coverOf(
+  { region, now, peers, records }: FederationView,
+  { state, nodes }: RolloutContext,
+  entry: JobView,
+  name: string,
+): OtherRegion["cover"] {
   const peer = peers.get(name);
   if (records.get(name)?.Draining || isDraining(peer?.report)) return "draining";
-  return peer?.job(key)?.report.NoNodes ? "no-nodes" : "unhealthy";
+  const report = name === region ? jobReportOf(state, entry, { now, nodes }) : peer?.job(entry.key)?.report;
+  return report?.NoNodes ? "no-nodes" : "unhealthy";
 }

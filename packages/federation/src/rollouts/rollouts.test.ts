@@ -311,6 +311,19 @@ describe("an unproved version", () => {
     expect(it.versions()).toEqual(["aa", "aab", "aa"]);
   });
 
+  test("is held in a first region that receives it but cannot call the others", async () => {
+    const it = await running();
+    it.cut.add("from us");
+    await it.register("asia", job("b"));
+    while (it.statuses()[0] === "successful") await it.pass(1);
+    it.cut.add("us");
+    await it.pass(60);
+    expect([it.versions()[0], it.describe("us")]).toEqual(["aa", expect.stringContaining("is held")]);
+    it.cut.clear();
+    await it.pass(90);
+    expect([it.versions(), it.statuses()]).toEqual([Array(3).fill("bb"), Array(3).fill("successful")]);
+  });
+
   test("is held in a region that was skipped, once it has failed in a later one", async () => {
     const it = await running((_, version) => version === "a");
     it.cut.add("us");

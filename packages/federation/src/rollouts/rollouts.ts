@@ -11,20 +11,19 @@ import {
   runningDescription,
   type StateView,
 } from "@steppe/state";
-import type { LeaderContext } from "../context.ts";
 import type { FederationView } from "../view/view.ts";
 import { nextStep } from "./next-step.ts";
-import { otherRegionsOf, type RolloutMemory } from "./other-regions.ts";
+import { otherRegionsOf, type RolloutContext, type RolloutMemory } from "./other-regions.ts";
 import { AFTER_BATCH, type RolloutStep } from "./turns.ts";
 
 /** Lives for one term. */
 export class Rollouts {
   readonly #term: number;
-  readonly #context: LeaderContext;
+  readonly #context: RolloutContext;
   /** By ID, the active deployments. */
   readonly #open: Map<string, RolloutMemory & { readonly key: JobKey }> = new Map();
 
-  constructor(term: number, context: LeaderContext) {
+  constructor(term: number, context: RolloutContext) {
     this.#term = term;
     this.#context = context;
     this.follow([...context.state.deployments.byId.values()].map(({ deployment }) => deployment));

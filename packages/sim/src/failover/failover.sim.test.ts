@@ -17,8 +17,12 @@ test.each(EPISODE_NAMES.map((_, n) => 100 + n))(TITLE, { ...OPTIONS, tags: ["slo
 // A local start during a rollout, extras that outlast a failback, a long restart delay, nodes lost with a canary,
 // a first region that returns to a bad version, a revert between two samples, a revert beside a lost, stopped region,
 // a takeover during a held update that moves counts, a revert beside extras that had no room,
-// an update that only lowers a count.
-const RARE = [5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719, 623982772, 623982777];
+// an update that only lowers a count, a drain that ends between two samples, nodes lost with a bad version,
+// a first region that can only receive.
+const RARE = [
+  5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719, 623982772, 623982777, 623982834, 623982849,
+  623982853,
+];
 test.each(RARE)(TITLE, { ...OPTIONS, tags: ["slow"] }, keepsPromises);
 
 test.each<EpisodeName>([
