@@ -90,6 +90,7 @@ describe.each(["docker", "podman"] as const)("a singleton's container of %s", (d
     node.startAgent();
     await expect.poll(() => node.watchdogs().map((pid) => pid === first)).toEqual([false]);
     await expect.poll(() => performance.now()).toBeGreaterThan(oldLeaseEndsMs);
+    await expect.poll(() => node.update).toBeDefined();
     expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
     await node.signalAgent("SIGKILL");
     await untilKilled(node);

@@ -80,6 +80,7 @@ describe.concurrent("the watchdog", () => {
     node.startAgent();
     await expect.poll(() => node.watchdogs().map((pid) => pid === first)).toEqual([false]);
     await expect.poll(() => performance.now()).toBeGreaterThan(oldLeaseEndsMs);
+    await expect.poll(() => node.update).toBeDefined();
     expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
     await node.signalAgent("SIGKILL");
     await expect.poll(() => node.taskProcesses(), { timeout: ttlMs }).toEqual([]);
