@@ -45,7 +45,11 @@ test.each<[string, Record<string, Report>, string[]]>([
     { eu: { ...expired("us"), Draining: true }, ap: { ...expired("us"), Obstacle: "x" } },
     ["eu"],
   ],
-  ["a release", { us: voted("us"), eu: voted("us"), ap: voted("us", { Released: true, Successor: "ap" }) }, ["ap"]],
+  [
+    "a release",
+    { us: leased("stopping"), eu: voted("us"), ap: voted("us", { Released: true, Successor: "ap" }) },
+    ["ap"],
+  ],
   [
     "a global stop on its way",
     { eu: expired("us"), ap: { ...expired("us"), StoppedGlobally: true, Rollout: 1, Obstacle: "x" } },
@@ -62,6 +66,19 @@ test("a failed request for the lease is not taken for a lease that was released"
 
   expect(decide("eu", heard, { lastFailure })).toEqual({ kind: "acquire", reason });
   expect(decide("eu", heard)).toMatchObject({ reason: expect.stringContaining('request of region "eu" failed') });
+});
+
+test("a successor waits up to a second for the report that says why the lease was released", () => {
+  const heard = { eu: voted("us"), ap: voted("us", { Released: true, Successor: "ap" }) };
+  const reason = 'region "us" released the lease';
+
+  for (const us of [leased("held"), NEW]) {
+    expect(decide("ap", { ...heard, us })).toEqual({ kind: "wait" });
+    expect(decide("ap", { ...heard, us }, { freeForMs: 1000 })).toEqual({ kind: "acquire", reason });
+  }
+  const us = leased("stopping", { Reason: "why" });
+  expect(decide("ap", { ...heard, us })).toEqual({ kind: "acquire", reason: `${reason}: why` });
+  expect(decide("ap", heard)).toEqual({ kind: "acquire", reason });
 });
 
 test("a region asks out of turn once the one ahead has had a whole TTL", () => {

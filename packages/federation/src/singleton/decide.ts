@@ -39,6 +39,8 @@ export type SingletonStep =
   | { readonly kind: "stop"; readonly reason: string; readonly successor: string };
 
 const WAIT: SingletonStep = { kind: "wait" };
+/** The job runs nowhere meanwhile, so a report that takes longer is not worth waiting for. */
+const REASON_WAIT_MS = 1_000;
 
 export function decideSingleton(given: SingletonCase): SingletonStep {
   const { Lease: lease } = given.here;
@@ -97,7 +99,17 @@ function whileStandingBy(given: SingletonCase): SingletonStep {
     .sort((a, b) => isDraining(a) - isDraining(b));
   const ahead = order.indexOf(region);
   if (ahead < 0 || given.freeForMs < (ahead * policy.ttl) / MILLISECOND) return WAIT;
-  return { kind: "acquire", reason: reasonFor(given, last) };
+  return awaitsReason(given, last) ? WAIT : { kind: "acquire", reason: reasonFor(given, last) };
+}
+
+/** A release can overtake the holder's report, which alone says why it handed over. The lease's history keeps that reason. */
+function awaitsReason({ region, others, freeForMs }: SingletonCase, last: Ballot | undefined): boolean {
+  if (!last?.Released || last.Successor !== region || !others.has(last.Holder)) return false;
+  return freeForMs < REASON_WAIT_MS && releaseReasonOf(others.get(last.Holder)?.Lease, last) === undefined;
+}
+
+function releaseReasonOf(lease: SingletonLease | undefined, released: Ballot): string | undefined {
+  return sameLease(lease?.Ballot, released) && lease?.Status !== "held" ? lease?.Reason : undefined;
 }
 
 /** Whether asking for the lease can succeed. A request that fails may cost the holder its lease. */
@@ -130,8 +142,8 @@ function reasonFor({ region, regions, here, others, lastFailure }: SingletonCase
   const lease = report?.Lease;
   if (report !== undefined && last.Successor === last.Holder && !sameLease(lease?.Ballot, last))
     return `the lease was free, and an earlier request of region "${last.Holder}" failed`;
-  const why = sameLease(lease?.Ballot, last) && lease?.Status !== "held" ? `: ${lease?.Reason}` : "";
-  return `region "${last.Holder}" released the lease${why}`;
+  const why = releaseReasonOf(lease, last);
+  return `region "${last.Holder}" released the lease${why === undefined ? "" : `: ${why}`}`;
 }
 
 export function reportsOf({ here, others }: Pick<SingletonCase, "here" | "others">): SingletonReport[] {
