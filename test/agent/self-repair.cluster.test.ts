@@ -256,6 +256,7 @@ describe.concurrent("three servers", () => {
     await crashAll(three);
     expect(await rebuild(survivor)).toEqual(refusal("not running"));
     await survivor.launch();
+    await logged(survivor, "NATS cluster does not answer");
     expect(await rebuild(survivor)).toEqual(refusal("NATS cluster does not answer"));
 
     const fresh = await Promise.all(lost.map(({ name }) => machines.add(`new-${name}`)));
