@@ -41,6 +41,7 @@ export { compileFilter, type FilterSubject } from "./filter/compile.ts";
 export { globMatcher, matchesGlob } from "./glob.ts";
 export { compareText, quote, quoteList } from "./go-text.ts";
 export { type GroupEnd, groupEnd } from "./group-end.ts";
+export { type BoundedCache, boundedCache, heapBytes } from "./heap-bytes.ts";
 export { deriveId, formatId, parseId } from "./ids.ts";
 export { annotateDiff, diffJobs } from "./job-diff.ts";
 export { fromJson, listToJson, toJson } from "./json.ts";
