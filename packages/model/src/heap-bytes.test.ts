@@ -12,7 +12,8 @@ function heapUsed() {
   return process.memoryUsage().heapUsed;
 }
 
-const jobWith = (task) => Job.fromPartial({ ID: "web", TaskGroups: [{ Name: "g", Tasks: [{ Name: "t", ...task }] }] });
+const jobWith = (task: object) =>
+  Job.fromPartial({ ID: "web", TaskGroups: [{ Name: "g", Tasks: [{ Name: "t", ...task }] }] });
 
 test.each([
   ["a small job", 2000, {}],
