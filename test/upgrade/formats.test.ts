@@ -66,7 +66,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("12: 5b9fa4e91a01");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("13: 5b9fa4e91a01");
 });
 
 test("snapshot records", () => {

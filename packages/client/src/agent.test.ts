@@ -161,6 +161,16 @@ test("agent: ended allocations outlast a reconnection, and the surplus goes at t
   expect(agent.stats().terminal).toBe(2);
 });
 
+test("agent: an allocation that was stopped before the agent saw it is reported complete, and nothing runs", async () => {
+  const agent = await startAgent();
+  const job = jobOf([{ Config: { run_for: "1h" } }, { Name: "after", Lifecycle: { Hook: "poststop" } }]);
+  const assigned = assignedTo(job, 0, { DesiredStatus: "stop" });
+  await assign(job, [assigned]);
+  expect(server.updates.get(assigned.ID)).toMatchObject({ ClientStatus: "complete" });
+  expect(agent.stats()).toMatchObject({ running: 0, terminal: 0 });
+  expect(existsSync(join(dir, "alloc", assigned.ID))).toBe(false);
+});
+
 test("agent: in-place update, the task runs on under the new job version", async () => {
   const agent = await startAgent();
   const assigned = await assignOne();

@@ -14,7 +14,7 @@ import {
   type NodeIdentity,
 } from "@steppe/proto";
 import { unmountSecrets } from "@steppe/runtime/remove-tree";
-import { type Changes, decideChanges, type LocalAllocation } from "./assignments.ts";
+import { type Changes, decideChanges, type LocalAllocation, unseenEnd } from "./assignments.ts";
 import { probeNetwork } from "./checks/probe.ts";
 import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.ts";
 import { ConsulApi } from "./consul/consul-api.ts";
@@ -372,13 +372,7 @@ class Agent implements NodeAgent {
     await this.#each(changes.forget, (id) => void this.#forget(id));
     await this.#each(changes.unlisted, (id) => void this.#runners.get(id)?.stop());
     await this.#each(changes.stop, (assigned) => this.#stopRunner(assigned));
-    await this.#each(
-      message.Allocations.filter((it) => this.#isUnseenSingleton(it)),
-      (assigned) => {
-        this.#startRunner(assigned);
-        this.#stopRunner(assigned);
-      },
-    );
+    await this.#each(changes.unseen, (assigned) => this.#endUnseen(assigned));
     await this.#each(changes.update, (assigned) => {
       this.#runners.get(assigned.ID)?.update(assigned, this.#jobOf(assigned));
     });
@@ -392,10 +386,12 @@ class Agent implements NodeAgent {
     if (message.Full) this.#proceed();
   }
 
-  /** It was told to stop before this agent knew of it. The servers wait to hear that it has ended all the same. */
-  #isUnseenSingleton({ ID, Singleton, DesiredStatus, ClientStatus }: AssignedAllocation): boolean {
-    if (!Singleton || DesiredStatus === "run" || isTerminal(ClientStatus)) return false;
-    return !this.#runners.has(ID) && !this.#collected.has(ID);
+  /** The report releases a singleton's lease, so its runner first waits for any task of an earlier life of the agent. */
+  #endUnseen(assigned: AssignedAllocation): void {
+    if (assigned.Singleton && !this.#collected.has(assigned.ID)) {
+      this.#startRunner(assigned);
+      this.#stopRunner(assigned);
+    } else this.#outbox.add(unseenEnd(assigned.ID));
   }
 
   /** A restored snapshot may list them again, so running tasks and all files stay. */

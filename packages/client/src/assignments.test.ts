@@ -12,13 +12,14 @@ const message = (fields: Partial<NodeAllocations>) => NodeAllocations.create(fie
 const ids = (list: readonly { ID: string }[]) => list.map((assigned) => assigned.ID);
 const one = assignedTo(job).ID;
 
-test("assignments: new, to run: started; new but ended or stopped elsewhere: left", () => {
+test("assignments: new, to run: started; new but ended: left; new but stopped: reported as ended", () => {
   const allocations = [
     assignedTo(job, 0),
     assignedTo(job, 1, { ClientStatus: "complete" }),
     assignedTo(job, 2, { DesiredStatus: "stop" }),
   ];
-  expect(ids(decideChanges(message({ Allocations: allocations }), new Map()).start)).toEqual([one]);
+  const { start, unseen } = decideChanges(message({ Allocations: allocations }), new Map());
+  expect([ids(start), ids(unseen)]).toEqual([[one], [assignedTo(job, 2).ID]]);
 });
 
 test("assignments: known, newer: updated; told to stop: stopped; older than acted on: ignored", () => {

@@ -1,6 +1,6 @@
 // What is to be done about the allocations that the servers assign. Pure.
 import { sameMessage } from "@steppe/model";
-import type { AssignedAllocation, FailingChecks, NodeAllocations } from "@steppe/proto";
+import { AllocationUpdate, type AssignedAllocation, type FailingChecks, type NodeAllocations } from "@steppe/proto";
 import { isTerminal } from "./runner/client-status.ts";
 
 /** What runs, or ran, here. */
@@ -17,6 +17,8 @@ export interface Changes {
   readonly start: readonly AssignedAllocation[];
   readonly update: readonly AssignedAllocation[];
   readonly stop: readonly AssignedAllocation[];
+  /** Told to stop, and not here. The servers still wait for a report of the end. */
+  readonly unseen: readonly AssignedAllocation[];
   /** Missing from a list that leaves out ended allocations: stop, but keep the files. */
   readonly unlisted: readonly string[];
   /** The servers no longer have them: stop, and remove the files. */
@@ -29,12 +31,13 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
   const start: AssignedAllocation[] = [];
   const update: AssignedAllocation[] = [];
   const stop: AssignedAllocation[] = [];
+  const unseen: AssignedAllocation[] = [];
   const tell: string[] = [];
   for (const assigned of message.Allocations) {
     const here = local.get(assigned.ID);
     const run = assigned.DesiredStatus === "run";
     if (here === undefined) {
-      if (run && !isTerminal(assigned.ClientStatus)) start.push(assigned);
+      if (!isTerminal(assigned.ClientStatus)) (run ? start : unseen).push(assigned);
       continue;
     }
     // Unknown to the servers: they had given the node up for a time, and wait to hear of it.
@@ -46,7 +49,12 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);
   }
-  return { start, update, stop, tell, ...missingFrom(message, local) };
+  return { start, update, stop, unseen, tell, ...missingFrom(message, local) };
+}
+
+/** Has no task states, so a batch allocation does not count as having done its work. */
+export function unseenEnd(ID: string): AllocationUpdate {
+  return AllocationUpdate.create({ ID, ClientStatus: "complete", ClientDescription: "No tasks are running" });
 }
 
 function missingFrom(

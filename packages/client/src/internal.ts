@@ -2,7 +2,7 @@
 
 export { fetchArtifact } from "./artifacts/fetch-artifact.ts";
 export { fetchApart } from "./artifacts/run-fetch.ts";
-export { decideChanges } from "./assignments.ts";
+export { decideChanges, unseenEnd } from "./assignments.ts";
 export { probeNetwork } from "./checks/probe.ts";
 export { ConsulApi } from "./consul/consul-api.ts";
 export { ConsulRegistry } from "./consul/registry.ts";

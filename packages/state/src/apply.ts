@@ -32,6 +32,7 @@ import {
   updateNodeStatus,
 } from "./commands/nodes.ts";
 import { moveQueuedWrite, queueWrite } from "./commands/queued-writes.ts";
+import { raiseLogVersion } from "./commands/raise-log-version.ts";
 import { registerJob } from "./commands/register-job.ts";
 import { oweAgain, registerCopy, settleCopies, stopCopy } from "./commands/rollouts.ts";
 import { changeKeys } from "./commands/root-keys.ts";
@@ -41,7 +42,6 @@ import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
-import { raiseLogVersion } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
 import { foldTableDigests } from "./table-digests.ts";

@@ -1,12 +1,8 @@
-import type { Outcome, RaiseLogVersion } from "@steppe/proto";
-import type { State } from "./state.ts";
-import { done, type Step } from "./step.ts";
-
 /**
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 12;
+export const LOG_VERSION = 13;
 
 /** Added queued writes. */
 export const QUEUED_WRITES_LOG_VERSION = 4;
@@ -48,14 +44,8 @@ export const LOCK_TERMS_LOG_VERSION = 11;
 export const FAILOVER_HISTORY_LOG_VERSION = 12;
 /** A launch of a singleton that a node drain has stopped is reported as missed. */
 export const DRAINED_LAUNCH_LOG_VERSION = 12;
-
-/** Stops a replica that would misread the entries that follow. Builds before version 5 stop at the unknown command. */
-export function raiseLogVersion(state: State, step: Step, { Version }: RaiseLogVersion): Outcome {
-  refuseNewerLog(Version);
-  step.changes.logVersion = true;
-  state.logVersion = Math.max(state.logVersion, Version);
-  return done(step);
-}
+/** A stopped allocation is lost with its node, and can be collected if its node never started it. */
+export const ALLOCATION_ENDS_LOG_VERSION = 13;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

@@ -1,7 +1,7 @@
 // What nothing needs any more. Pure: looks at a view and a time.
 import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
-import { type AllocationView, isOpen, type JobView, type StateView } from "@steppe/state";
+import { type AllocationView, isCollectable, isOpen, type JobView, type StateView } from "@steppe/state";
 
 /** What changed last at or before these times is old enough. Unix nanoseconds. */
 export interface Cutoffs {
@@ -25,7 +25,7 @@ export function noGarbage(): Garbage {
   return { Jobs: [], EvalIDs: [], AllocIDs: [], DeploymentIDs: [], NodeIDs: [] };
 }
 
-export type GcView = Pick<StateView, "jobs" | "evaluations" | "deployments" | "nodes">;
+export type GcView = Pick<StateView, "jobs" | "evaluations" | "deployments" | "nodes" | "logVersion">;
 
 /**
  * Walks everything, one job, deployment or node a step: a step gives what of it is garbage, so that
@@ -66,13 +66,13 @@ function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
   const ids = view.evaluations.byJob.get(key)?.ids ?? [];
   const evaluations = [...ids].map((id) => view.evaluations.get(id)).filter((it) => it !== undefined);
   const garbage = noGarbage();
-  if (job !== undefined && isJobGarbage(job, evaluations, cutoffs.jobs)) {
+  if (job !== undefined && isJobGarbage(view, job, evaluations, cutoffs.jobs)) {
     garbage.Jobs.push({ Namespace: job.job.Namespace, JobID: job.job.ID });
     return garbage;
   }
   const needed = new Set<string>();
   for (const allocation of job?.allocations ?? []) {
-    if (isAllocationGarbage(allocation, job?.job, cutoffs)) garbage.AllocIDs.push(allocation.ID);
+    if (isAllocationGarbage(view, allocation, job?.job, cutoffs)) garbage.AllocIDs.push(allocation.ID);
     else needed.add(allocation.EvalID);
   }
   for (const evaluation of evaluations) {
@@ -83,13 +83,13 @@ function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
 }
 
 /** A dead job that is stopped, or that has run its course, and of which nothing lives. */
-function isJobGarbage(job: JobView, evaluations: readonly Evaluation[], cutoff: number): boolean {
+function isJobGarbage(view: GcView, job: JobView, evaluations: readonly Evaluation[], cutoff: number): boolean {
   const { Status, Stop, SubmitTime } = job.job;
   if (Status !== "dead" || !(Stop || runsOnce(job.job)) || SubmitTime > cutoff) return false;
   if (job.liveAllocations > 0) return false;
   if (evaluations.some((it) => isOpen(it) || it.ModifyTime > cutoff)) return false;
   for (const allocation of job.allocations) {
-    if (!allocation.clientTerminal || allocation.ModifyTime > cutoff) return false;
+    if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoff) return false;
   }
   return true;
 }
@@ -100,8 +100,13 @@ function runsOnce({ Type, Periodic, ParameterizedJob, Dispatched }: Job): boolea
 }
 
 /** The scheduler looks at what ended: a batch task that is done must not run again, a failed one is to be followed. */
-function isAllocationGarbage(allocation: AllocationView, job: Job | undefined, cutoffs: Cutoffs): boolean {
-  if (!allocation.clientTerminal || allocation.ModifyTime > cutoffOf(job, cutoffs)) return false;
+function isAllocationGarbage(
+  view: GcView,
+  allocation: AllocationView,
+  job: Job | undefined,
+  cutoffs: Cutoffs,
+): boolean {
+  if (!isCollectable(view, allocation) || allocation.ModifyTime > cutoffOf(job, cutoffs)) return false;
   if (job === undefined || job.Status === "dead") return true;
   if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version && !job.Stop;
   if (allocation.DesiredStatus !== "run" || allocation.NextAllocation !== "") return true;

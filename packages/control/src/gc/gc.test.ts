@@ -1,7 +1,7 @@
 import { mockBatchJob, mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, type Job, RegisterJob } from "@steppe/proto";
-import { FailoverWorld } from "@steppe/scheduler/internal";
-import { decodeSnapshot, encodeSnapshot } from "@steppe/state";
+import { FailoverWorld, World } from "@steppe/scheduler/internal";
+import { decodeSnapshot, encodeSnapshot, LOG_VERSION } from "@steppe/state";
 import { Ledger, planFor } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
@@ -163,6 +163,46 @@ describe("collect garbage", () => {
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
     expect(restored.digest.value).toBe(ledger.state.digest.value);
     expect(ledger.replay().digest.value).toBe(ledger.state.digest.value);
+  });
+});
+
+describe("an allocation that was stopped and that its node agent never reports", () => {
+  const scaledDown = (Version: number) => {
+    const region = new World();
+    region.run({ $case: "RaiseLogVersion", value: { Version } });
+    region.addNodes(mockNode());
+    const job = mockJob();
+    const scale = (Count: number) => ({ ...job, TaskGroups: job.TaskGroups.map((it) => ({ ...it, Count })) });
+    region.process(region.register(scale(3)));
+    for (const it of region.live(job)) if (it.NameIndex < 2) region.report(it, "running");
+    region.process(region.register(scale(1)));
+    const collect = () => {
+      const { state, now } = region;
+      const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+      for (const found of [...findGarbage(state, cutoffs)])
+        region.run({ $case: "CollectGarbage", value: { ...found, Term: 0 } });
+      return region.allocations(job).map((it) => `${it.DesiredStatus}/${it.ClientStatus}`);
+    };
+    return { region, job, collect };
+  };
+
+  test("is collected if it never started, and is no longer counted as starting", () => {
+    const { region, job, collect } = scaledDown(LOG_VERSION);
+    expect(collect().sort()).toEqual(["run/running", "stop/running"]);
+    const { summary } = region.state.jobs.get(job.Namespace, job.ID) ?? {};
+    expect(summary?.Summary.web).toMatchObject({ Starting: 0, Running: 2 });
+  });
+
+  test("does not keep its stopped job", () => {
+    const { region, job, collect } = scaledDown(LOG_VERSION);
+    region.process(region.deregister(job));
+    for (const it of region.allocations(job)) if (it.ClientStatus === "running") region.report(it, "complete");
+    collect();
+    expect(region.state.jobs.byKey.size).toBe(0);
+  });
+
+  test("stays while older servers may apply the log", () => {
+    expect(scaledDown(12).collect()).toContain("stop/pending");
   });
 });
 

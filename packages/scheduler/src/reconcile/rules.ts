@@ -172,8 +172,10 @@ export function followsPolicy({ Job, Migrate, Reschedule }: AllocationView): boo
 }
 
 function isUnreplaced(it: Case): boolean {
-  const { ClientStatus, NextAllocation } = it.allocation;
-  const hasEnded = ClientStatus === "lost" || (it.isTold && followsPolicy(it.allocation));
+  const { ClientStatus, DesiredDescription, NextAllocation } = it.allocation;
+  // An allocation that was stopped for another reason before its node went down needs no replacement.
+  const isLost = ClientStatus === "lost" && DesiredDescription === ALLOCATION_DESCRIPTIONS.lost;
+  const hasEnded = isLost || (it.isTold && followsPolicy(it.allocation));
   const isOpen = hasEnded && NextAllocation === "" && !isLeftCanary(it);
   return isOpen && it.wanted && (!it.isBatch || it.isCurrent);
 }

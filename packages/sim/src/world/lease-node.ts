@@ -52,11 +52,7 @@ export class LeaseNode extends ReportingNode {
     const tasks = () => new Map([...allocations].map(([id, { task }]) => [id, task]));
     const received = (message: NodeAllocations, isAfterDataLoss: boolean) => {
       jobs.add(message.Jobs);
-      const { start, update, stop, unlisted, forget, tell } = decideChanges(message, tasks());
-      // The servers wait to hear that such an allocation has ended, though it never began.
-      const unseen = message.Allocations.filter(
-        (it) => it.DesiredStatus !== "run" && it.ClientStatus === "pending" && !allocations.has(it.ID),
-      );
+      const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks());
       const missing = isAfterDataLoss && message.Full ? [] : [...unlisted, ...forget];
       for (const it of [...start, ...unseen]) {
         const allocation = new Allocation(this, it, jobs.find(it) as Job, life);

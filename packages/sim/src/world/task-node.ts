@@ -15,6 +15,7 @@ import {
   ServerPool,
   StatusOutbox,
   simulatedNode,
+  unseenEnd,
 } from "@steppe/client/internal";
 import { checkedService, MILLISECOND } from "@steppe/model";
 import {
@@ -85,10 +86,11 @@ export class TaskNode extends ReportingNode {
     let isConfirmed = false;
     const received = (message: NodeAllocations) => {
       jobs.add(message.Jobs);
-      const { start, update, stop, unlisted, forget, tell } = decideChanges(message, tasks);
+      const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks);
       for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job, life));
       for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it), life);
       for (const id of [...stop.map(({ ID }) => ID), ...unlisted]) tasks.get(id)?.end(false, life);
+      for (const { ID } of unseen) outbox.add(unseenEnd(ID));
       for (const id of forget) tasks.delete(id);
       for (const id of tell) tasks.get(id)?.tellAgain();
       isConfirmed = true;

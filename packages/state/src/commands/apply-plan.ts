@@ -13,6 +13,7 @@ import { cancelBlocked, supersedeBlocked } from "./blocked-evaluations.ts";
 import { checkPlan, nameCheck, type Row } from "./check-plan.ts";
 import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-course.ts";
 import { followPlacements } from "./deployment-totals.ts";
+import { loseIfAbandoned } from "./lost-allocations.ts";
 import { evaluateRobbed, preempt } from "./preempt.ts";
 import { withPromotion } from "./promote-registration.ts";
 
@@ -156,6 +157,7 @@ function stop(state: State, step: Step, plan: Plan): void {
         if (ClientStatus !== "" && !it.clientTerminal) it.ClientStatus = state.texts.of(ClientStatus);
         if (FollowupEvalID !== "") it.amend({ FollowupEvalID });
       });
+      loseIfAbandoned(state, step, allocation);
     }
   }
 }

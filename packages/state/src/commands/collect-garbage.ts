@@ -1,9 +1,11 @@
 import type { CollectGarbage, DeleteEvaluations, Evaluation, Outcome, ReconcileSummaries } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
+import { ALLOCATION_ENDS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
+import type { AllocationView, StateView } from "../view.ts";
 import { termPassed } from "./lease.ts";
 
 /**
@@ -23,13 +25,22 @@ export function collectGarbage(state: State, step: Step, command: CollectGarbage
   return done(step, { Removed: removed });
 }
 
+/**
+ * The allocation has ended, or was stopped before any task ran. Node agents up to 0.2.0 never report an allocation that
+ * was already stopped when they first saw it.
+ */
+export function isCollectable({ logVersion }: Pick<StateView, "logVersion">, allocation: AllocationView): boolean {
+  if (allocation.clientTerminal) return true;
+  return allocation.terminal && allocation.ClientStatus === "pending" && logVersion >= ALLOCATION_ENDS_LOG_VERSION;
+}
+
 function collectEach<T>(items: readonly T[], collect: (item: T) => boolean): number {
   return items.filter(collect).length;
 }
 
 function collectJob(state: State, step: Step, job: JobState | undefined): boolean {
   if (job === undefined || job.job.Status !== "dead" || job.liveAllocations > 0) return false;
-  if ([...job.allocations].some((allocation) => !allocation.clientTerminal)) return false;
+  if ([...job.allocations].some((allocation) => !isCollectable(state, allocation))) return false;
   const { Namespace, ID } = job.job;
   const evaluations = evaluationsOf(state, Namespace, ID);
   if (evaluations.some(isOpen)) return false;
@@ -52,8 +63,9 @@ function collectEvaluation(state: State, step: Step, evaluation: Evaluation | un
 
 function collectAllocation(state: State, step: Step, id: string): boolean {
   const allocation = state.allocations.get(id);
-  if (allocation === undefined || !allocation.clientTerminal) return false;
-  state.removeAllocation(step, allocation, "counted");
+  if (allocation === undefined || !isCollectable(state, allocation)) return false;
+  // The summary must not count it as starting for ever.
+  state.removeAllocation(step, allocation, allocation.clientTerminal ? "counted" : undefined);
   return true;
 }
 

@@ -14,6 +14,7 @@ import type { AllocationState } from "../tables/allocations.ts";
 import { isUsable } from "../tables/nodes.ts";
 import { NodeEvaluations } from "./evaluate-nodes.ts";
 import { termPassed } from "./lease.ts";
+import { loseIfAbandoned } from "./lost-allocations.ts";
 import { withEvent } from "./node-events.ts";
 
 /** Adds a node or takes over what its agent now says of it. The secret of an id never changes. */
@@ -58,6 +59,7 @@ export function deregisterNodes(state: State, step: Step, command: DeregisterNod
   for (const node of nodes) {
     for (const allocation of state.nodes.allocationsOf(node.ID)) giveUp(state, step, allocation);
     state.removeNode(step, node.ID);
+    loseAbandoned(state, step, node);
   }
   return done(step, evaluations.outcome());
 }
@@ -74,6 +76,7 @@ export function updateNodeStatus(state: State, step: Step, command: UpdateNodeSt
       if (command.Status === "down" || command.Status === "disconnected") next.LastMissedHeartbeatIndex = step.index;
       else if (command.Status === "ready") next.LastMissedHeartbeatIndex = 0;
       state.putNode(step, next);
+      loseAbandoned(state, step, next);
       return next;
     });
   return done(step, new NodeEvaluations(state, step).jobsOn(changed).systemJobs(changed.filter(isUsable)).outcome());
@@ -113,6 +116,10 @@ function giveUp(state: State, step: Step, allocation: AllocationState): void {
     it.amend({ DesiredDescription: ALLOCATION_DESCRIPTIONS.lost });
     it.ClientStatus = "lost";
   });
+}
+
+function loseAbandoned(state: State, step: Step, node: Node): void {
+  for (const allocation of state.nodes.allocationsOf(node.ID)) loseIfAbandoned(state, step, allocation);
 }
 
 function known(state: State, ids: readonly string[]): Node[] {

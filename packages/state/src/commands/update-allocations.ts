@@ -1,6 +1,6 @@
 import { reportedIds, wasStoppedByNode } from "@steppe/model";
 import type { AllocationUpdate, Outcome, ReportAllocations, StopAllocation, UpdateAllocations } from "@steppe/proto";
-import { CHECKS_LOG_VERSION, NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
+import { ALLOCATION_ENDS_LOG_VERSION, CHECKS_LOG_VERSION, NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -16,7 +16,7 @@ export function updateAllocations(state: State, step: Step, command: UpdateAlloc
   for (const update of command.Updates) {
     noteEnded(state, step, update.ID, update.ClientStatus);
     const allocation = state.allocations.get(update.ID);
-    if (allocation === undefined || !isNews(allocation, update)) continue;
+    if (allocation === undefined || !isNews(state, allocation, update)) continue;
     const before = allocation.ClientStatus;
     state.changeAllocation(step, allocation, false, (it) => {
       take(state, it, update, state.taskForms.pack(update.TaskStates));
@@ -43,7 +43,7 @@ export function reportAllocations(state: State, step: Step, command: ReportAlloc
       for (const id of reportedIds(AllocIDs)) {
         noteEnded(state, step, id, update.ClientStatus);
         const allocation = state.allocations.get(id);
-        if (allocation === undefined || !isNews(allocation, update)) continue;
+        if (allocation === undefined || !isNews(state, allocation, update)) continue;
         const before = allocation.ClientStatus;
         state.changeAllocation(step, allocation, false, (it) => {
           take(state, it, update, tasks);
@@ -97,9 +97,12 @@ class Followed {
 }
 
 /** A late report must not revive what was given up for lost and replaced. */
-function isNews(allocation: AllocationState, update: AllocationUpdate): boolean {
+function isNews(state: State, allocation: AllocationState, update: AllocationUpdate): boolean {
   if (allocation.ClientStatus === "lost") return false;
   const ended = allocation.ClientStatus === "complete" || allocation.ClientStatus === "failed";
+  // A node that has dropped its record of an allocation reports the end without tasks.
+  if (ended && state.logVersion >= ALLOCATION_ENDS_LOG_VERSION && Object.keys(update.TaskStates).length === 0)
+    return false;
   return !(ended && (update.ClientStatus === "pending" || update.ClientStatus === "running"));
 }
 
