@@ -58,7 +58,7 @@ alone() {
   # Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
   # That includes the simulations, because `nice` does not yield to other control groups.
   part "${slow[@]}" $scenarios
-  for release in 5c748c9 cb24cca 3dc1b24a; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
+  for release in 5c748c9 cb24cca 3dc1b24a 5872c5fc; do part scripts/isolated.sh npm run test:upgrade -- --from $release; done
 }
 
 # One at a time, because each builds its images from dist/.

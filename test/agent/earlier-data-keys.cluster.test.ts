@@ -1,4 +1,4 @@
-// What agents of cb24cca and 3dc1b24a left on disk opens whole, with tokens, policies, root keys and encrypted variables.
+// What the releases from cb24cca on left on disk opens whole, with tokens, policies, root keys and encrypted variables.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ function dataOf(release: string) {
   return { fixtures, written, unpack };
 }
 
-describe.each(["cb24cca", "3dc1b24a"])("of %s", (release) => {
+describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
   const { fixtures, written, unpack } = dataOf(release);
 
   test.concurrent("a data folder on the embedded log, then an operator's snapshot of it", async () => {
@@ -56,8 +56,8 @@ describe.each(["cb24cca", "3dc1b24a"])("of %s", (release) => {
   });
 });
 
-describe("of 3dc1b24a", () => {
-  const { written, unpack } = dataOf("3dc1b24a");
+describe.each(["3dc1b24a", "5872c5fc"])("of %s", (release) => {
+  const { written, unpack } = dataOf(release);
 
   test.concurrent("a node brings its dynamic host volume to a server that never knew it", async () => {
     await using site = new Site();

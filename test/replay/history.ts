@@ -19,6 +19,7 @@ import { type AllocationView, defaultSchedulerConfiguration, LOG_VERSION } from 
 import { ACCESS_STEPS } from "./access-commands.ts";
 import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
+import { replicatedSteps } from "./replicated-commands.ts";
 import { versionedSteps } from "./versioned-commands.ts";
 
 const NODES = 24;
@@ -96,6 +97,7 @@ const STEPS: readonly Act[] = [
   ...laterSteps(lease),
   ...ACCESS_STEPS,
   ...versionedSteps(lease),
+  ...replicatedSteps(lease),
 ];
 
 function repeat(times: number, act: Act): Act[] {
