@@ -11,7 +11,7 @@ const { npm_package_resolved: packing, ...env } = process.env;
 if (packing) {
   const run = (command, ...args) =>
     execFileSync(command, args, { cwd: root, env, stdio: ["ignore", "inherit", "inherit"] });
-  const node = "node_modules/node/bin/node";
+  const node = "node_modules/.bin/node";
   // The clone of a git address has its dependencies from npm itself, a moment ago.
   const cloned = existsSync(join(root, node)) && !existsSync(join(root, "node_modules/.steppe"));
   if (cloned) run(node, "scripts/generate.js");

@@ -18,14 +18,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const stamps = join(root, "node_modules/.steppe");
 /** npm puts this folder first on the `PATH` of all that it runs. */
 const binaries = join(root, "node_modules/.bin");
-const NODE = "node_modules/node/bin/node";
+const NODE = "node_modules/.bin/node";
 
 if (process.platform === "win32") fail("Windows is not supported. Run `wsl --install`, and clone Steppe inside WSL 2.");
 
@@ -75,35 +75,28 @@ function step(name, inputs, work, output) {
 }
 
 function installDependencies() {
-  const substitute = canRunPinnedNode() ? undefined : findNode();
   // Not `npm ci`: the lock file was made where the registry has no packages for other platforms, and
-  // `ci` refuses to add what is missing there.
-  run("npm", ["install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error"], {
-    // An install script downloads the pinned Node, and all later scripts run on it.
-    env: { ...process.env, npm_config_ignore_scripts: String(substitute !== undefined) },
-  });
-  if (substitute === undefined) return;
-  say(`the pinned Node version cannot run without glibc and libatomic, so this checkout uses ${substitute}`);
-  for (const link of [join(root, NODE), join(binaries, "node")]) {
-    mkdirSync(dirname(link), { recursive: true });
-    rmSync(link, { force: true });
-    symlinkSync(substitute, link);
-  }
+  // `ci` refuses to add what is missing there. Scripts would run on the pinned Node, which may not start here.
+  run("npm", ["install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]);
+  // npm's own link is unreliable: the packages of all platforms claim it, and may remove it when they are skipped.
+  const link = join(root, NODE);
+  rmSync(link, { force: true });
+  const pinned = pinnedNode();
+  symlinkSync(pinned === undefined ? findNode() : relative(binaries, pinned), link);
 }
 
-/** Slim images lack libatomic, and Alpine lacks glibc. The loader names a library that it cannot preload. */
-function canRunPinnedNode() {
-  if (process.platform !== "linux") return true;
-  const { stderr } = spawnSync(process.execPath, ["--version"], {
-    env: { ...process.env, LD_PRELOAD: "libatomic.so.1" },
-  });
-  return !stderr.includes("libatomic") && "glibcVersionRuntime" in process.report.getReport().header;
+/** This platform's, if it starts. Slim images lack libatomic, and Alpine lacks glibc. */
+function pinnedNode() {
+  const { optionalDependencies } = JSON.parse(readFileSync(join(root, "packages/runtime/package.json"), "utf8"));
+  return Object.keys(optionalDependencies)
+    .map((name) => join(root, "node_modules", name, "bin/node"))
+    .find((program) => spawnSync(program, ["--version"]).status === 0);
 }
 
 function findNode() {
-  const path = run("sh", ["bin/find-node.sh"], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" });
-  // It may be the link that an earlier run made.
-  return realpathSync(path.trim());
+  const path = run("sh", ["bin/find-node.sh"], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" }).trim();
+  say(`no pinned Node runs on this system, so this checkout uses ${path}`);
+  return realpathSync(path);
 }
 
 /**

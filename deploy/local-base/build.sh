@@ -15,7 +15,7 @@ fail() { echo "build.sh: $*" >&2; exit 1; }
 docker version >/dev/null || fail "cannot reach a Docker engine. Start one, or set DOCKER_HOST."
 # Sets up a fresh checkout.
 [ ! -d "$root/packages" ] || "$root/bin/steppe" version >/dev/null
-node=$(PATH="$root/node_modules/node/bin:$PATH" sh "$root/bin/find-node.sh")
+node=$(PATH="$root/node_modules/.bin:$PATH" sh "$root/bin/find-node.sh")
 # A version manager may put a script on the PATH.
 node=$("$node" -p process.execPath)
 folders="$PATH:$root/node_modules/.bin:${XDG_CACHE_HOME:-$HOME/.cache}/steppe/nats/bin:/usr/local/sbin:/usr/sbin"

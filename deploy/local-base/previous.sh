@@ -13,5 +13,5 @@ mkdir "$work/node_modules/@steppe"
 for package in "$work"/packages/*/; do
   ln -s "../../packages/$(basename "$package")" "$work/node_modules/@steppe/$(basename "$package")"
 done
-(cd "$work" && node_modules/node/bin/node scripts/generate.js)
+(cd "$work" && node_modules/.bin/node scripts/generate.js)
 BASES=keep sh "$work/deploy/local-base/build.sh" previous
