@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Job, TaskGroup } from "@steppe/proto";
+import { Job, type NodeAllocations, TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 import { expect, test } from "vitest";
 import { NodeStream } from "./node-streams.ts";
@@ -44,4 +44,19 @@ test("after many jobs, a full message lets the agent forget them, and a job is s
   expect((await messages.next()).value).toMatchObject({ Full: true, Jobs: [] });
   stream.change(allocations[0] as AllocationView);
   expect((await messages.next()).value.Jobs).toHaveLength(1);
+});
+
+test("a few large jobs bring a full message too, even if the stream never runs empty", async () => {
+  const stream = new NodeStream({ index: 7 } as StateView);
+  const messages = stream.messages([], new AbortController().signal);
+  await messages.next();
+  const Meta = { padding: "x".repeat(4 * 2 ** 20) };
+  const sent: NodeAllocations[] = [];
+  for (let n = 0; n < 6; n++) {
+    stream.change({ ID: `${n}`, Job: Job.create({ Meta }) } as AllocationView);
+    stream.remove({ ID: `purged-${n}`, NoShutdownDelay: true } as AllocationView);
+    sent.push((await messages.next()).value);
+  }
+  expect(sent.map(({ Full }) => Full)).toEqual([false, false, false, false, true, false]);
+  expect(sent[4]?.HurriedIDs).toEqual(["purged-4"]);
 });

@@ -1,5 +1,5 @@
 import { giveWay } from "@steppe/log";
-import { FENCING_DRIVERS, own } from "@steppe/model";
+import { FENCING_DRIVERS, heapBytes, own } from "@steppe/model";
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
@@ -11,6 +11,8 @@ const BATCH_MAX = 1000;
  * many more as the last full message had allocations.
  */
 const JOBS_SENT_MAX = 250;
+/** The same in bytes: so many, and as many more as the jobs of the last full message had. */
+const JOB_BYTES_SENT_MAX = 32 * 2 ** 20;
 
 /** What one agent (of one node, or of many simulated ones) has still to hear. */
 export class NodeStream {
@@ -21,6 +23,7 @@ export class NodeStream {
   #sentJobs: WeakSet<Job> = new WeakSet();
   /** Until the next full message. */
   #jobsLeft = 0;
+  #bytesLeft = 0;
   #wake: () => void = () => undefined;
 
   constructor(view: StateView) {
@@ -52,7 +55,8 @@ export class NodeStream {
     try {
       yield this.#full(nodeIds);
       while (!signal.aborted) {
-        if (this.#changed.size + this.#removed.size > 0) yield afterOthers(this.#next());
+        if (this.#bytesLeft < 0) yield afterOthers(this.#full(nodeIds));
+        else if (this.#changed.size + this.#removed.size > 0) yield afterOthers(this.#next());
         else if (this.#jobsLeft < 0) yield this.#full(nodeIds);
         else await this.#woken(signal);
       }
@@ -74,10 +78,10 @@ export class NodeStream {
     const live = all.filter((it) => !it.clientTerminal);
     const ended = all.filter((it) => it.clientTerminal).sort((a, b) => b.ModifyIndex - a.ModifyIndex);
     this.#changed.clear();
-    this.#removed.clear();
     this.#sentJobs = new WeakSet();
-    const message = this.#message(live, new Map(), true);
+    const message = this.#message(live, true);
     this.#jobsLeft = JOBS_SENT_MAX + live.length;
+    this.#bytesLeft = message.Jobs.reduce((sum, job) => sum + bytesOf(job), JOB_BYTES_SENT_MAX);
     // One that was given up for lost may still run on its node.
     for (const it of ended.slice(0, BATCH_MAX))
       message.Allocations.push({ ...assigned(this.#view, it), DesiredStatus: "stop" });
@@ -91,21 +95,18 @@ export class NodeStream {
       batch.push(allocation);
       this.#changed.delete(allocation);
     }
-    const removed = new Map(this.#removed);
-    this.#removed.clear();
-    return this.#message(batch, removed, false);
+    return this.#message(batch, false);
   }
 
-  #message(
-    allocations: readonly AllocationView[],
-    removed: ReadonlyMap<string, boolean>,
-    full: boolean,
-  ): NodeAllocations {
+  #message(allocations: readonly AllocationView[], full: boolean): NodeAllocations {
+    const removed = new Map(this.#removed);
+    this.#removed.clear();
     const jobs: Job[] = [];
     for (const { Job: job } of allocations) {
       if (this.#sentJobs.has(job)) continue;
       this.#sentJobs.add(job);
       this.#jobsLeft--;
+      this.#bytesLeft -= bytesOf(job);
       jobs.push(job);
     }
     return {
@@ -118,6 +119,15 @@ export class NodeStream {
       HurriedIDs: [...removed].filter(([, hurried]) => hurried).map(([id]) => id),
     };
   }
+}
+
+/** A job is measured once, though it may go to thousands of nodes. */
+const sizes = new WeakMap<Job, number>();
+
+function bytesOf(job: Job): number {
+  const bytes = sizes.get(job) ?? heapBytes(job);
+  sizes.set(job, bytes);
+  return bytes;
 }
 
 /**
