@@ -13,7 +13,6 @@ import {
   type NodeAllocations,
   type NodeIdentity,
 } from "@steppe/proto";
-import { unmountSecrets } from "@steppe/runtime/remove-tree";
 import { type Changes, decideChanges, type LocalAllocation, unseenEnd } from "./assignments.ts";
 import { probeNetwork } from "./checks/probe.ts";
 import { type ClientConfig, type CompiledConfig, compileConfig } from "./config.ts";
@@ -21,6 +20,7 @@ import { ConsulApi } from "./consul/consul-api.ts";
 import { ConsulRegistry } from "./consul/registry.ts";
 import { createDrivers } from "./drivers/drivers.ts";
 import { inheritedVariables } from "./drivers/inherited-variables.ts";
+import { surplusOf } from "./ended-allocations.ts";
 import { uptimeMs } from "./fence/uptime.ts";
 import { noteCni } from "./fingerprint/cni.ts";
 import { watchDrivers } from "./fingerprint/driver-watch.ts";
@@ -42,6 +42,7 @@ import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
 import { AllocationStore, type StoredAllocation } from "./runner/allocation-store.ts";
 import { hasBegun, isTerminal } from "./runner/client-status.ts";
+import { Removals } from "./runner/removals.ts";
 import type { ServeTask } from "./runner/task-api-step.ts";
 import { ServerPool } from "./server-pool.ts";
 import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
@@ -138,8 +139,7 @@ class Agent implements NodeAgent {
   readonly #volumes: DynamicVolumes;
   readonly #hostMeter: HostMeter;
   readonly #closing = new AbortController();
-  /** Files are removed one allocation after the other: others wait for the same disk. */
-  #removals: Promise<void> = Promise.resolve();
+  readonly #removals: Removals;
   #stopped = false;
 
   constructor(parts: AgentParts) {
@@ -152,6 +152,7 @@ class Agent implements NodeAgent {
     this.#config = compileConfig(parts.config, machine.hostname);
     mkdirSync(this.#config.allocDir, { recursive: true });
     this.#store = new AllocationStore(this.#config.stateDir, logger);
+    this.#removals = new Removals(this.#store, logger);
     this.node = buildNode(machine, this.#config, nodeCredentials(this.#config.stateDir, random));
     this.#pool = new ServerPool(this.#config.servers, parts.connect, clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
@@ -311,7 +312,7 @@ class Agent implements NodeAgent {
     await this.#runnerParts.consul?.close();
     await Promise.all([...this.#runnerParts.drivers.values()].map((driver) => driver.close?.()));
     this.#outbox.close();
-    await this.#removals;
+    await this.#removals.finished();
     this.#store.close();
   }
 
@@ -440,7 +441,7 @@ class Agent implements NodeAgent {
       const runner = new AllocRunner(assigned, job, this.#runnerParts);
       this.#runners.set(assigned.ID, runner);
       void runner.ended.then(() => {
-        if (this.#config.secretsTmpfs) this.#queueRemoval(runner, () => unmountSecrets(runner.root));
+        if (this.#config.secretsTmpfs) this.#removals.unmountSecrets(runner.remains);
         this.#collectGarbage();
       });
       return runner;
@@ -493,21 +494,20 @@ class Agent implements NodeAgent {
     for (const runner of id === undefined ? [...this.#runners.values()] : [this.#runners.get(id)]) {
       if (runner?.terminal === true && !this.#outbox.has(runner.id)) this.#removeEnded(runner);
     }
-    await this.#removals;
+    await this.#removals.finished();
   }
 
   #removeEnded(runner: AllocRunner): void {
     this.#runners.delete(runner.id);
     this.#collected.add(runner.id);
+    const [oldest = ""] = this.#collected;
+    if (this.#collected.size > COLLECTED_MAX) this.#collected.delete(oldest);
     this.#removeFiles(runner);
   }
 
   #removeFiles(runner: AllocRunner): void {
-    this.#queueRemoval(runner, () => runner.removeFiles());
-  }
-
-  #queueRemoval(runner: AllocRunner, remove: () => Promise<void>): void {
-    this.#removals = this.#removals.then(remove).catch((error) => this.#lost(runner, error));
+    runner.discard();
+    this.#removals.remove(runner.remains);
   }
 
   #lost(runner: AllocRunner, error: unknown): void {
@@ -538,7 +538,7 @@ class Agent implements NodeAgent {
     const [oldest] = this.#terminal();
     if (oldest === undefined) return false;
     this.#removeEnded(oldest);
-    await this.#removals;
+    await this.#removals.finished();
     return true;
   }
 
@@ -550,16 +550,9 @@ class Agent implements NodeAgent {
     }
   }
 
-  /** Terminal allocations stay for those who want to read their logs, up to a number. */
   #collectGarbage(): void {
-    const terminal = this.#terminal();
-    const surplus = terminal.length - this.#config.gcMaxAllocs;
-    if (surplus <= 0 || this.#stopped) return;
-    for (const runner of terminal.slice(0, surplus)) this.#removeEnded(runner);
-    for (const id of this.#collected) {
-      if (this.#collected.size <= COLLECTED_MAX) break;
-      this.#collected.delete(id);
-    }
+    if (this.#stopped) return;
+    for (const runner of surplusOf(this.#terminal(), this.#config.gcMaxAllocs)) this.#removeEnded(runner);
   }
 }
 

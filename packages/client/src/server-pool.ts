@@ -101,7 +101,8 @@ export class ServerPool {
         // Answered in time.
       },
     );
-    const either = AbortSignal.any([signal, timeout.signal]);
+    // Node keeps a combined signal that has a listener until it aborts.
+    const either = AbortSignal.any([signal, timeout.signal, done.signal]);
     try {
       return await Promise.race([make(this.server(), either), rejection(either)]);
     } catch (error) {

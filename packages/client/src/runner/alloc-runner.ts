@@ -27,7 +27,6 @@ import {
   type TaskGroup,
   type TaskState,
 } from "@steppe/proto";
-import { removeTree } from "@steppe/runtime/remove-tree";
 import type { CheckResult } from "../checks/allocation-checks.ts";
 import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
@@ -44,6 +43,7 @@ import { adoptFormerSupervisor } from "./former-supervisor.ts";
 import { HealthJudge } from "./health-judge.ts";
 import { killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { awaitRemoteEnd } from "./previous-allocation.ts";
+import type { Remains } from "./removals.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
 import { type StepParts, stepsOf, tokenOf } from "./steps.ts";
 import {
@@ -408,19 +408,14 @@ export class AllocRunner {
     for (const task of this.#tasks.values()) task.detach();
   }
 
-  async removeFiles(): Promise<void> {
-    const mounts = await removeTree(this.root).catch(async (error: NodeJS.ErrnoException) => {
-      // Containers write as root, whoever the agent is.
-      const driver = this.#group.Tasks.map((it) => driverOf(it, this.#parts.drivers)).find((it) => it?.reclaim);
-      if (driver === undefined || !["EACCES", "EPERM"].includes(error.code ?? "")) throw error;
-      await driver.reclaim?.(this.root);
-      return removeTree(this.root);
-    });
-    if (mounts.length > 0)
-      this.#parts.logger.warn({ mounts }, "mounts in the allocation's directory were left in place");
-    await removeTree(this.#dir.supervisor);
+  get remains(): Remains {
+    const reclaimer = this.#group.Tasks.map((it) => driverOf(it, this.#parts.drivers)).find((it) => it?.reclaim);
+    return { id: this.id, dir: this.#dir, reclaimer };
+  }
+
+  /** Its state is about to be removed, so a write that has failed is not retried. */
+  discard(): void {
     this.#isRemoved = true;
-    this.#parts.store.remove(this.id);
   }
 
   /** What the servers are to know. */

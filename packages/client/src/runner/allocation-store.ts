@@ -39,6 +39,9 @@ export interface StoredAllocation {
 /** Of the node's whole state folder. 0 is the same, from before it had a number. */
 const FORMAT = 1;
 
+/** What the write-ahead log is cut back to after a checkpoint, which SQLite makes at about this size. */
+const WAL_BYTES_MAX = 4 * 2 ** 20;
+
 class NewerFormatError extends Error {}
 
 const SCHEMA = `
@@ -177,6 +180,8 @@ function openSound(path: string): DatabaseSync {
         `${path} has format ${format}; this version reads format ${FORMAT}. Run the version that wrote it, or a later one`,
       );
     }
+    // Only a new file takes `auto_vacuum`. An older one reuses the pages of removed allocations, and never shrinks.
+    db.exec(`PRAGMA auto_vacuum=FULL; PRAGMA journal_size_limit=${WAL_BYTES_MAX}`);
     db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF; PRAGMA user_version=${FORMAT}; ${SCHEMA}`);
     const [check] = db.prepare("PRAGMA quick_check(1)").all();
     if (check?.quick_check !== "ok") throw new Error(String(check?.quick_check));

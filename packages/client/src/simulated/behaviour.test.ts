@@ -35,9 +35,8 @@ async function reallyRun(job: Job, DeploymentID: string, forMs: number): Promise
     random: seededRandom(),
     logger: silent,
   });
-  onTestFinished(async () => {
+  onTestFinished(() => {
     runner.detach();
-    await runner.removeFiles();
     rmSync(dir, { recursive: true });
   });
   await runner.start();

@@ -93,6 +93,7 @@ export class Answers {
   close(): void {
     this.#closed = true;
     for (const { closing } of this.#followed.values()) closing.abort();
+    this.#followed.clear();
   }
 
   async #ask(followed: Followed): Promise<void> {

@@ -99,6 +99,10 @@ class TemplateStep implements PrestartStep {
   close(): void {
     this.#closing.abort();
     this.#answers.close();
+    // The step lives as long as the allocation's files.
+    this.#templates = [];
+    this.#env.clear();
+    this.#dirty.clear();
   }
 
   async #begin(request: PrestartRequest): Promise<void> {
