@@ -89,7 +89,7 @@ export class Singletons {
     const isLive =
       last !== undefined && sameLease(last.ballot, ballot) && sentMs - last.sentMs < ballot.TTL / MILLISECOND;
     const tally = await this.quorum.renew(ballot, isLive);
-    if (tally.isGranted) this.#grants.set(ballot.Key, { ballot, sentMs });
+    if (tally.isGranted) remember(this.#grants, { ballot, sentMs });
     return tally;
   }
 
@@ -109,9 +109,19 @@ export class Singletons {
     const sharedForMs = singletonTimingOf(ballot.TTL).renewEveryMs / 2;
     if (last && sameLease(last.ballot, ballot) && sentMs - last.sentMs < sharedForMs) return last;
     const renewal = { ballot, sentMs, tally: this.renew(ballot) };
-    this.#renewals.set(ballot.Key, renewal);
+    remember(this.#renewals, renewal);
     return renewal;
   }
+}
+
+/** Also forgets the oldest entries whose leases have expired, such as those of purged jobs. */
+function remember<T extends Omit<Renewal, "tally">>(last: Map<JobKey, T>, entry: T): void {
+  last.delete(entry.ballot.Key);
+  for (const [key, { ballot, sentMs }] of last) {
+    if (entry.sentMs - sentMs < ballot.TTL / MILLISECOND) break;
+    last.delete(key);
+  }
+  last.set(entry.ballot.Key, entry);
 }
 
 function denied(Status: "waiting" | "revoked", Reason: string): NodeLeaseResponse {
