@@ -14,14 +14,15 @@ let nowMs = 0;
 let regions: Map<string, { ledger: Ledger; voter: Voter }>;
 const clock = { monotonicMs: () => nowMs, wallNs: () => 1_700_000_000e9 + nowMs * 1e6 } as Clock;
 
-/** Starts the region's server, by default on an empty log. */
-function start(name: string, ledger = new Ledger()) {
+/** Starts the region's server, by default on an empty log. Returns a way to apply another server's command. */
+function start(name: string, ledger = new Ledger(), own = clock) {
   ledger.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   let listener = (_: never) => {};
   const voter = new Voter({
     state: ledger.state,
-    clock,
+    clock: own,
     rules,
+    catchUp: async () => {},
     onApplied: (given) => {
       listener = given;
       return () => {};
@@ -34,6 +35,7 @@ function start(name: string, ledger = new Ledger()) {
     },
   });
   regions.set(name, { ledger, voter });
+  return (kind: Parameters<Ledger["step"]>[0]) => listener(ledger.step(kind) as never);
 }
 
 const of = (name: string) => regions.get(name) ?? expect.unreachable();
@@ -133,6 +135,27 @@ test("the holder's own vote tells that its lease has lapsed, also after its regi
   expect(of("us").voter.hasLapsed(FIRST)).toBe(true);
   start("us", of("us").ledger);
   expect(of("us").voter.hasLapsed(FIRST)).toBe(true);
+});
+
+const RENEWAL = {
+  $case: "CastVote",
+  value: { Ballot: FIRST, ExpiredIndex: 0, Confirms: [] as string[], ForgottenBefore: 0 },
+} as const;
+
+test("a vote that is replayed after a start does not renew a lapsed lease, but is still kept as a promise", () => {
+  nowMs += 3_600_000;
+  const applyNext = start("us", of("us").ledger);
+  applyNext(RENEWAL);
+  expect(of("us").voter.hasLapsed(FIRST)).toBe(true);
+  expect(of("us").voter.expiresInMs(FIRST.Key)).toBe(EXPIRY_MS);
+});
+
+test("a server whose wall clock is ahead trusts the votes that are cast after it has caught up", async () => {
+  const ahead = { ...clock, wallNs: () => clock.wallNs() + 60 * SECOND };
+  const applyNext = start("us", of("us").ledger, ahead);
+  await new Promise(setImmediate);
+  applyNext(RENEWAL);
+  expect(of("us").voter.hasLapsed(FIRST)).toBe(false);
 });
 
 test("a new holder learns the times that a majority has reserved", async () => {

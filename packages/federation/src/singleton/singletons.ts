@@ -23,8 +23,6 @@ export interface SingletonNeeds extends VoterNeeds {
   readonly region: string;
   readonly route: RouteTo;
   readonly nodes: NodeLiveness;
-  /** Waits until the state has what any server of the region has acknowledged. */
-  catchUp(timeoutMs: number): Promise<void>;
 }
 
 interface Renewal {

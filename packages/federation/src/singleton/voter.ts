@@ -4,6 +4,8 @@
 //    that replaces it names its index, and is rejected if it has been renewed since.
 // 2. A region that lost data may have forgotten a promise. Its vote counts again once this server, which started after
 //    the loss, has been up for as long as a promise lasts.
+// 3. A vote that is replayed after a start counts as just seen for rule 1, which only prolongs a promise. It does not
+//    count as a renewal of the region's own lease.
 
 import type { OnApplied, Propose } from "@steppe/control";
 import { type Call, type Clock, SteppeError } from "@steppe/model";
@@ -17,22 +19,43 @@ export interface VoterNeeds {
   readonly onApplied: OnApplied;
   readonly clock: Clock;
   readonly rules: LeaseRules;
+  /** Waits until the state has what any server of the region has acknowledged. */
+  catchUp(timeoutMs: number): Promise<void>;
 }
+
+const CATCH_UP_TIMEOUT_MS = 2_000;
 
 export class Voter {
   readonly #needs: VoterNeeds;
   readonly #startedMs: number;
   readonly #startedNs: number;
   readonly #changedAtMs = new Map<JobKey, number>();
+  /** Votes up to this index may be older than this server. Infinite until the server has caught up with the log. */
+  #replayEnd = Number.POSITIVE_INFINITY;
+  #isCatchingUp = false;
 
   constructor(needs: VoterNeeds) {
-    const { clock, onApplied } = needs;
+    const { state, clock, onApplied } = needs;
     this.#needs = needs;
     this.#startedMs = clock.monotonicMs();
     this.#startedNs = clock.wallNs();
     onApplied(({ changes }) => {
       for (const key of changes.votes) this.#changedAtMs.set(key, clock.monotonicMs());
+      if (changes.votes.size > 0) void this.#findReplayEnd();
     });
+    if (state.votes.size > 0) void this.#findReplayEnd();
+  }
+
+  async #findReplayEnd(): Promise<void> {
+    if (this.#isCatchingUp || Number.isFinite(this.#replayEnd)) return;
+    this.#isCatchingUp = true;
+    try {
+      await this.#needs.catchUp(CATCH_UP_TIMEOUT_MS);
+      this.#replayEnd = this.#needs.state.index;
+    } catch {
+      // The next vote tries again.
+    }
+    this.#isCatchingUp = false;
   }
 
   /** 0 if there is no vote, or it has expired. */
@@ -52,7 +75,8 @@ export class Voter {
     const vote = state.votes.get(ballot.Key);
     if (vote === undefined || !sameLease(vote.Ballot, ballot) || vote.Ballot?.Released) return true;
     // Only the wall clock knows for how long the whole region was down.
-    const isOld = !this.#changedAtMs.has(ballot.Key) && clock.wallNs() - vote.Time > ballot.TTL;
+    const isReplayed = vote.Index <= this.#replayEnd && vote.Time < this.#startedNs;
+    const isOld = isReplayed && clock.wallNs() - vote.Time > ballot.TTL;
     return isOld || this.expiresInMs(ballot.Key) === 0;
   }
 
