@@ -97,6 +97,12 @@ describe("groupUpdate", () => {
     ["ordinary services", (_, group) => (group.Services = [])],
     ["priority", (job) => (job.Priority = 70)],
     ["a placed port's value", (_, group) => ((group.Networks[0]?.DynamicPorts[0] as { Value: number }).Value = 23000)],
+    ["affinities", (job) => (job.Affinities = [{ LTarget: "a", RTarget: "b", Operand: "=", Weight: 5 }])],
+    ["spreads", (job) => (job.Spreads = [{ Attribute: "a", Weight: 5, SpreadTarget: [] }])],
+    [
+      "a task's affinities",
+      (_, __, task) => task.Affinities.push({ LTarget: "a", RTarget: "b", Operand: "=", Weight: 5 }),
+    ],
     ["meta moved to another level", moveMetaInwards],
   ])("%s: in place", (_, change) => {
     expect(updateOf(change)).toBe("in-place");
@@ -125,8 +131,6 @@ describe("groupUpdate", () => {
           },
         }),
     ],
-    ["affinities", (job) => (job.Affinities = [{ LTarget: "a", RTarget: "b", Operand: "=", Weight: 5 }])],
-    ["spreads", (job) => (job.Spreads = [{ Attribute: "a", Weight: 5, SpreadTarget: [] }])],
     ["driver", (_, __, task) => (task.Driver = "docker")],
     ["user", (_, __, task) => (task.User = "x")],
     ["config", (_, __, task) => (task.Config = {})],

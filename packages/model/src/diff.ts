@@ -1,7 +1,7 @@
 // What differs between two versions of a job. Everything in the contract counts unless it is
 // named here as not part of the specification, so a new field counts by default.
 
-import type { Affinity, Job, NetworkResource, Service, Spread, Task, TaskGroup } from "@steppe/proto";
+import type { Affinity, Job, NetworkResource, Service, Task, TaskGroup } from "@steppe/proto";
 import { own } from "@steppe/proto";
 import { sameMessage } from "./same.ts";
 
@@ -31,8 +31,6 @@ function isDestructive(a: TaskGroup, b: TaskGroup, jobA: Job, jobB: Job): boolea
     a.Tasks.length !== b.Tasks.length ||
     !sameMessage("EphemeralDisk", a.EphemeralDisk, b.EphemeralDisk) ||
     networksChanged(a.Networks, b.Networks) ||
-    affinitiesChanged(allAffinities(jobA, a), allAffinities(jobB, b)) ||
-    spreadsChanged([...jobA.Spreads, ...a.Spreads], [...jobB.Spreads, ...b.Spreads]) ||
     consulChanged(a.Consul, b.Consul) ||
     connectChanged(a.Services, b.Services) ||
     !sameEntries(a.Volumes, b.Volumes, "VolumeRequest") ||
@@ -112,6 +110,14 @@ function describeNetwork(network: NetworkResource): string {
   return JSON.stringify([Mode, MBits, Hostname, DNS ?? null, args, fixed, dynamic]);
 }
 
+/** Affinities and spreads only rank nodes for new placements. Releases up to 0.2.0 replaced allocations for a change. */
+export function preferencesChanged(a: TaskGroup, b: TaskGroup, jobA: Job, jobB: Job): boolean {
+  return (
+    affinitiesChanged(allAffinities(jobA, a), allAffinities(jobB, b)) ||
+    !sameMessage("Spread", [...jobA.Spreads, ...a.Spreads], [...jobB.Spreads, ...b.Spreads])
+  );
+}
+
 function allAffinities(job: Job, group: TaskGroup): Affinity[] {
   return [...job.Affinities, ...group.Affinities, ...group.Tasks.flatMap((task) => task.Affinities)];
 }
@@ -120,10 +126,6 @@ function allAffinities(job: Job, group: TaskGroup): Affinity[] {
 function affinitiesChanged(a: readonly Affinity[], b: readonly Affinity[]): boolean {
   const describe = (it: Affinity): string => JSON.stringify([it.LTarget, it.RTarget, it.Operand, it.Weight]);
   return a.map(describe).sort().join() !== b.map(describe).sort().join();
-}
-
-function spreadsChanged(a: readonly Spread[], b: readonly Spread[]): boolean {
-  return !sameMessage("Spread", a, b);
 }
 
 /** Removing or adding the whole block changes only what is registered, unless a namespace is named. */

@@ -31,7 +31,14 @@ export {
   rollbackNoOpDescription,
   unknownTrigger,
 } from "./descriptions.ts";
-export { combinedMeta, failoverSettingsChanged, groupUpdate, isRestarted, specChanged } from "./diff.ts";
+export {
+  combinedMeta,
+  failoverSettingsChanged,
+  groupUpdate,
+  isRestarted,
+  preferencesChanged,
+  specChanged,
+} from "./diff.ts";
 export { DISPATCH_PAYLOAD_MAX, type Dispatch, dispatchedChild, dispatchProblem } from "./dispatch.ts";
 export { type ErrorCode, GRPC_STATUS, HTTP_STATUS, isErrorCode, SteppeError } from "./errors.ts";
 export { type FailoverPolicy, failoverPolicyOf } from "./failover.ts";

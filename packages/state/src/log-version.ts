@@ -46,6 +46,8 @@ export const FAILOVER_HISTORY_LOG_VERSION = 12;
 export const DRAINED_LAUNCH_LOG_VERSION = 12;
 /** A stopped allocation is lost with its node, and can be collected if its node never started it. */
 export const ALLOCATION_ENDS_LOG_VERSION = 13;
+/** A change of affinities or spreads needs no canaries when failover changes a count. */
+export const PREFERENCES_LOG_VERSION = 13;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

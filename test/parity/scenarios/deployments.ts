@@ -41,6 +41,24 @@ export const scenarios: Scenarios = {
     await s.allocations({ running: 1 });
   },
 
+  async "preferences-in-place"(s) {
+    const affinity = `affinity {\nattribute = "\${node.datacenter}"\nvalue = "dc1"\n}`;
+    const spread = `spread { attribute = "\${node.datacenter}" }`;
+    const changes = [{ group: affinity }, { task: affinity }, { group: spread }];
+    await s.register(jobFile({ job: QUICK_UPDATE }));
+    await ended(s, 0);
+    for (const [n, change] of changes.entries()) {
+      const file = jobFile({ job: QUICK_UPDATE, ...change });
+      const Job = await s.api("POST", "/v1/jobs/parse", { JobHCL: file });
+      const { Annotations, Diff } = await s.api("PUT", "/v1/job/app/plan", { Job, Diff: true });
+      const { InPlaceUpdate, DestructiveUpdate } = Annotations.DesiredTGUpdates.g;
+      s.observe(`plan ${n}`, [InPlaceUpdate, DestructiveUpdate, Diff.TaskGroups[0].Tasks[0].Annotations]);
+      await s.register(file);
+      await ended(s, n + 1);
+    }
+    s.observe("allocations", (await s.api("GET", "/v1/job/app/allocations")).length);
+  },
+
   async "system-canary"(s) {
     const job = { ...SYSTEM, group: "update { canary = 50 }" };
     await s.register(jobFile(job));

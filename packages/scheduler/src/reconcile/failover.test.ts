@@ -1,4 +1,5 @@
 import { SECOND } from "@steppe/model";
+import { RegisterCopy } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { FailoverWorld } from "../testing/failover-world.ts";
 
@@ -106,6 +107,21 @@ describe("a deployment", () => {
     const RequireProgressBy = (groupOf(world)?.RequireProgressBy ?? 0) + later;
     world.now += SECOND;
     expect(groupOf(world.extra(1))).toMatchObject({ DesiredTotal: 3, RequireProgressBy });
+  });
+
+  it.each([
+    [12, 1],
+    [13, 0],
+  ])("that only changes a spread, at log version %i, wants %i canaries at a new count", (Version, canaries) => {
+    const world = new FailoverWorld(2, { Canary: 1 });
+    world.run({ $case: "RaiseLogVersion", value: { Version } });
+    const { Job } = world.submit().finish().live(world.job)[0] ?? expect.unreachable();
+    const spread = { ...Job, Stable: false, Spreads: [{ Attribute: "a", Weight: 5, SpreadTarget: [] }] };
+    const value = RegisterCopy.create({ Register: { Job: spread }, Rollout: world.state.index, First: true });
+    world.run({ $case: "RegisterCopy", value });
+    world.settle();
+    world.setExtra(world.job, 1);
+    expect(groupOf(world)).toMatchObject({ DesiredTotal: 2, DesiredCanaries: canaries });
   });
 
   it("does not wait for extra instances that have no room", () => {

@@ -1,7 +1,7 @@
 // Keeps a deployment under way in step with counts that regional failover changes.
-import { failoverSettingsChanged, groupUpdate, own } from "@steppe/model";
+import { failoverSettingsChanged, groupUpdate, own, preferencesChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
-import { REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
+import { PREFERENCES_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import { type AllocationState, groupOf } from "../tables/allocations.ts";
@@ -87,5 +87,7 @@ function isCounted(allocation: AllocationState, { ID }: Deployment): boolean {
 function needsReplacing(state: State, { Job }: AllocationState, job: Job, group: TaskGroup): boolean {
   if (state.logVersion < REGIONAL_JOBS_LOG_VERSION && failoverSettingsChanged(Job, job)) return true;
   const before = groupOf(Job, group.Name);
-  return before === undefined || groupUpdate(before, group, Job, job) === "destructive";
+  if (before === undefined) return true;
+  if (state.logVersion < PREFERENCES_LOG_VERSION && preferencesChanged(before, group, Job, job)) return true;
+  return groupUpdate(before, group, Job, job) === "destructive";
 }
