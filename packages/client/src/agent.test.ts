@@ -163,7 +163,10 @@ test("agent: ended allocations outlast a reconnection, and the surplus goes at t
 
 test("agent: an allocation that was stopped before the agent saw it is reported complete, and nothing runs", async () => {
   const agent = await startAgent();
-  const job = jobOf([{ Config: { run_for: "1h" } }, { Name: "after", Lifecycle: { Hook: "poststop" } }]);
+  const job = jobOf([
+    { Config: { run_for: "1h" } },
+    { Name: "after", Lifecycle: { Hook: "poststop", Sidecar: false } },
+  ]);
   const assigned = assignedTo(job, 0, { DesiredStatus: "stop" });
   await assign(job, [assigned]);
   expect(server.updates.get(assigned.ID)).toMatchObject({ ClientStatus: "complete" });
