@@ -1,7 +1,7 @@
 // What nothing needs any more. Pure: looks at a view and a time.
 import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
-import { type AllocationView, isCollectable, isOpen, type JobView, type StateView } from "@steppe/state";
+import { type AllocationView, groupOf, isCollectable, isOpen, type JobView, type StateView } from "@steppe/state";
 
 /** What changed last at or before these times is old enough. Unix nanoseconds. */
 export interface Cutoffs {
@@ -110,6 +110,9 @@ function isAllocationGarbage(
   if (job === undefined || job.Status === "dead") return true;
   if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version && !job.Stop;
   if (allocation.DesiredStatus !== "run" || allocation.NextAllocation !== "") return true;
+  // No replacement can follow a failure in a group that was removed, or on a system job's node that is gone.
+  if (groupOf(job, allocation.TaskGroup) === undefined) return true;
+  if (job.Type === "system" && view.nodes.get(allocation.NodeID) === undefined) return true;
   return allocation.ClientStatus === "complete" || allocation.ClientStatus === "lost";
 }
 

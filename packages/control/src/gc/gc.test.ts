@@ -1,4 +1,4 @@
-import { mockBatchJob, mockJob, mockNode } from "@steppe/model/internal";
+import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { AllocationUpdate, type Job, RegisterJob } from "@steppe/proto";
 import { FailoverWorld, World } from "@steppe/scheduler/internal";
 import { decodeSnapshot, encodeSnapshot, LOG_VERSION } from "@steppe/state";
@@ -203,6 +203,45 @@ describe("an allocation that was stopped and that its node agent never reports",
 
   test("stays while older servers may apply the log", () => {
     expect(scaledDown(12).collect()).toContain("stop/pending");
+  });
+});
+
+describe("a failed allocation of a job that runs on", () => {
+  const failed = (job: Job) => {
+    const region = new World();
+    region.addNodes(mockNode({}, 0), mockNode({}, 1));
+    region.process(region.register(job));
+    const allocation = region.live(job)[0] ?? expect.unreachable();
+    region.report(allocation, "failed");
+    region.settle();
+    const isGarbage = () => {
+      const { state, now } = region;
+      const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+      return [...findGarbage(state, cutoffs)].some(({ AllocIDs }) => AllocIDs.includes(allocation.ID));
+    };
+    expect(isGarbage()).toBe(false);
+    return { region, allocation, isGarbage };
+  };
+
+  test("is garbage once a system job has replaced it", () => {
+    const job = mockSystemJob();
+    const { region, isGarbage } = failed(job);
+    region.process(region.evaluate(job));
+    expect(isGarbage()).toBe(true);
+  });
+
+  test("is garbage once the node of a system job is gone", () => {
+    const { region, allocation, isGarbage } = failed(mockSystemJob());
+    region.run({ $case: "DeregisterNodes", value: { NodeIDs: [allocation.NodeID] } });
+    region.settle();
+    expect(isGarbage()).toBe(true);
+  });
+
+  test("is garbage once the job no longer has its group", () => {
+    const job = mockJob();
+    const { region, isGarbage } = failed(job);
+    region.process(region.register({ ...job, TaskGroups: job.TaskGroups.map((it) => ({ ...it, Name: "other" })) }));
+    expect(isGarbage()).toBe(true);
   });
 });
 
