@@ -162,8 +162,6 @@ export interface NodeColumns {
   readonly dynamicRanges: readonly (DynamicRange | undefined)[];
   readonly dynamicPorts: Readonly<Int32Array>;
   readonly portsHeld: Readonly<Int32Array>;
-  readonly classOf: Readonly<Int32Array>;
-  readonly classes: readonly string[];
   get(id: string): Node | undefined;
   /** Also of purged nodes. */
   allocationsOf(nodeId: string): ReadonlySet<AllocationView>;

@@ -76,7 +76,8 @@ function waitForRoom(
   random: Random,
   view: StateView,
 ): void {
-  const ClassEligibility = Object.fromEntries(view.nodes.classes.map((name) => [name, true]));
+  const classes = [...view.nodes.slotOf.values()].map((slot) => view.nodes.className(slot));
+  const ClassEligibility = Object.fromEntries(classes.map((name) => [name, true]));
   const result = PlanResult.create({ Status: "complete", QueuedAllocations: queued, FailedTGAllocs: {} });
   for (const name of Object.keys(queued)) result.FailedTGAllocs[name] = AllocMetric.create();
   plan.Result = result;

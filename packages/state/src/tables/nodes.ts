@@ -40,8 +40,6 @@ export class NodeTable {
   readonly cores: (readonly number[])[] = [];
   /** 1 = ready, eligible and not draining: may take placements. */
   usable: Uint8Array = new Uint8Array(0);
-  /** Position in `classes`. */
-  classOf: Int32Array = new Int32Array(0);
   /** By slot: where the node gives out ports. */
   readonly networks: (NodeNetworks | undefined)[] = [];
   /**
@@ -55,8 +53,8 @@ export class NodeTable {
   dynamicPorts: Int32Array = new Int32Array(0);
   /** By slot: ports that allocations hold, on whichever address. */
   portsHeld: Int32Array = new Int32Array(0);
-  readonly classes: string[] = [];
-  readonly #classNumbers: Map<string, number> = new Map();
+  /** By slot: the computed class. */
+  readonly #classes: string[] = [];
   readonly #freeSlots: number[] = [];
   readonly #networkReader = new NetworkReader();
 
@@ -94,7 +92,7 @@ export class NodeTable {
     this.memory[slot] = capacity.memoryMb;
     this.disk[slot] = capacity.diskMb;
     this.usable[slot] = isUsable(node) ? 1 : 0;
-    this.classOf[slot] = this.#classNumber(node.ComputedClass || computedClass(node));
+    this.#classes[slot] = node.ComputedClass || computedClass(node);
     return slot;
   }
 
@@ -169,7 +167,7 @@ export class NodeTable {
   }
 
   className(slot: number): string {
-    return this.classes[this.classOf[slot] as number] as string;
+    return this.#classes[slot] as string;
   }
 
   #setOf(nodeId: string): Set<AllocationState> {
@@ -208,15 +206,6 @@ export class NodeTable {
     this.usedDisk[slot] = 0;
   }
 
-  #classNumber(name: string): number {
-    let number = this.#classNumbers.get(name);
-    if (number === undefined) {
-      number = this.classes.push(name) - 1;
-      this.#classNumbers.set(name, number);
-    }
-    return number;
-  }
-
   #grow(length: number): void {
     if (length <= this.cpu.length) return;
     const size = Math.max(64, 2 * this.cpu.length, length);
@@ -235,7 +224,6 @@ export class NodeTable {
     const usable = new Uint8Array(size);
     usable.set(this.usable);
     this.usable = usable;
-    this.classOf = widenNumbers(this.classOf, size);
     this.dynamicPorts = widenNumbers(this.dynamicPorts, size);
     this.portsHeld = widenNumbers(this.portsHeld, size);
   }
