@@ -1,4 +1,4 @@
-import { toJson } from "@steppe/model";
+import { heapBytes, toJson } from "@steppe/model";
 import type {
   AclObjects,
   Deployment,
@@ -16,6 +16,9 @@ import type { EntryEvents } from "@steppe/watch";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
 import { failoverEvents } from "./failover-events.ts";
+
+/** The copy of an allocation, with its ID, its times and its ports. */
+const ALLOCATION_BYTES = 512;
 
 /** An allocation as an entry left it, with the node it was on. */
 interface AllocationThen {
@@ -63,7 +66,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     return variable && { metadata: variableStub(variable), isRemoved: !view.variables.byKey.has(key) };
   });
   const typeOf = eventTypes(entry.Commands);
-  return laterEvents(changes.index, size, typeOf, {
+  return laterEvents(changes.index, typeOf, {
     jobs,
     purged: new Set(changes.removedJobs.values()),
     evaluations,
@@ -98,38 +101,55 @@ interface Changed {
 }
 
 /** Apart, so that what is kept for readers does not keep all else that is known of an entry. */
-function laterEvents(
-  index: number,
-  size: number,
-  typeOf: ReturnType<typeof eventTypes>,
-  changed: Changed,
-): EntryEvents {
-  let made: readonly Event[] | undefined;
+function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): EntryEvents {
+  // Readers that keep up share the texts. Weakly, since the texts do not count towards the buffer's limit.
+  let made: WeakRef<readonly Event[]> | undefined;
   return {
     index,
-    size,
+    bytes: bytesOf(index, changed),
     events() {
-      made ??= [
-        ...changed.jobs.map((job) => {
-          const isPurged = changed.purged.has(job);
-          return jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
-        }),
-        ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
-        ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
-        ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),
-        ...changed.nodes.map((node) => nodeEvent(index, typeOf("Node"), node)),
-        ...changed.pools.map((pool) =>
-          nodePoolEvent(index, changed.isRemoved.has(pool.Name) ? "NodePoolDeleted" : "NodePoolUpserted", pool),
-        ),
-        ...changed.registrations.map((it) => serviceEvent(index, "ServiceRegistration", it)),
-        ...changed.removedRegistrations.map((it) => serviceEvent(index, "ServiceDeregistration", it)),
-        ...changed.variables.map((it) => variableEvent(index, it)),
-        ...changed.acl.flatMap((it) => aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects)),
-        ...changed.failover,
-      ];
-      return made;
+      const events = made?.deref() ?? eventsOf(index, typeOf, changed);
+      made = new WeakRef(events);
+      return events;
     },
   };
+}
+
+/**
+ * Counts what the entry wrote or removed. What it only refers to, such as an allocation's job and node, is part of the
+ * state until a later entry replaces or removes it, and that entry stays in the buffer for longer.
+ */
+function bytesOf(index: number, { jobs, purged, allocations, ...rest }: Changed): number {
+  const written = jobs.map((job) =>
+    job.JobModifyIndex === index || purged.has(job) ? job : { ...job, TaskGroups: [] },
+  );
+  // The allocations of a plan or a report mostly share these.
+  const parts = new Set<unknown>();
+  for (const { allocation: it } of allocations) {
+    parts.add(it.TaskForms).add(it.Metrics).add(it.Services).add(it.FailingChecks).add(it.ClientDescription);
+  }
+  return heapBytes([written, parts, rest]) + ALLOCATION_BYTES * allocations.length;
+}
+
+function eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): Event[] {
+  return [
+    ...changed.jobs.map((job) => {
+      const isPurged = changed.purged.has(job);
+      return jobEvent(index, typeOf("Job", isPurged || job.Stop), job, isPurged);
+    }),
+    ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
+    ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
+    ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),
+    ...changed.nodes.map((node) => nodeEvent(index, typeOf("Node"), node)),
+    ...changed.pools.map((pool) =>
+      nodePoolEvent(index, changed.isRemoved.has(pool.Name) ? "NodePoolDeleted" : "NodePoolUpserted", pool),
+    ),
+    ...changed.registrations.map((it) => serviceEvent(index, "ServiceRegistration", it)),
+    ...changed.removedRegistrations.map((it) => serviceEvent(index, "ServiceDeregistration", it)),
+    ...changed.variables.map((it) => variableEvent(index, it)),
+    ...changed.acl.flatMap((it) => aclEvents(index, it.isRemoved ? "Deleted" : "Upserted", it.objects)),
+    ...changed.failover,
+  ];
 }
 
 function found<T>(ids: Iterable<string>, find: (id: string) => T | undefined): T[] {

@@ -7,8 +7,8 @@ import { deriveEvents } from "./derive-events.ts";
 import { ReadLimiter } from "./read-limiter.ts";
 import { replayEvents } from "./replay-events.ts";
 
-/** Changed things that are kept at hand: about 25 MB, and minutes of a busy region. */
-const EVENTS_KEPT = 16_384;
+/** Tens of thousands of ordinary events, and minutes of a busy region. */
+const BUFFER_BYTES_MAX = 64 * 2 ** 20;
 
 /** Readers of what is no longer at hand, at a time: each has a second state. The others wait. */
 const REPLAYS_MAX = 2;
@@ -26,7 +26,7 @@ export function createEvents(
   store?: LocalStore,
 ): Service<EventsDefinition> {
   const turns = new ReadLimiter(REPLAYS_MAX);
-  const ring = new EventRing(applier.appliedIndex, EVENTS_KEPT, view.time);
+  const ring = new EventRing(applier.appliedIndex, BUFFER_BYTES_MAX, view.time);
   let [readers, leftMs] = [0, Number.NEGATIVE_INFINITY];
   const isRead = () => readers > 0 || clock.monotonicMs() - leftMs < READER_BACK_MS;
   // They tell of the state as the entry left it, and are told when the entry is kept.

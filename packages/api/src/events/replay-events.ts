@@ -56,7 +56,7 @@ function* applied(state: State, records: readonly LogRecord[]): Generator<EntryE
     const { entry, changes } = apply(state, record.index, Entry.decode(record.payload));
     const events = deriveEvents(entry, changes, state);
     // An index without events is told too: the reader sees how far this has come.
-    yield events ?? { index: record.index, size: 0, events: () => [] };
+    yield events ?? { index: record.index, bytes: 0, events: () => [] };
   }
 }
 

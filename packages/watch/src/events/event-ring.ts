@@ -1,36 +1,36 @@
 import { Fifo } from "@steppe/model";
 import type { Event } from "@steppe/proto";
 
-/** The events of one applied entry. They are made when they are first asked for, and then kept for all readers. */
+/** The events of one applied entry. They are made when they are asked for. */
 export interface EntryEvents {
   readonly index: number;
   /** Log time, in Unix nanoseconds. */
   readonly time?: number;
-  /** How many there are at most: what the ring's size is counted in. */
-  readonly size: number;
+  /** The memory that the entry keeps alive. */
+  readonly bytes: number;
   events(): readonly Event[];
 }
 
 /**
- * The newest entries with their events, within a bound, so that a reader who was away for a moment
+ * The newest entries with their events, within a limit in bytes, so that a reader who was away for a moment
  * goes on where it stood. An entry that changed nothing takes no room and is covered all the same.
  */
 export class EventRing {
-  readonly #sizeMax: number;
+  readonly #bytesMax: number;
   readonly #entries = new Fifo<EntryEvents>();
-  #size = 0;
+  #bytes = 0;
   #first: number;
   #last: number;
   /** Log time of the newest entry that is not at hand. */
   #droppedTime: number;
   readonly #wakes: Set<() => void> = new Set();
 
-  /** `applied`, `time`: of the last entry applied before the first that will be added. `sizeMax`: events kept. */
-  constructor(applied: number, sizeMax: number, time: number = 0) {
+  /** `applied`, `time`: of the last entry applied before the first that will be added. */
+  constructor(applied: number, bytesMax: number, time: number = 0) {
     this.#droppedTime = time;
     this.#first = applied + 1;
     this.#last = applied;
-    this.#sizeMax = sizeMax;
+    this.#bytesMax = bytesMax;
   }
 
   /** Every event from this index on can be had. */
@@ -48,9 +48,9 @@ export class EventRing {
     this.#last = index;
     if (entry === undefined) return;
     this.#entries.push(entry);
-    this.#size += entry.size;
+    this.#bytes += entry.bytes;
     // The newest stays, however large it is: nobody has had time to read it.
-    while (this.#size > this.#sizeMax && this.#entries.length > 1) this.#drop();
+    while (this.#bytes > this.#bytesMax && this.#entries.length > 1) this.#drop();
     for (const wake of [...this.#wakes]) wake();
   }
 
@@ -92,7 +92,7 @@ export class EventRing {
 
   #drop(): void {
     const dropped = this.#entries.shift() as EntryEvents;
-    this.#size -= dropped.size;
+    this.#bytes -= dropped.bytes;
     this.#first = dropped.index + 1;
     this.#droppedTime = dropped.time ?? 0;
   }

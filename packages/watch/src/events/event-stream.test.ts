@@ -9,20 +9,20 @@ function entry(index: number, size = 1): EntryEvents {
   const events = Array.from({ length: size }, (_, n) =>
     Event.create({ Topic: "Job", Key: `job-${index}-${n}`, Namespace: "default", Index: index }),
   );
-  return { index, size, events: () => events };
+  return { index, bytes: size, events: () => events };
 }
 
 interface WorldOptions {
   readonly from?: number;
-  readonly sizeMax?: number;
+  readonly bytesMax?: number;
   /** Indexes of entries that the log can give again. */
   readonly kept?: readonly number[];
   readonly wanted?: (event: Event) => boolean;
 }
 
 /** A ring that begins after index 10, and a reader of it. */
-function world({ from = 0, sizeMax = 100, kept = [], wanted = () => true }: WorldOptions = {}) {
-  const ring = new EventRing(10, sizeMax);
+function world({ from = 0, bytesMax = 100, kept = [], wanted = () => true }: WorldOptions = {}) {
+  const ring = new EventRing(10, bytesMax);
   const timers: (() => void)[] = [];
   const time = { ms: 0, waits: [] as number[] };
   const clock: Clock = {
@@ -113,7 +113,7 @@ describe("event stream", () => {
   });
 
   test("a reader that is too slow, is cut off and told where to go on", async () => {
-    const { add, next, stream } = world({ sizeMax: 3 });
+    const { add, next, stream } = world({ bytesMax: 3 });
     await next();
     add(11);
     expect((await next())?.Index).toBe(11);
@@ -122,7 +122,7 @@ describe("event stream", () => {
   });
 
   test("one entry of more than is kept, reaches a reader that keeps up", async () => {
-    const { add, next } = world({ sizeMax: 3 });
+    const { add, next } = world({ bytesMax: 3 });
     await next();
     add(11, 50);
     expect((await next())?.Events).toHaveLength(50);
@@ -180,6 +180,6 @@ describe("topic filter", () => {
 
 test("the ring finds where a point in time begins, unless it has dropped events since then", () => {
   const ring = new EventRing(10, 2, 100);
-  for (const index of [11, 12, 13]) ring.add(index, { index, time: index * 10, size: 1, events: () => [] });
+  for (const index of [11, 12, 13]) ring.add(index, { index, time: index * 10, bytes: 1, events: () => [] });
   expect([110, 111, 130, 131].map((time) => ring.indexAt(time))).toEqual([undefined, 12, 13, 14]);
 });
