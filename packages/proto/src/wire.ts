@@ -91,6 +91,12 @@ export class BinaryReader extends LibraryReader {
     return this.fixed32() * TWO_32 + lo;
   }
 
+  /** A copy. A view would keep alive all that was read with it: a token's hash could hold a megabyte of the log. */
+  override bytes(): Uint8Array {
+    const view = super.bytes();
+    return view.length === 0 ? NO_BYTES : new Uint8Array(view);
+  }
+
   override string(strict?: boolean): string {
     const begun = this.pos;
     const length = this.uint32();

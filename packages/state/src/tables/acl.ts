@@ -29,9 +29,7 @@ export class AclTable {
 
   put({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens, Revisions }: AclObjects): void {
     for (const it of Policies) this.policies.set(it.Name, it);
-    for (const token of Tokens) {
-      // Decoded bytes are a view, which would keep all that was read with them for as long as the token lives.
-      const it = { ...token, Hash: new Uint8Array(token.Hash) };
+    for (const it of Tokens) {
       this.#forgetSecret(it.AccessorID);
       this.tokens.set(it.AccessorID, it);
       this.tokenOfSecret.set(it.SecretID, it);

@@ -33,10 +33,7 @@ export class VariableTable {
     return this.byKey.get(variableKey(namespace, path));
   }
 
-  put(decoded: Variable): void {
-    // Decoded bytes are a view, which would keep all that was read with them for as long as the variable lives.
-    const Sealed = decoded.Sealed && { ...decoded.Sealed, Data: new Uint8Array(decoded.Sealed.Data) };
-    const variable = { ...decoded, Sealed };
+  put(variable: Variable): void {
     const key = variableKey(variable.Namespace, variable.Path);
     this.byKey.set(key, variable);
     if (variable.Lock === undefined) this.locked.delete(key);
