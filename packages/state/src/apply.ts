@@ -42,9 +42,11 @@ import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
+import { OUTCOME_BYTES_LOG_VERSION } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
 import { foldTableDigests } from "./table-digests.ts";
+import { REMEMBER_BYTES_MAX } from "./tables/outcomes.ts";
 
 export interface Applied {
   /** As it was given, but with a whole command in the place of its last piece. */
@@ -84,7 +86,8 @@ function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   outcome.Fingerprint = command.Fingerprint;
   const isPiece = command.Kind?.$case === "CommandPiece";
   const outcomes = command.RememberLong ? state.longOutcomes : state.outcomes;
-  if (command.RequestID !== "" && !isPiece) outcomes.remember(command.RequestID, outcome, state.time);
+  const bytesMax = state.logVersion >= OUTCOME_BYTES_LOG_VERSION ? REMEMBER_BYTES_MAX : Number.POSITIVE_INFINITY;
+  if (command.RequestID !== "" && !isPiece) outcomes.remember(command.RequestID, outcome, state.time, bytesMax);
   state.digest.text(outcome.Refusal?.Code ?? "");
   return outcome;
 }

@@ -48,6 +48,8 @@ export const DRAINED_LAUNCH_LOG_VERSION = 12;
 export const ALLOCATION_ENDS_LOG_VERSION = 13;
 /** A change of affinities or spreads needs no canaries when failover changes a count. */
 export const PREFERENCES_LOG_VERSION = 13;
+/** Limited the remembered outcomes in bytes. */
+export const OUTCOME_BYTES_LOG_VERSION = 13;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

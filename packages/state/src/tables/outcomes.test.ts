@@ -1,6 +1,7 @@
 import { AclObjects, Outcome } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
-import { OutcomeTable, REMEMBER_MAX, REMEMBER_NS } from "./outcomes.ts";
+import { Ledger } from "../testing/ledger.ts";
+import { OutcomeTable, REMEMBER_BYTES_MAX, REMEMBER_MAX, REMEMBER_NS } from "./outcomes.ts";
 
 const WHOLE: Outcome = {
   Index: 7,
@@ -56,6 +57,31 @@ describe("OutcomeTable", () => {
     for (let n = 0; n < 10; n++) table.restore(`${n}`, { outcome: Outcome.create(), time: n });
     table.remember("last", Outcome.create(), REMEMBER_NS + 7);
     expect(idsOf(table)).toEqual(["8", "9", "last"]);
+  });
+
+  it("large outcomes: the oldest are forgotten, alike by a table that was restored on the way", () => {
+    const refusal = (n: number) => Outcome.create({ Refusal: { Code: "not-found", Message: "é".repeat(100 * n) } });
+    const [table, restored] = [new OutcomeTable(), new OutcomeTable()];
+    for (let n = 0; n < 10; n++) table.remember(`${n}`, refusal(n), 1, 5_000);
+    for (const [id, { time, outcome }] of table.entries()) {
+      restored.restore(id, { time, outcome: Outcome.decode(Outcome.encode(outcome).finish()) });
+    }
+    for (const it of [table, restored]) it.remember("10", refusal(10), 1, 5_000);
+    expect([idsOf(table), idsOf(restored)]).toEqual([
+      ["9", "10"],
+      ["9", "10"],
+    ]);
+  });
+
+  it.each([
+    [12, true],
+    [13, false],
+  ])("at log version %i, a request before the limit in bytes is remembered: %s", (Version, isRemembered) => {
+    const ledger = new Ledger();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } }, "first");
+    ledger.state.outcomes.restore("x".repeat(REMEMBER_BYTES_MAX), { time: ledger.now, outcome: Outcome.create() });
+    ledger.run({ $case: "Barrier", value: { Keys: undefined } });
+    expect(ledger.state.outcomeOf("first") !== undefined).toBe(isRemembered);
   });
 
   // To find the oldest of a map by walking over what was deleted took minutes for as many.

@@ -12,6 +12,8 @@ export const REMEMBER_NS = 10 * 60 * 1e9;
 export const REMEMBER_LONG_NS = 3 * DAY;
 /** And at most so many, so that a flood of writes bounds memory (about 250 bytes each). */
 export const REMEMBER_MAX = 262_144;
+/** And at most so many bytes of request IDs and of outcomes that have more, such as an error's text or an ACL policy. */
+export const REMEMBER_BYTES_MAX = 128 * 2 ** 20;
 
 export interface Remembered {
   readonly time: number;
@@ -26,6 +28,7 @@ export class OutcomeTable {
   readonly #byRequest: Map<string, Kept> = new Map();
   readonly #oldestFirst: Fifo<Kept> = new Fifo();
   readonly #keepNs: number;
+  #bytes = 0;
 
   constructor(keepNs: number = REMEMBER_NS) {
     this.#keepNs = keepNs;
@@ -40,11 +43,12 @@ export class OutcomeTable {
   }
 
   /** `requestId` must not be there. */
-  remember(requestId: string, outcome: Outcome, time: number): void {
+  remember(requestId: string, outcome: Outcome, time: number, bytesMax: number = REMEMBER_BYTES_MAX): void {
     this.restore(requestId, { outcome, time });
-    for (;;) {
+    while (this.size > 1) {
       const oldest = this.#oldestFirst.first as Kept;
-      if (this.size <= REMEMBER_MAX && oldest.time > time - this.#keepNs) return;
+      if (this.size <= REMEMBER_MAX && this.#bytes <= bytesMax && oldest.time > time - this.#keepNs) return;
+      this.#bytes -= oldest.bytes;
       this.#byRequest.delete(oldest.requestId);
       this.#oldestFirst.shift();
     }
@@ -55,6 +59,7 @@ export class OutcomeTable {
     const kept = new Kept(requestId, outcome, time);
     this.#byRequest.set(requestId, kept);
     this.#oldestFirst.push(kept);
+    this.#bytes += kept.bytes;
   }
 
   /** Oldest first. */
@@ -69,6 +74,8 @@ export class OutcomeTable {
 class Kept implements Remembered {
   readonly requestId: string;
   readonly time: number;
+  /** As encoded, so that all replicas count alike. */
+  readonly bytes: number;
   readonly #index: number;
   readonly #evalId: string;
   readonly #evalCreateIndex: number;
@@ -88,6 +95,7 @@ class Kept implements Remembered {
     this.#placed = outcome.Placed;
     this.#fingerprint = outcome.Fingerprint;
     this.#whole = tellsMore(outcome) ? outcome : undefined;
+    this.bytes = requestId.length + (this.#whole ? Outcome.encode(outcome).finish() : outcome.Fingerprint).length;
   }
 
   get outcome(): Outcome {
