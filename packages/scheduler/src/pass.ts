@@ -15,6 +15,7 @@ import type { Algorithm } from "./rank/bin-pack.ts";
 import { JobUse } from "./rank/job-use.ts";
 import { Spreads } from "./rank/spread.ts";
 import { createSpreadBlock } from "./rank/spread-block.ts";
+import type { SpreadValues } from "./rank/spread-values.ts";
 import { Room } from "./room.ts";
 import type { Scratch } from "./scratch.ts";
 
@@ -34,6 +35,7 @@ export class Pass {
   readonly #placed: Map<string, number[]> = new Map();
   /** By attribute of the job's spread blocks. */
   readonly #jobUse: Map<string, JobUse> = new Map();
+  readonly #spreadValues: Map<string, SpreadValues> = new Map();
   #ground: { readonly room: Room; readonly holdings: HoldingsOverlay } | undefined = undefined;
   #seed: number | undefined = undefined;
   readonly #touched: number[] = [];
@@ -148,17 +150,24 @@ export class Pass {
     const made = blocks.map((block, i) => {
       const share = total === 0 ? 0 : (block.Weight ?? SPREAD_WEIGHT) / total;
       const use = isShared && i >= group.Spreads.length ? this.#useOf(block.Attribute) : undefined;
-      const values = this.#cache.spreadValues(block.Attribute);
+      const values = this.#valuesOf(block.Attribute);
       return createSpreadBlock(block, values, this.countOf(group), share, slots, use);
     });
     return new Spreads(made, this.view.nodes);
+  }
+
+  /** One numbering for the whole pass, although the cache may evict it. */
+  #valuesOf(attribute: string): SpreadValues {
+    const values = this.#spreadValues.get(attribute) ?? this.#cache.spreadValues(attribute, this.view.nodes);
+    this.#spreadValues.set(attribute, values);
+    return values;
   }
 
   /** All stops are drafted before the first group asks. */
   #useOf(attribute: string): JobUse {
     let use = this.#jobUse.get(attribute);
     if (use === undefined) {
-      const values = this.#cache.spreadValues(attribute);
+      const values = this.#valuesOf(attribute);
       values.facts.refresh(this.view.nodes);
       const stopped = new Set(this.draft.stopped);
       const running = [...this.jobView.allocations].filter((it) => !it.terminal && !stopped.has(it));

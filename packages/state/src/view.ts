@@ -147,6 +147,7 @@ export interface NodeColumns {
   readonly slotOf: ReadonlyMap<string, number>;
   readonly nodes: readonly (Node | undefined)[];
   readonly ids: readonly string[];
+  readonly revisions: readonly object[];
   readonly allocations: readonly ReadonlySet<AllocationView>[];
   readonly cpu: Readonly<Float64Array>;
   readonly memory: Readonly<Float64Array>;

@@ -1,5 +1,5 @@
 import { Access, denied, parseRules, type Rule } from "@steppe/access";
-import type { Call, Clock, RegionServices } from "@steppe/model";
+import { type BoundedCache, boundedCache, type Call, type Clock, heapBytes, type RegionServices } from "@steppe/model";
 import { type AclToken, QueryOptions } from "@steppe/proto";
 import type { Identities, IdentityClaims } from "@steppe/server";
 import type { StateView } from "@steppe/state";
@@ -16,7 +16,8 @@ export interface Caller {
   readonly access: Access;
 }
 
-const CHECKED_MAX = 10_000;
+/** Of each cache: more than ten thousand identities, or some thousand callers with ordinary policies. */
+const CACHE_BYTES_MAX = 32 * 2 ** 20;
 
 /** A JSON Web Token, by its first letters. */
 function isIdentity(secret: string): boolean {
@@ -28,10 +29,10 @@ export class Callers {
   readonly #view: StateView;
   readonly #clock: Pick<Clock, "wallNs">;
   readonly #identities: Pick<Identities, "check"> | undefined;
-  readonly #known = new Map<string, Caller>();
+  readonly #known: BoundedCache<Caller> = boundedCache(CACHE_BYTES_MAX, (it) => heapBytes([it, it.access.rules]));
   readonly #rules = new Map<string, readonly Rule[]>();
   /** Signatures are checked once. */
-  readonly #checked = new Map<string, IdentityClaims>();
+  readonly #checked: BoundedCache<IdentityClaims> = boundedCache(CACHE_BYTES_MAX);
   #index = 0;
 
   constructor(view: StateView, clock: Pick<Clock, "wallNs">, identities: Pick<Identities, "check"> | undefined) {
@@ -44,7 +45,6 @@ export class Callers {
   async identify(secret: string): Promise<Caller> {
     if (isIdentity(secret) && !this.#checked.has(secret)) {
       const claims = await this.#identities?.check(secret);
-      if (this.#checked.size >= CHECKED_MAX) this.#checked.clear();
       if (claims !== undefined) this.#checked.set(secret, claims);
     }
     return this.of(secret);
@@ -81,7 +81,6 @@ export class Callers {
     const previousAllocId = isNode ? allocation.PreviousAllocation : "";
     const access = new Access(false, rules, { workload: { allocId: allocation.ID, previousAllocId }, isLocal: true });
     const caller = { token: undefined, policies, access };
-    if (this.#known.size >= CHECKED_MAX) this.#known.clear();
     this.#known.set(secret, caller);
     return caller;
   }

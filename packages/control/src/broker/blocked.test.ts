@@ -35,6 +35,16 @@ describe("blocked evaluations", () => {
     expect(tracker.block(blocked("c", { SnapshotIndex: 14, ClassEligibility: { small: false } }))).toBe("blocked");
   });
 
+  test("more classes than are remembered: the forgotten ones are taken to have freed everything, and no later time", () => {
+    const tracker = new BlockedEvaluations();
+    const classes = Array.from({ length: 20_000 }, (_, n) => `class-${n}`);
+    const ClassEligibility = Object.fromEntries([...classes, "last"].map((name) => [name, false]));
+    tracker.freed(classes, 15);
+    tracker.freed(["last"], 20);
+    expect(tracker.block(blocked("a", { SnapshotIndex: 14, ClassEligibility }))).toBe("missed");
+    expect(tracker.block(blocked("b", { SnapshotIndex: 15, ClassEligibility }))).toBe("blocked");
+  });
+
   test("a time when nobody watched, is taken to have freed everything", () => {
     const tracker = new BlockedEvaluations(30);
     expect(tracker.block(blocked("a", { SnapshotIndex: 29, ClassEligibility: { small: false } }))).toBe("missed");

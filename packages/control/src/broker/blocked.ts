@@ -2,6 +2,9 @@ import { own } from "@steppe/model";
 import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
 
+/** Nodes that come and go can each have a computed class of their own. A class takes about 100 bytes here. */
+const CLASSES_MAX = 10_000;
+
 /** `missed`: capacity was freed after its scheduler looked, so it is to be processed now. */
 export type BlockResult = "blocked" | "missed";
 
@@ -16,8 +19,8 @@ export type BlockResult = "blocked" | "missed";
 export class BlockedEvaluations {
   readonly #byJob: Map<JobKey, Evaluation> = new Map();
   readonly #freedAt: Map<string, number> = new Map();
-  /** Any class may have gained capacity up to here: nobody watched before. */
-  readonly #unwatchedUntil: number;
+  /** Any class may have gained capacity up to here: nobody watched before, or the classes were forgotten. */
+  #unwatchedUntil: number;
   #lastFreedAt = 0;
 
   constructor(unwatchedUntil = 0) {
@@ -40,6 +43,10 @@ export class BlockedEvaluations {
   freed(classes: Iterable<string>, index: number): Evaluation[] {
     const freed = [...classes];
     if (freed.length === 0) return [];
+    if (this.#freedAt.size > CLASSES_MAX) {
+      this.#freedAt.clear();
+      this.#unwatchedUntil = Math.max(this.#unwatchedUntil, this.#lastFreedAt);
+    }
     this.#lastFreedAt = index;
     for (const name of freed) this.#freedAt.set(name, index);
     return this.#take((evaluation) => freed.some((name) => mayUse(evaluation, name)));

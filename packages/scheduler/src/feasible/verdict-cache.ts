@@ -1,3 +1,4 @@
+import { type BoundedCache, boundedCache, heapBytes } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
 import type { NodeColumns } from "@steppe/state";
 import { affinitiesOf, affinityFacts, NodeAffinity } from "../rank/affinity.ts";
@@ -9,8 +10,12 @@ import { driversOf } from "./driver.ts";
 import { describeNeeds } from "./group-checks.ts";
 import { Verdicts } from "./verdicts.ts";
 
-/** Specifications whose verdicts are kept: at 10,000 nodes one takes about 150 KB. */
-const KEPT_MAX = 64;
+/** Of each cache, for the texts of specifications. Besides, an entry takes about 20 bytes for each node. */
+const CACHE_BYTES_MAX = 4 * 2 ** 20;
+/** At most so many entries fit. */
+const ENTRIES_MAX = 64;
+/** Nodes that come and go leave their attributes' values in an entry. Beyond this many, it is made anew. */
+const STALE_VALUES_MAX = 1_000;
 
 /**
  * Verdicts by what they depend on, so that jobs that ask alike share them. A worker keeps one and hands it to every
@@ -21,13 +26,13 @@ export class VerdictCache {
   readonly scratch: Scratch = new Scratch();
   /** For as long as some groups of it are placed. */
   readonly groupScratch: Scratch = new Scratch();
-  readonly #kept: Map<string, Verdicts> = new Map();
-  readonly #affinities: Map<string, NodeFacts> = new Map();
-  readonly #spreadValues: Map<string, SpreadValues> = new Map();
+  readonly #kept: BoundedCache<Verdicts> = createCache();
+  readonly #affinities: BoundedCache<NodeFacts> = createCache();
+  readonly #spreadValues: BoundedCache<SpreadValues> = createCache();
 
   /** Up to date for these nodes. */
   of(job: Job, group: TaskGroup, nodes: NodeColumns): Verdicts {
-    const verdicts = recall(this.#kept, signature(job, group), () => new Verdicts(job, group));
+    const verdicts = recall(this.#kept, signature(job, group), nodes, () => new Verdicts(job, group));
     verdicts.refresh(nodes);
     return verdicts;
   }
@@ -37,22 +42,33 @@ export class VerdictCache {
     const affinities = affinitiesOf(job, group);
     if (affinities.length === 0) return undefined;
     const key = JSON.stringify(affinities.map((it) => [it.LTarget, it.Operand, it.RTarget, it.Weight]));
-    const facts = recall(this.#affinities, key, () => affinityFacts(affinities));
+    const facts = recall(this.#affinities, key, nodes, () => affinityFacts(affinities));
     facts.refresh(nodes);
     return new NodeAffinity(facts);
   }
 
-  spreadValues(attribute: string): SpreadValues {
-    return recall(this.#spreadValues, attribute, () => new SpreadValues(attribute));
+  spreadValues(attribute: string, nodes: NodeColumns): SpreadValues {
+    return recall(this.#spreadValues, attribute, nodes, () => new SpreadValues(attribute));
   }
 }
 
-function recall<T>(kept: Map<string, T>, key: string, make: () => T): T {
-  const found = kept.get(key) ?? make();
-  kept.delete(key);
-  kept.set(key, found);
-  if (kept.size > KEPT_MAX) kept.delete(kept.keys().next().value as string);
-  return found;
+/** An entry holds the texts of its key about twice more, in its checks and their reasons. */
+function createCache<T extends object>(): BoundedCache<T> {
+  return boundedCache(CACHE_BYTES_MAX, (_, key) => Math.max(2 * heapBytes(key), CACHE_BYTES_MAX / ENTRIES_MAX));
+}
+
+function recall<T extends Verdicts | NodeFacts | SpreadValues>(
+  cache: BoundedCache<T>,
+  key: string,
+  nodes: NodeColumns,
+  make: () => T,
+): T {
+  const known = cache.get(key);
+  const isStale = known !== undefined && "valueCount" in known && known.valueCount > nodes.length + STALE_VALUES_MAX;
+  if (known !== undefined && !isStale) return known;
+  const made = make();
+  cache.set(key, made);
+  return made;
 }
 
 function signature(job: Job, group: TaskGroup): string {

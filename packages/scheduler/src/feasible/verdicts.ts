@@ -14,8 +14,8 @@ export const FILTERED = 3;
 
 /**
  * What every node is to a task group, as far as only the node and the specification matter. Kept
- * across evaluations: the verdict on a node stands until its object is another one, since nodes
- * are never changed in place. Checks that all nodes of a computed class answer alike run once a class.
+ * across evaluations: the verdict on a node stands until the node's revision changes.
+ * Checks that all nodes of a computed class answer alike run once a class.
  */
 export class Verdicts {
   /** By slot; valid for slots that hold a node. */
@@ -33,7 +33,7 @@ export class Verdicts {
   readonly #byClass: readonly (readonly [Check, number])[];
   readonly #byNode: readonly (readonly [Check, number])[];
   readonly #classCodes: Map<string, number> = new Map();
-  readonly #judged: (Node | undefined)[] = [];
+  readonly #judged: (object | undefined)[] = [];
   /** Of the nodes as they were looked at last. */
   #revision: object | undefined = undefined;
   #sifted: Sifted | undefined = undefined;
@@ -51,6 +51,11 @@ export class Verdicts {
     this.#byNode = numbered.filter(([check]) => !check.byClass);
   }
 
+  /** How many computed classes were seen, including those whose nodes are gone. */
+  get valueCount(): number {
+    return this.#classCodes.size;
+  }
+
   /** Judges nodes that are new or changed. */
   refresh(nodes: NodeColumns): void {
     if (this.#revision === nodes.revision) return;
@@ -60,9 +65,8 @@ export class Verdicts {
     const judged = this.#judged;
     for (let slot = 0; slot < nodes.length; slot++) {
       const node = nodes.nodes[slot];
-      if (judged[slot] === node) continue;
-      judged[slot] = node;
-      if (node === undefined) continue;
+      if (node === undefined || judged[slot] === nodes.revisions[slot]) continue;
+      judged[slot] = nodes.revisions[slot];
       this.codes[slot] = this.#judge(node, nodes.className(slot));
       this.datacenterOf[slot] = this.datacenters.number(node.Datacenter);
       this.nodeClassOf[slot] = this.nodeClasses.number(node.NodeClass);

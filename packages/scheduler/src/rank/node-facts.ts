@@ -3,13 +3,13 @@ import type { NodeColumns } from "@steppe/state";
 
 /**
  * A number for each node that depends on nothing but the node. Kept across evaluations: it stands
- * until the node's object is another one, since nodes are never changed in place.
+ * until the node's revision changes.
  */
 export class NodeFacts {
   /** By slot; valid for slots that hold a node. */
   values: Float64Array = new Float64Array(0);
   readonly #of: (node: Node) => number;
-  readonly #known: (Node | undefined)[] = [];
+  readonly #known: (object | undefined)[] = [];
   #revision: object | undefined = undefined;
 
   constructor(of: (node: Node) => number) {
@@ -22,9 +22,9 @@ export class NodeFacts {
     this.#grow(nodes.length);
     for (let slot = 0; slot < nodes.length; slot++) {
       const node = nodes.nodes[slot];
-      if (this.#known[slot] === node) continue;
-      this.#known[slot] = node;
-      if (node !== undefined) this.values[slot] = this.#of(node);
+      if (node === undefined || this.#known[slot] === nodes.revisions[slot]) continue;
+      this.#known[slot] = nodes.revisions[slot];
+      this.values[slot] = this.#of(node);
     }
   }
 

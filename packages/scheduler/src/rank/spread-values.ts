@@ -16,6 +16,11 @@ export class SpreadValues {
     });
   }
 
+  /** How many values were seen, including those whose nodes are gone. */
+  get valueCount(): number {
+    return this.#numbers.size;
+  }
+
   number(value: string): number {
     let number = this.#numbers.get(value);
     if (number === undefined) {

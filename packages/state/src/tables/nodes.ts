@@ -15,6 +15,8 @@ export class NodeTable {
    * Another object after each change of a node: what was worked out of nodes alone stands as long as it is the same.
    */
   revision: object = {};
+  /** By slot: the `revision` of the node's last change. Unlike the node itself, it is cheap for a cache to keep. */
+  readonly revisions: object[] = [];
   /** Slots in use or used before; columns are valid below it. */
   length = 0;
   readonly slotOf: Map<string, number> = new Map();
@@ -85,6 +87,7 @@ export class NodeTable {
     }
     if (!sameNetworks(node, this.nodes[slot])) this.#readNetworks(slot, node);
     this.nodes[slot] = node;
+    this.revisions[slot] = this.revision;
     this.ids[slot] = node.ID;
     this.#readCores(slot, node);
     const capacity = capacityOf(node);

@@ -26,6 +26,15 @@ describe("task forms", () => {
     );
   });
 
+  it("a few large reports displace a form", () => {
+    const forms = new TaskForms();
+    const pack = (Message: string) => forms.pack({ web: TaskState.fromPartial({ Events: [{ Message }] }) }).form;
+    const first = pack("first");
+    expect(pack("first")).toBe(first);
+    for (let n = 0; n < 10; n++) pack(String(n).repeat(500_000));
+    expect(pack("first")).not.toBe(first);
+  });
+
   it("reports that differ in times alone share a form; others do not", () => {
     const forms = new TaskForms();
     const running = (StartedAt: number, Restarts = 0) =>

@@ -1,4 +1,4 @@
-import { setOwn } from "@steppe/model";
+import { type BoundedCache, boundedCache, setOwn } from "@steppe/model";
 import type { TaskEvent, TaskState } from "@steppe/proto";
 import { packTimes, unpackTimes } from "./packed-times.ts";
 
@@ -19,7 +19,7 @@ export const NO_TASKS: TaskStates = Object.freeze({});
 
 /** Finds forms that are alike. It may forget any: those in use stay with their allocations. */
 export class TaskForms {
-  readonly #forms: Map<string, TaskStates> = new Map();
+  readonly #forms: BoundedCache<TaskStates> = boundedCache(FORMS_BYTES_MAX);
 
   pack(states: TaskStates): PackedTasks {
     const times: number[] = [];
@@ -45,7 +45,6 @@ export class TaskForms {
     const key = JSON.stringify(form);
     const known = this.#forms.get(key);
     if (known !== undefined) return known;
-    if (this.#forms.size >= FORMS_MAX) this.#forms.delete(this.#forms.keys().next().value as string);
     this.#forms.set(key, form);
     return form;
   }
@@ -70,5 +69,5 @@ function mapTimes(state: TaskState, map: (time: number) => number): TaskState {
   };
 }
 
-/** A few kilobytes each. Reports that name exit codes or delays make forms of their own. */
-const FORMS_MAX = 1_024;
+/** A form takes a few kilobytes. Reports that name exit codes or delays make forms of their own. */
+const FORMS_BYTES_MAX = 8 * 2 ** 20;

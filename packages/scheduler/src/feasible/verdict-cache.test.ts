@@ -1,0 +1,31 @@
+import { mockJob, mockNode } from "@steppe/model/internal";
+import type { TaskGroup } from "@steppe/proto";
+import { State } from "@steppe/state";
+import { expect, test } from "vitest";
+import { VerdictCache } from "./verdict-cache.ts";
+
+test("a few specifications with long constraints displace a small one", () => {
+  const [cache, { nodes }] = [new VerdictCache(), new State()];
+  const verdictsOn = (RTarget: string) => {
+    const job = { ...mockJob(), Constraints: [{ LTarget: "rack", Operand: "=", RTarget }] };
+    return cache.of(job, job.TaskGroups[0] as TaskGroup, nodes);
+  };
+  const small = verdictsOn("small");
+  expect(verdictsOn("small")).toBe(small);
+  for (let n = 0; n < 10; n++) verdictsOn(String(n).repeat(200_000));
+  expect(verdictsOn("small")).not.toBe(small);
+});
+
+test("nodes that come and go, each of its own class: what is kept of them is bounded", () => {
+  const [cache, { nodes }, job] = [new VerdictCache(), new State(), mockJob()];
+  let most = 0;
+  for (let n = 0; n < 3_000; n++) {
+    nodes.put(mockNode({ ID: `node-${n}`, Datacenter: `dc-${n}`, ComputedClass: `class-${n}` }));
+    const values = cache.spreadValues(`\${node.datacenter}`, nodes);
+    values.facts.refresh(nodes);
+    most = Math.max(most, values.valueCount, cache.of(job, job.TaskGroups[0] as TaskGroup, nodes).valueCount);
+    nodes.remove(`node-${n}`);
+  }
+  expect(most).toBeGreaterThan(1);
+  expect(most).toBeLessThan(1_100);
+});
