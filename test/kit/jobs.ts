@@ -4,6 +4,7 @@ interface JobParts {
   readonly count?: number;
   readonly type?: string;
   readonly config?: Readonly<Record<string, unknown>>;
+  readonly task?: Readonly<Record<string, unknown>>;
   readonly group?: Readonly<Record<string, unknown>>;
   readonly job?: Readonly<Record<string, unknown>>;
   readonly driver?: string;
@@ -27,6 +28,7 @@ export function mockTaskJob(id: string, parts: JobParts = {}) {
             Config: parts.config ?? { run_for: "1h" },
             Resources: { CPU: parts.cpu ?? 20, MemoryMB: 20 },
             LogConfig: { MaxFiles: 1, MaxFileSizeMB: 1 },
+            ...parts.task,
           },
         ],
         ...parts.group,
@@ -34,6 +36,13 @@ export function mockTaskJob(id: string, parts: JobParts = {}) {
     ],
     ...parts.job,
   };
+}
+
+/** A process that runs until it is stopped, with a template of 500 kB. */
+export function largeJob(id: string, job: Readonly<Record<string, unknown>> = {}) {
+  const config = { command: "/bin/sleep", args: ["600"] };
+  const task = { Templates: [{ DestPath: "local/large", EmbeddedTmpl: id.padEnd(500_000, "x") }] };
+  return mockTaskJob(id, { driver: "raw_exec", config, task, job });
 }
 
 /** Three processes that print hello and go on running. */

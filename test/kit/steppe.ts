@@ -33,8 +33,12 @@ export async function runSteppe(
 }
 
 /** `-dev` or a configuration is in the arguments. Ports are free ones; resolves once it answers. */
-export async function startAgent(...args: readonly string[]): Promise<Agent> {
-  const process = await startSteppe(["agent", "-log-json", ...FREE_PORTS, ...args]);
+export function startAgent(...args: readonly string[]): Promise<Agent> {
+  return startAgentWith({}, ...args);
+}
+
+export async function startAgentWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<Agent> {
+  const process = await startSteppe(["agent", "-log-json", ...FREE_PORTS, ...args], env);
   const { http } = await process.line(({ msg }) => msg === "agent started", START_TIMEOUT_MS);
   return { process, http: `http://${http}` };
 }

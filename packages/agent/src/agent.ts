@@ -30,7 +30,7 @@ import {
   splitAddress,
   type TlsIdentity,
 } from "@steppe/regions";
-import { createClock, createFiles, createRandom } from "@steppe/runtime";
+import { createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import { Figures, keyFolder, ownMember, RegionOpener, requestTimes } from "@steppe/server";
 import { apply } from "@steppe/state";
@@ -283,7 +283,7 @@ async function serverStart(running: Running): Promise<(needs: StartNeeds) => Pro
     logger.info({ port: server.port }, "gRPC listens");
     return server;
   };
-  const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port };
+  const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port, heap: new LiveHeap() };
   const parts = { ...running, ...own, openRegion: regions.open, apply, listen, httpPort };
   return async (needs) =>
     await startServer({

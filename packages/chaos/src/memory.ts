@@ -1,4 +1,5 @@
-import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics } from "node:v8";
+import { oldSpaceLimit } from "@steppe/runtime";
 
 /** The rest of the heap is for checking and saving the history. */
 const HISTORY_SHARE = 0.4;
@@ -36,11 +37,4 @@ export class MemoryGuard {
 function oldSpaceUsed(): number {
   const spaces = getHeapSpaceStatistics().filter((it) => !it.space_name.startsWith("new_"));
   return spaces.reduce((sum, it) => sum + it.space_used_size, 0);
-}
-
-/** V8's own limit includes the young generation, which is half of a small heap but cannot keep a history. */
-function oldSpaceLimit(): number {
-  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
-  const megabytes = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  return Math.min(getHeapStatistics().heap_size_limit, Number(megabytes) * 2 ** 20 || Infinity);
 }

@@ -23,6 +23,7 @@ export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.t
 export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
+export { guardHeap, type Heap } from "./replica/heap-guard.ts";
 export { hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export {

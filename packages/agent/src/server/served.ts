@@ -21,6 +21,8 @@ import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model
 import { type Channels, type Implementations, logOf } from "@steppe/regions";
 import {
   createWriter,
+  guardHeap,
+  type Heap,
   type Leader,
   type LogPeers,
   type Membership,
@@ -46,6 +48,7 @@ export interface ServedParts {
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
   readonly readReplicas?: ReadReplicas | undefined;
+  readonly heap?: Heap;
   readonly compression?: Compression;
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
@@ -73,7 +76,8 @@ export function createServed(
   const { region } = config;
   const peers = () => membership.addresses();
   const keepsWrites = () => membership.logVersion() >= 4;
-  const writer = createWriter(replica, clock, keepsWrites);
+  const unguarded = createWriter(replica, clock, keepsWrites);
+  const writer = parts.heap === undefined ? unguarded : guardHeap(unguarded, parts.heap, clock, parts.logger);
   const calls = new NodeCalls();
   const inspector = new RegionInspector({ ...parts, replica, membership });
   const api = createPipeline({

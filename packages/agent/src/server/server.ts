@@ -15,6 +15,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { Channels, Directory, GrpcServer, Implementations, MemberGossip } from "@steppe/regions";
 import {
   createLeader,
+  type Heap,
   type KeyFolder,
   keyringPeers,
   type LogPeers,
@@ -62,6 +63,8 @@ export interface ServerParts {
   readonly answer?: AgentAnswerer;
   /** Of other regions; absent, none are kept. */
   readonly readReplicas?: ReadReplicas | undefined;
+  /** Absent, no write is refused for lack of memory. */
+  readonly heap?: Heap;
   readonly compression?: Compression;
   /** The region's NATS nodes, where the servers run them. */
   readonly logPeers?: LogPeers | undefined;

@@ -1,0 +1,36 @@
+// How full the heap is, not counting garbage.
+import { constants, PerformanceObserver } from "node:perf_hooks";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+export class LiveHeap {
+  readonly limitBytes: number = oldSpaceLimit();
+  /** In use after the last full garbage collection. */
+  bytes = 0;
+
+  /** Observes for as long as the process runs. */
+  constructor() {
+    new PerformanceObserver((list) => {
+      const kinds = list.getEntries().map((entry) => (entry as { detail?: { kind: number } }).detail?.kind);
+      if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#measure();
+    }).observe({ type: "gc" });
+  }
+
+  /** Runs a full garbage collection, which blocks the process. */
+  collect(): void {
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
+    this.#measure();
+  }
+
+  #measure(): void {
+    this.bytes = getHeapStatistics().used_heap_size;
+  }
+}
+
+/** V8's own limit includes the young generation, which is much of a small heap but keeps nothing for long. */
+export function oldSpaceLimit(): number {
+  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+  const megabytes = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return Math.min(getHeapStatistics().heap_size_limit, Number(megabytes) * 2 ** 20 || Infinity);
+}
