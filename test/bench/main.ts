@@ -31,7 +31,7 @@ import { scheduler } from "./scheduler.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
-import { soak } from "./soak.ts";
+import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
 import { workload } from "./workload.ts";
 

@@ -1,5 +1,5 @@
 // What each process of a server uses, apart from the others, and what its folders take.
-import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { type Dirent, lstatSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Machine } from "../../kit/machines.ts";
@@ -24,6 +24,11 @@ export function processesOf(machines: readonly Machine[]): Record<"server" | "co
 /** Resident, without its children. */
 export function ownResidentMb(pid: number): number {
   return Number(/^VmRSS:\s+(\d+)/m.exec(procFile(pid, "status"))?.[1] ?? 0) / 1024;
+}
+
+/** The most that was ever resident, without its children. */
+export function peakResidentMb(pid: number): number {
+  return Number(/^VmHWM:\s+(\d+)/m.exec(procFile(pid, "status"))?.[1] ?? 0) / 1024;
 }
 
 export function openDescriptors(pid: number): number {
@@ -62,11 +67,14 @@ export async function untilQuiet(pids: readonly number[]): Promise<void> {
   while ((await idlePercent(pids, QUIET_MS)) > QUIET_PERCENT || isSaving());
 }
 
-/** Of the files below the folder whose paths match. */
-export function folderMb(folder: string, pattern = /./): number {
-  const names = unlessGone(() => readdirSync(folder, { recursive: true, encoding: "utf8" }), []);
-  const files = names.filter((name) => pattern.test(name)).map((name) => join(folder, name));
-  return sum(files.map((file) => statSync(file, { throwIfNoEntry: false })?.size ?? 0)) / 2 ** 20;
+/** Of the files below the folder. */
+export function folderMb(folder: string): number {
+  const entries = unlessGone(() => readdirSync(folder, { withFileTypes: true }), []);
+  const mbOf = (entry: Dirent) => {
+    const path = join(folder, entry.name);
+    return entry.isDirectory() ? folderMb(path) : unlessGone(() => lstatSync(path).size, 0) / 2 ** 20;
+  };
+  return sum(entries.map(mbOf));
 }
 
 function procFile(pid: number, name: string): string {
