@@ -56,6 +56,8 @@ export interface Proposal {
 /** The commands of one entry, in its order. */
 export type Batch = readonly Proposal[];
 
+type CommandNames = Pick<Command, "RequestID" | "Fingerprint">;
+
 const NO_BYTES = new Uint8Array();
 
 export class Proposals {
@@ -142,11 +144,7 @@ export class Proposals {
    * An entry was applied here. Answers the callers of its commands, and of commands with the same name. Returns its
    * batch, if it was sent from here.
    */
-  applied(
-    commands: readonly Pick<Command, "RequestID">[],
-    index: number,
-    outcomes: readonly Outcome[],
-  ): Batch | undefined {
+  applied(commands: readonly CommandNames[], index: number, outcomes: readonly Outcome[]): Batch | undefined {
     const batch = this.#sent.find((sent) => isBatchOf(commands, sent));
     if (batch !== undefined) this.forgetSent(batch);
     if (batch === undefined && this.#named.size === 0) return undefined;
@@ -227,11 +225,13 @@ export class Proposals {
   }
 }
 
-function isBatchOf(commands: readonly Pick<Command, "RequestID">[], batch: Batch): boolean {
+function isBatchOf(commands: readonly CommandNames[], batch: Batch): boolean {
   // The version marker has no request ID.
   const count =
     commands.at(-1)?.RequestID === "" && batch.some((it) => it.marked) ? commands.length - 1 : commands.length;
-  return batch.length === count && batch.every(({ requestId }, i) => requestId === commands[i]?.RequestID);
+  // Nor has a barrier, whose ID is in its fingerprint.
+  const idAt = (i: number): string | undefined => commands[i]?.RequestID || commands[i]?.Fingerprint;
+  return batch.length === count && batch.every(({ requestId }, i) => requestId === idAt(i));
 }
 
 /** The region's log cannot be asked, or told, from here. `obstacle`: what an operator should know of it. */

@@ -682,6 +682,28 @@ describe("proposer", () => {
     expect(await stays).toBe(2);
   });
 
+  test("barrier: has no request ID to be remembered by, and is not taken for another server's", async () => {
+    const { log, proposer } = world();
+    const barrier = proposer.barrier();
+    await settle();
+    const [own] = log.appends;
+    expect(requestIds(own)).toEqual([""]);
+    const others = Command.create({ ...own?.entry.Commands[0], Fingerprint: "another server's" });
+    void log.append(encodeEntry(0, [Command.encode(others).finish()]));
+    log.appends[1]?.store();
+    await settle();
+    own?.store();
+    expect(await barrier).toBe(2);
+  });
+
+  test("barrier: is not acknowledged in time, the refusal speaks of no write", async () => {
+    const { clock, proposer } = world({ timeoutMs: 1000 });
+    const refused = expect(proposer.barrier()).rejects.toSatisfy(failure("no-quorum"));
+    await settle();
+    await clock.advance(1000);
+    await refused;
+  });
+
   test("close: what is under way finishes, new ones are refused", async () => {
     const { log, proposer } = world();
     const first = proposer.propose(kind());

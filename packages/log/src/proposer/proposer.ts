@@ -62,7 +62,7 @@ export interface Proposer {
    * "outcome-unknown", when it may.
    */
   propose(kind: CommandKind, options?: ProposeOptions): Promise<Outcome>;
-  /** Resolves with the index of an entry that was appended after the call and is applied here. */
+  /** Resolves with the index of an entry that was appended after the call and is applied here. Rejects with "no-quorum". */
   barrier(signal?: AbortSignal): Promise<number>;
   /** Takes no more; resolves when everyone who waits was answered. */
   close(): Promise<void>;
@@ -181,7 +181,12 @@ class LogProposer implements Proposer {
     const shared = queued !== undefined && this.#proposals.isWanted(queued);
     const proposal = shared ? queued : this.#enqueue(BARRIER);
     this.#queuedBarrier = proposal;
-    return (await this.#proposals.join(proposal, this.#options.timeoutMs, signal)).index;
+    try {
+      return (await this.#proposals.join(proposal, this.#options.timeoutMs, signal)).index;
+    } catch (error) {
+      // A barrier changes nothing, so its reader may retry on any server.
+      throw error instanceof SteppeError && error.code === "outcome-unknown" ? noQuorum(error) : error;
+    }
   }
 
   async close(): Promise<void> {
@@ -223,7 +228,11 @@ class LogProposer implements Proposer {
   #enqueue(kind: CommandKind, { requestId: name, fingerprint, rememberLong }: ProposeOptions = {}): Proposal {
     if (this.#isCutOff()) throw noQuorum();
     const requestId = name ?? this.#random.id();
-    const bytes = encodeCommand(requestId, this.#random.bytes(SEED_BYTES), kind, fingerprint, rememberLong);
+    const seed = this.#random.bytes(SEED_BYTES);
+    const bytes =
+      kind === BARRIER
+        ? encodeBarrier(requestId, seed)
+        : encodeCommand(requestId, seed, kind, fingerprint, rememberLong);
     const max = this.#options.commandBytesMax;
     if (bytes.length > max) throw tooLarge(bytes.length, `the limit is ${max} bytes`);
     if (entrySizeOf(bytes) > this.#log.payloadMax) {
@@ -411,7 +420,7 @@ class LogProposer implements Proposer {
 
   /** Rule 5. */
   async #probe(): Promise<boolean> {
-    const command = encodeCommand(this.#random.id(), this.#random.bytes(SEED_BYTES), BARRIER);
+    const command = encodeBarrier(this.#random.id(), this.#random.bytes(SEED_BYTES));
     try {
       await this.#log.append(encodeEntry(this.#clock.wallNs(), [command]));
       this.#inDoubt = false;
@@ -461,6 +470,14 @@ class LogProposer implements Proposer {
     const full = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(failures - 1, 10));
     await this.#clock.after(full * (1 - this.#random.fraction() / 2));
   }
+}
+
+/**
+ * The ID goes in the fingerprint. Replicas remember a limited number of request IDs, so with one each, reads would displace
+ * the idempotency keys of writes.
+ */
+function encodeBarrier(id: string, seed: Uint8Array): Uint8Array {
+  return encodeCommand("", seed, BARRIER, id);
 }
 
 function obstacleOf(error: unknown): string | undefined {
