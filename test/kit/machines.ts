@@ -155,15 +155,26 @@ export function dropPackets(machines: readonly Machine[]): Disposable {
  * had ended. Needs `scripts/isolated.sh`.
  */
 export function cutRoutes(machine: Machine, all: readonly Machine[], how: Treatment): Disposable {
-  const gossipPorts = all.map(({ ports }) => ports.serf);
-  // All machines have one address, so its connections to the others are known by their local ports.
-  const dialled = execFileSync("ss", ["-Htnp", "state", "established"], { encoding: "utf8" })
+  return firewall([newRoutes(all), onPorts([machine.ports.serf, ...dialledPorts(machine, all)])], how);
+}
+
+/** Drops the packets between the NATS nodes of two machines, until it is disposed of. Needs `scripts/isolated.sh`. */
+export function cutLink(one: Machine, other: Machine): Disposable {
+  const routes = onPorts([...dialledPorts(one, [other]), ...dialledPorts(other, [one])]);
+  return firewall([newRoutes([one, other]), routes], "drop");
+}
+
+/** All machines have one address, so a NATS node's connections to others are known by their local ports. */
+function dialledPorts({ natsPid }: Machine, others: readonly Machine[]): number[] {
+  return execFileSync("ss", ["-Htnp", "state", "established"], { encoding: "utf8" })
     .split("\n")
-    .filter((line) => line.includes(`pid=${machine.natsPid},`))
+    .filter((line) => line.includes(`pid=${natsPid},`))
     .map((line) => [...line.matchAll(/:(\d+)\s/g)].map(([, port]) => Number(port)))
-    .flatMap(([local = 0, remote = 0]) => (gossipPorts.includes(remote) ? [local] : []));
-  const newRoutes = ["--syn", "-m", "multiport", "--dports", gossipPorts.join()];
-  return firewall([newRoutes, onPorts([machine.ports.serf, ...dialled])], how);
+    .flatMap(([local = 0, remote]) => (others.some(({ ports }) => ports.serf === remote) ? [local] : []));
+}
+
+function newRoutes(to: readonly Machine[]): string[] {
+  return ["--syn", "-m", "multiport", "--dports", to.map(({ ports }) => ports.serf).join()];
 }
 
 export type Treatment = keyof typeof TARGETS;

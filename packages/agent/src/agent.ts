@@ -219,7 +219,11 @@ export async function startAgent(
 }
 
 async function startReplication(needs: Omit<ManagedNatsNeeds, "managed">): Promise<Replication | undefined> {
-  const managed = needs.config.managedNats;
+  const { managedNats: managed, nats, server } = needs.config;
+  if (server.enabled && nats !== undefined && nats.replicas > 1) {
+    const { earlyElectionsOff } = await import("@steppe/log/nats");
+    needs.logger.info({}, earlyElectionsOff("the NATS cluster is an outside one"));
+  }
   if (managed === undefined) return undefined;
   // A process without NATS need not load what speaks to it.
   const { Replication } = await import("./nats/replication.ts");

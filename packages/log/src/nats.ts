@@ -13,10 +13,13 @@ export {
   stepDownFromCluster,
   stepDownFromStreams,
   streamGroups,
+  transferLeadership,
 } from "./jetstream/nats-admin.ts";
 export { connectNats, type NatsOptions } from "./jetstream/nats-connection.ts";
 export {
   canStartElections,
+  EARLY_ELECTIONS_VERSION,
+  earlyElectionsOff,
   METADATA_GROUP,
   pingNode,
   type RaftView,

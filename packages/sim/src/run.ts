@@ -75,6 +75,7 @@ export function planOf(seed: number): Plan {
     world: {
       seed,
       regions,
+      hasOutsideNats: seed % 4 === 3,
       // Little room makes plans of different workers meet.
       nodeCpu: random.pick([1500, 1500, 4000]),
       server: {

@@ -9,12 +9,16 @@
  * 3. A quorum of the group agrees. So a node that is cut off itself disturbs nobody.
  * 4. The leader's node is lost, or any campaign has had time to end.
  *
+ * The answers also say whom each server reaches, which the leases and `BadLinks` need.
+ *
  * A new cluster is another case. Its first leader needs the votes of all nodes, and each campaigns only once, as soon as it has
  * one route. If that is too early, one server restarts its node to make it campaign again.
  */
 import type { ReadLeases } from "@steppe/log";
 import {
   canStartElections,
+  EARLY_ELECTIONS_VERSION,
+  earlyElectionsOff,
   METADATA_GROUP,
   type NatsConnection,
   pingNode,
@@ -22,7 +26,8 @@ import {
   raftViews,
   startElection,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, pause } from "@steppe/model";
+import { BadLinks, type BadLinksNeeds } from "./bad-links.ts";
 
 const REQUESTS = "steppe.leases";
 const ROUND_MS = 200;
@@ -53,6 +58,8 @@ interface LeaseAnswer {
   readonly isGranted: boolean;
   /** The names of groups. */
   readonly leaderless: readonly string[];
+  /** Its own node, and those whose servers have answered within `ANSWER_MS`. Absent from servers of an earlier release. */
+  readonly reached?: readonly string[];
 }
 
 /** A node whose server has asked for a lease. */
@@ -66,7 +73,7 @@ interface Peer {
 /** A group without a working leader, and since when its term and its supposed leader have been the same. */
 type Leaderless = RaftView & { readonly sinceMs: number };
 
-export interface EarlyElectionsNeeds {
+export interface EarlyElectionsNeeds extends BadLinksNeeds {
   /** False: this server grants leases, but starts no election and agrees to none. */
   readonly isEnabled: boolean;
   /** `bootstrap_expect`. */
@@ -76,7 +83,6 @@ export interface EarlyElectionsNeeds {
   /** To the account in which the servers talk to each other. */
   readonly peers: NatsConnection;
   readonly clock: Clock;
-  readonly logger: Logger;
   /** Those with Raft groups. */
   accounts(): readonly string[];
   /** Restarts the node as one that is new. */
@@ -88,6 +94,7 @@ export class EarlyElections {
   readonly #signal: AbortSignal;
   /** By name, this server's own node included. */
   readonly #peers: Map<string, Peer> = new Map();
+  readonly #badLinks: BadLinks;
   #leaderless: readonly Leaderless[] = [];
   #alertUntilMs = Number.NEGATIVE_INFINITY;
   #inspecting: Promise<void> | undefined;
@@ -96,6 +103,7 @@ export class EarlyElections {
   constructor(needs: EarlyElectionsNeeds, signal: AbortSignal) {
     this.#needs = needs;
     this.#signal = signal;
+    this.#badLinks = new BadLinks(needs);
   }
 
   /** For a node whose server is of an earlier release. It may have asked for leases before it was rolled back. */
@@ -105,7 +113,12 @@ export class EarlyElections {
 
   /** Resolves once the signal has aborted. */
   async run(): Promise<void> {
-    const { peers, clock } = this.#needs;
+    const { peers, system, isEnabled, clock, logger } = this.#needs;
+    if (!isEnabled) logger.info({}, earlyElectionsOff("server.early_elections is false"));
+    else if (!canStartElections(system)) {
+      const why = `they require nats-server ${EARLY_ELECTIONS_VERSION}, and this is ${system.info?.version}`;
+      logger.warn({}, earlyElectionsOff(why));
+    }
     // Unique to this process, because the times in the answers mean nothing to another.
     const inbox = `${REQUESTS}.${crypto.randomUUID()}`;
     peers.subscribe(REQUESTS, {
@@ -137,6 +150,7 @@ export class EarlyElections {
     peers.publish(REQUESTS, JSON.stringify(request), { reply: inbox });
     if (!this.#isActive) return;
     for (const [name, peer] of this.#peers) if (name !== node) void this.#ping(peer);
+    void this.#badLinks.round(this.#reached(node));
   }
 
   #answer({ node, serverId, askedMs }: LeaseRequest): LeaseAnswer {
@@ -149,11 +163,12 @@ export class EarlyElections {
     }
     const leaderless = this.#leaderless.map(({ group }) => group);
     const isGranted = leaderless.length === 0 && leases.grant(clock.monotonicMs());
-    return { node: peers.info?.server_name ?? "", askedMs, isGranted, leaderless };
+    const own = peers.info?.server_name ?? "";
+    return { node: own, askedMs, isGranted, leaderless, reached: [...this.#reached(own).keys()] };
   }
 
   #hear(answer: LeaseAnswer): void {
-    if (answer.isGranted) this.#needs.leases.received(answer.node, answer.askedMs);
+    if (answer.isGranted) this.#needs.leases.received(answer.node, answer.askedMs, answer.reached ?? []);
     const peer = this.#peers.get(answer.node);
     if (peer !== undefined) peer.answer = answer;
   }
@@ -237,8 +252,18 @@ export class EarlyElections {
   }
 
   #findsLeaderless(peer: Peer | undefined, group: string): boolean {
+    return this.#recentAnswerOf(peer)?.leaderless.includes(group) ?? false;
+  }
+
+  /** As `BadLinks.round` takes it. A busy server's answer to itself is the slowest, so that one is not needed. */
+  #reached(own: string): Map<string, readonly string[]> {
+    const answers = [...this.#peers.values()].flatMap((peer) => this.#recentAnswerOf(peer) ?? []);
+    return new Map(answers.map(({ node, reached = [] }) => [node, reached])).set(own, []);
+  }
+
+  #recentAnswerOf(peer: Peer | undefined): LeaseAnswer | undefined {
     const sinceMs = this.#needs.clock.monotonicMs() - ANSWER_MS;
-    return peer?.answer !== undefined && peer.answer.askedMs > sinceMs && peer.answer.leaderless.includes(group);
+    return peer?.answer !== undefined && peer.answer.askedMs > sinceMs ? peer.answer : undefined;
   }
 }
 

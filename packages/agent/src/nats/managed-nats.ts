@@ -19,6 +19,7 @@ import {
   stepDownFromCluster,
   stepDownFromStreams,
   streamGroups,
+  transferLeadership,
 } from "@steppe/log/nats";
 import { type Clock, type Logger, pause, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
@@ -198,6 +199,7 @@ export class ManagedNats implements LogPeers {
         peers,
         expected,
         accounts: () => accountsOf(store.identity.generation),
+        transferLeadership: (candidates) => transferLeadership(system, streams, candidates),
         bootstrapAgain: () => supervisor.restart(() => store.forgetBootstrap()),
       },
       signal,

@@ -324,12 +324,13 @@ async function snapshotBuckets(connection: NatsConnection): Promise<string[]> {
 }
 
 /** A cluster and an open log on all of it, both ended with the test. */
-async function onThree() {
+async function onThree(more: Partial<JetStreamLogOptions> = {}) {
   const cluster = await startNatsCluster(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const connection = await connectTo(cluster.urls);
   onTestFinished(() => connection.close());
-  const log = await openJetStreamLog({ connection, region: "eu", replicas: 3, logger, clock, ackTimeoutMs: 1000 });
+  const options = { region: "eu", replicas: 3, logger, clock, ackTimeoutMs: 1000, ...more };
+  const log = await openJetStreamLog({ ...options, connection });
   onTestFinished(() => log.close());
   return { cluster, log };
 }
@@ -350,7 +351,7 @@ async function allCurrent(log: RegionLog): Promise<void> {
 
 describe("JetStream log under faults (3 servers)", () => {
   test("last index: follows another process's appends without asking for the stream's state, and stores nothing", async () => {
-    const { cluster, log } = await onThree();
+    const { cluster, log } = await onThree({ holdsReadLeases: () => true });
     const other = await connectTo(cluster.urls);
     await poll("the leader is believed", 30_000, async () => {
       await appendSurely(log, 0);

@@ -41,7 +41,7 @@ export interface JetStreamLogOptions {
   readonly ackTimeoutMs?: number;
   /** How long to wait for a cluster that is still coming up, milliseconds; default 30 s. */
   readonly openTimeoutMs?: number;
-  /** Required where servers may start an election early. */
+  /** Absent with an outside NATS: `lastIndex` is then undefined for a stream of several replicas. */
   readonly holdsReadLeases?: HoldsReadLeases | undefined;
 }
 
@@ -224,6 +224,7 @@ class JetStreamLog implements RegionLog {
   async #lastOfState(signal: AbortSignal | undefined): Promise<number | undefined> {
     const { leader } = this.#watch;
     const { clock, connection } = this.#options;
+    if (!leader.isWorthAsking()) return undefined;
     const askedMs = clock.monotonicMs();
     const state = await this.#watch.state(this.#timeoutMs, signal);
     if (!leader.knowsEnd(state)) return undefined;

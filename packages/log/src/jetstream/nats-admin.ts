@@ -35,6 +35,7 @@ interface JetStreamReport {
   readonly account_details?: readonly {
     readonly stream_detail?: readonly {
       readonly name: string;
+      readonly cluster?: ClusterInfo;
       readonly state: { readonly messages: number; readonly first_seq: number; readonly last_seq: number };
     }[];
   }[];
@@ -139,6 +140,34 @@ export async function stepDownFromCluster(system: NatsConnection): Promise<void>
   const { server_id: id, server_name: name } = system.info ?? {};
   const { data } = await request<{ data?: JetStreamReport }>(system, `$SYS.REQ.SERVER.${id}.JSZ`);
   if (data?.meta_cluster?.leader === name) await request(system, "$JS.API.META.LEADER.STEPDOWN");
+}
+
+/**
+ * Has one of the candidates lead each group that the connection's own node leads, if one is a current member. Resolves with the
+ * names of those groups. Unlike `stepDownFromStreams`, this needs no answer from another node. Requires nats-server 2.11.
+ */
+export async function transferLeadership(
+  system: NatsConnection,
+  connection: NatsConnection,
+  candidates: readonly string[],
+): Promise<string[]> {
+  const { server_id: id, server_name: self } = system.info ?? {};
+  const body = { accounts: true, streams: true };
+  const { data } = await request<{ data: JetStreamReport }>(system, `$SYS.REQ.SERVER.${id}.JSZ`, body);
+  const streams = data.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
+  // The metadata group is last, because no stream's leader steps down while that group has no leader.
+  const groups = [
+    ...streams.map(({ name, cluster }) => ({ name, cluster, on: connection, api: `STREAM.LEADER.STEPDOWN.${name}` })),
+    { name: "metadata", cluster: data.meta_cluster, on: system, api: "META.LEADER.STEPDOWN" },
+  ];
+  const transferred: string[] = [];
+  for (const { name, cluster, on, api } of groups) {
+    const successor = cluster?.replicas?.find((it) => it.current && candidates.includes(it.name));
+    if (cluster?.leader !== self || successor === undefined) continue;
+    await request(on, `$JS.API.${api}`, { placement: { preferred: successor.name } });
+    transferred.push(name);
+  }
+  return transferred;
 }
 
 /**

@@ -6,9 +6,10 @@
  * term with an empty log. That protocol is private, and used only with the versions that the tests run on.
  */
 import { createInbox, type NatsConnection, RequestError } from "@nats-io/nats-core";
-import { isAtLeast, own } from "@steppe/model";
+import { own } from "@steppe/model";
 
 export const METADATA_GROUP = "_meta_";
+export const EARLY_ELECTIONS_VERSION = "2.15";
 const ASK_MS = 500;
 
 /** One node's view of a group. Nodes are named as NATS names them; the name of one that it has never seen is empty. */
@@ -34,8 +35,12 @@ interface RaftStatus {
 }
 
 export function canStartElections({ info }: NatsConnection): boolean {
-  const version = info?.version ?? "";
-  return isAtLeast(version, "2.15") && !isAtLeast(version, "2.16");
+  return info?.version.startsWith(`${EARLY_ELECTIONS_VERSION}.`) ?? false;
+}
+
+/** For the log. */
+export function earlyElectionsOff(why: string): string {
+  return `early elections are off, because ${why}: if the log's leader is lost, writes wait 4 to 9 s for NATS's own election`;
 }
 
 /** The groups of the connection's own node. `accounts`: the system account, and the one that has the streams. */

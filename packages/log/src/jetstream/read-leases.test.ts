@@ -2,11 +2,12 @@ import { expect, test } from "vitest";
 import { ReadLeases } from "./read-leases.ts";
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
+const BOTH = ["a", "b"];
 
 test.each([0, 300, 10_000])("a request that takes %i ms: the holder's lease ends before the grantor's", (delayMs) => {
   const [holder, grantor] = [new ReadLeases(LONG_AGO), new ReadLeases(LONG_AGO)];
   expect(grantor.grant(delayMs)).toBe(true);
-  holder.received("a", 0);
+  holder.received("a", 0, BOTH);
   expect(holder.areHeld(["a"], 1)).toBe(true);
   // Even on a clock that is 5 % slower.
   expect(holder.areHeld(["a"], 0.95 * grantor.grantedUntilMs)).toBe(false);
@@ -14,10 +15,18 @@ test.each([0, 300, 10_000])("a request that takes %i ms: the holder's lease ends
 
 test("leases are held only with one from each node", () => {
   const holder = new ReadLeases(LONG_AGO);
-  holder.received("a", 0);
+  holder.received("a", 0, BOTH);
   expect(holder.areHeld(["a", "b"], 1)).toBe(false);
-  holder.received("b", 400);
+  holder.received("b", 400, BOTH);
   expect([499, 500].map((nowMs) => holder.areHeld(["a", "b"], nowMs))).toEqual([true, false]);
+});
+
+test("none is held while two other replicas do not reach each other", () => {
+  const holder = new ReadLeases(LONG_AGO);
+  holder.received("a", 0, ["a", "b", "c"]);
+  holder.received("b", 0, ["a", "b", "c"]);
+  holder.received("c", 0, ["a", "c"]);
+  expect([holder.areHeld(["a", "b", "c"], 1), holder.areHeld(["a", "c"], 1)]).toEqual([false, true]);
 });
 
 test("none is granted for 5 s after an election was started", () => {

@@ -11,6 +11,8 @@
  * 3. A server starts an election only once its last grant has expired.
  * 4. It then grants nothing until the old leader can no longer be trusted by NATS's own timeout either. A new process does
  *    the same, since the one before it may just have started an election.
+ * 5. A lease counts only if its grantor has just had an answer from the server of every replica. A follower's answers to its
+ *    leader are then not late, whichever node the holder is on.
  */
 
 const LEASE_MS = 500;
@@ -21,7 +23,7 @@ const AFTER_ELECTION_MS = 5000;
 
 export class ReadLeases {
   /** By the grantor's node. */
-  readonly #heldUntilMs: Map<string, number> = new Map();
+  readonly #held: Map<string, { readonly untilMs: number; readonly reached: readonly string[] }> = new Map();
   #grantedUntilMs: number;
   #refusingUntilMs: number;
 
@@ -30,13 +32,16 @@ export class ReadLeases {
     this.#refusingUntilMs = nowMs + AFTER_ELECTION_MS;
   }
 
-  /** `askedMs`: before the request that the grant answers was sent. */
-  received(node: string, askedMs: number): void {
-    this.#heldUntilMs.set(node, askedMs + LEASE_MS);
+  /** `askedMs`: before the request that the grant answers was sent. `reached`: the nodes of rule 5. */
+  received(node: string, askedMs: number, reached: readonly string[]): void {
+    this.#held.set(node, { untilMs: askedMs + LEASE_MS, reached });
   }
 
   areHeld(nodes: readonly string[], nowMs: number): boolean {
-    return nodes.every((node) => nowMs < (this.#heldUntilMs.get(node) ?? Number.NEGATIVE_INFINITY));
+    return nodes.every((node) => {
+      const lease = this.#held.get(node);
+      return lease !== undefined && nowMs < lease.untilMs && nodes.every((other) => lease.reached.includes(other));
+    });
   }
 
   /** False: it is refused. */

@@ -27,7 +27,7 @@ describe("an answer about the stream", () => {
 
 describe("where the log ends", () => {
   test("a leader is believed until its most silent follower could stand for election, or another leads", () => {
-    const leader = new StreamLeader();
+    const leader = new StreamLeader(() => true);
     expect(leader.isBelieved(0)).toBe(false);
     leader.believe(answer([100, 900]), 10_000);
     expect([leader.isBelieved(12_099), leader.isBelieved(12_100)]).toEqual([true, false]);
@@ -36,7 +36,7 @@ describe("where the log ends", () => {
   });
 
   test("told by a leader only after it took a record, and while it hears from all followers", () => {
-    const leader = new StreamLeader();
+    const leader = new StreamLeader(() => true);
     expect(leader.answered(answer([100, 900]))).toBe(false);
     expect(leader.knowsEnd(answer([100, 900]))).toBe(false);
     leader.tookRecord(leader.term);
@@ -57,7 +57,7 @@ describe("where the log ends", () => {
   });
 
   test("a record sent before another leader was elected says nothing of that one", () => {
-    const leader = new StreamLeader();
+    const leader = new StreamLeader(() => true);
     leader.answered(answer([100, 900]));
     const { term } = leader;
     leader.became("b");
@@ -67,6 +67,17 @@ describe("where the log ends", () => {
   });
 
   test("a stream of one copy has nobody else to ask", () => {
-    expect(new StreamLeader().knowsEnd(answer([]))).toBe(true);
+    const leader = new StreamLeader();
+    leader.answered(answer([]));
+    leader.believe(answer([]), 0);
+    expect([leader.isWorthAsking(), leader.knowsEnd(answer([])), leader.isBelieved(1)]).toEqual([true, true, true]);
+  });
+
+  test("never told by the leader of an outside NATS with several copies, which is then not asked", () => {
+    const leader = new StreamLeader();
+    const told = answer([100, 900]);
+    leader.answered(told);
+    leader.tookRecord(leader.term);
+    expect([leader.isWorthAsking(), leader.knowsEnd(told)]).toEqual([false, false]);
   });
 });

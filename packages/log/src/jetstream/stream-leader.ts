@@ -12,7 +12,9 @@
  *    before it has applied all that the leader before it had acknowledged.
  * 4. Until `HEARD_MS` after it heard from them, nobody else can have been elected. So long a leader that met 2 and 3 is
  *    believed without saying again whom it hears.
- * 5. Where servers may start an election sooner, 2 and 4 hold only under their read leases (`read-leases.ts`).
+ * 5. With several replicas, 2 and 4 hold only under read leases (`read-leases.ts`). NATS counts from when an answer
+ *    arrived, however long ago it was sent, and only a lease's round trip shows that messages are not late. An outside
+ *    NATS has no servers to grant leases, so its leader never tells where the log ends.
  */
 import type { LogReplica } from "../log.ts";
 
@@ -67,11 +69,9 @@ export class StreamLeader {
   #term = 0;
   #tookRecord = false;
   #believedUntilMs = Number.NEGATIVE_INFINITY;
-  /** Those with a replica, according to the answer that is believed. */
-  #nodes: readonly string[] = [];
+  #lastAnswer: CopiesTold | undefined;
 
-  /** Without an argument, only NATS's timeout starts an election. */
-  constructor(holdsReadLeases: HoldsReadLeases = () => true) {
+  constructor(holdsReadLeases: HoldsReadLeases = () => false) {
     this.#holdsReadLeases = holdsReadLeases;
   }
 
@@ -89,8 +89,9 @@ export class StreamLeader {
   }
 
   /** Takes note of an answer that counts. True when another leader than the one known gave it. */
-  answered({ copies }: CopiesTold): boolean {
-    const name = copies.find(({ leader }) => leader)?.name;
+  answered(told: CopiesTold): boolean {
+    this.#lastAnswer = told;
+    const name = told.copies.find(({ leader }) => leader)?.name;
     if (name === this.#name) return false;
     const isOther = this.#name !== undefined;
     this.became(name);
@@ -100,6 +101,12 @@ export class StreamLeader {
   /** A record was acknowledged that was sent in that term. */
   tookRecord(term: number): void {
     if (term === this.#term && this.#name !== undefined) this.#tookRecord = true;
+  }
+
+  /** Rule 5, for the replicas that the last answer named. */
+  isWorthAsking(): boolean {
+    const told = this.#lastAnswer;
+    return told === undefined || votersOf(told) === 1 || this.#holdsReadLeases(nodesOf(told));
   }
 
   /** Whether the log ends where that answer, the last one that came, says. */
@@ -112,10 +119,9 @@ export class StreamLeader {
   /** Rule 4, for an answer that `knowsEnd`. `askedMs`: when its question was sent, on the monotonic clock. */
   believe(told: CopiesTold, askedMs: number): void {
     this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(told.copies, votersOf(told));
-    this.#nodes = nodesOf(told);
   }
 
   isBelieved(nowMs: number): boolean {
-    return nowMs < this.#believedUntilMs && this.#holdsReadLeases(this.#nodes);
+    return nowMs < this.#believedUntilMs && this.isWorthAsking();
   }
 }

@@ -19,6 +19,8 @@ export interface NatsNodeCutOff {
 
 /** From the request for an election until a node campaigns. */
 const CAMPAIGN_MS = [100, 800] as const;
+/** Of the followers' answers in an outside NATS, where no read lease bounds the delay. */
+const LATE_MS = 6000;
 
 /** Servers leave a node after 10 s without word from a leader; one that was outvoted hears of it within 2 s. */
 export function drawNatsNodeCutOff(random: SeededRandom, machine: string): NatsNodeCutOff & { readonly forMs: number } {
@@ -39,7 +41,8 @@ export function cutOffNatsNode(
   const isOfBoth = (place: string) => place === machine || place === logs.place;
   const connect = network.cut((from, to) => isOfBoth(from) && isOfBoth(to));
   const last = isEarly ? lastReadLeases(logs.leader, kernel.nowMs) : undefined;
-  const move = logs.cutOff(machine, { as, leases: last?.held }, kernel.nowMs);
+  const lateMs = logs.isOutside && as === "leader" ? LATE_MS : 0;
+  const move = logs.cutOff(machine, { as, leases: last?.held, lateMs }, kernel.nowMs);
   const elect = as === "follower" ? () => undefined : logs.fault({ stalled: true });
   kernel.after((last?.grantedForMs ?? 0) + electionMs, `${logs.place} election`, elect);
   return () => {
@@ -52,6 +55,7 @@ export function cutOffNatsNode(
 /** The worst case: the server has renewed its leases just before the cut, and the others notice the cut at once. */
 function lastReadLeases(leader: string, nowMs: number): { readonly held: ReadLeases; readonly grantedForMs: number } {
   const [held, grantor] = [new ReadLeases(Number.NEGATIVE_INFINITY), new ReadLeases(Number.NEGATIVE_INFINITY)];
-  for (const node of [leader, "second", "third"]) if (grantor.grant(nowMs)) held.received(node, nowMs);
+  const nodes = [leader, "second", "third"];
+  for (const node of nodes) if (grantor.grant(nowMs)) held.received(node, nowMs, nodes);
   return { held, grantedForMs: grantor.grantedUntilMs - nowMs };
 }

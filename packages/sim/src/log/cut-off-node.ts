@@ -23,6 +23,8 @@ export interface CutOff {
   readonly as: CutOffAs;
   /** Of the server that is connected to it, where the others start an election early. */
   readonly leases?: ReadLeases | undefined;
+  /** For so long, answers that its followers sent before the cut still arrive. */
+  readonly lateMs: number;
 }
 
 export class CutOffNode {
@@ -33,6 +35,7 @@ export class CutOffNode {
   readonly sinceMs: number;
   readonly #streams: readonly LogStream[];
   readonly #as: CutOffAs;
+  readonly #heardUntilMs: number;
   /** When it begins to answer that nobody leads. */
   readonly #leaderlessMs: number;
 
@@ -40,7 +43,7 @@ export class CutOffNode {
     place: string,
     streams: readonly LogStream[],
     leader: string,
-    { as, leases }: CutOff,
+    { as, leases, lateMs }: CutOff,
     nowMs: number,
     random: SeededRandom,
   ) {
@@ -50,6 +53,7 @@ export class CutOffNode {
     this.sinceMs = nowMs;
     this.#streams = streams;
     this.#as = as;
+    this.#heardUntilMs = nowMs + lateMs;
     this.#leaderlessMs = nowMs + random.between(...(as === "follower" ? ELECTION_MS : NOTICED_MS));
   }
 
@@ -58,7 +62,7 @@ export class CutOffNode {
     const isLeaderless = nowMs >= this.#leaderlessMs;
     const stream = this.#streams.find(({ identity }) => sameLog(identity, log));
     if (stream === undefined || (this.#as === "follower" && !isLeaderless)) return undefined;
-    const silentMs = nowMs - this.sinceMs + (this.#as === "outvoted" ? ELECTION_MS[0] : 1);
+    const silentMs = Math.max(0, nowMs - this.#heardUntilMs) + (this.#as === "outvoted" ? ELECTION_MS[0] : 1);
     const copies = [
       copy(this.#leader, !isLeaderless, 0),
       copy("second", false, this.#as === "outvoted" ? 100 : silentMs),

@@ -119,6 +119,7 @@ export class LogEnd implements RegionLog {
   }
 
   async lastIndex(signal?: AbortSignal): Promise<number | undefined> {
+    if (!this.#leader.isWorthAsking()) return undefined;
     const told = await this.#state(signal);
     return this.#leader.knowsEnd(told) ? Math.max(told.lastIndex, this.#highest) : undefined;
   }
@@ -178,10 +179,12 @@ export class LogEnd implements RegionLog {
     this.#requests.close();
   }
 
-  /** They are renewed in time, unless this server's node is cut off. */
+  /** Where the servers run NATS, leases expire only before an early election: otherwise, holding them is the worst case. */
   #holdsReadLeases(nodes: readonly string[]): boolean {
-    const leases = this.#requests.store.cutOffNodeOf(this.#life.name)?.leases;
-    return leases === undefined || !this.#needsReadLeases || leases.areHeld(nodes, this.#life.kernel.nowMs);
+    if (!this.#needsReadLeases) return true;
+    const { store } = this.#requests;
+    const leases = store.cutOffNodeOf(this.#life.name)?.leases;
+    return !store.isOutside && (leases?.areHeld(nodes, this.#life.kernel.nowMs) ?? true);
   }
 
   #saw(index: number): void {

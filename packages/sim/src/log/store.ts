@@ -54,6 +54,8 @@ export interface Backup {
 
 export class LogStore {
   readonly place: string;
+  /** The servers do not run it. */
+  readonly isOutside: boolean;
   readonly #random: SeededRandom;
   readonly #judge: LogJudge;
   readonly #faults: Set<LogFault> = new Set();
@@ -77,8 +79,9 @@ export class LogStore {
   /** Epochs of logs that lost something. */
   readonly #lostEpochs: Set<number> = new Set();
 
-  constructor(place: string, random: SeededRandom, judge: LogJudge) {
+  constructor(place: string, isOutside: boolean, random: SeededRandom, judge: LogJudge) {
     this.place = place;
+    this.isOutside = isOutside;
     this.#random = random;
     this.#judge = judge;
   }

@@ -1,7 +1,7 @@
 // The judges judged: each deliberate bug must be found.
 import { expect, test } from "vitest";
 import { run } from "../run.ts";
-import { earlyElections, MUTANTS, type Mutant } from "./mutants.ts";
+import { earlyElections, lateAnswers, MUTANTS, type Mutant } from "./mutants.ts";
 
 /** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
@@ -35,6 +35,10 @@ test.each([1, 2, 3])(
     expect((await run(earlyElections(seed))).failures).toEqual([]);
   },
 );
+
+test.each([1, 2, 3])("simulator: in an outside NATS, late answers leave no read stale, seed %i", SLOW, async (seed) => {
+  expect((await run(lateAnswers(seed))).failures).toEqual([]);
+});
 
 for (const mutant of MUTANTS) {
   const options = IN_THE_GATE.includes(mutant.name) ? {} : { tags: ["slow"] };

@@ -98,15 +98,20 @@ export const oldServerReturns = withJournals([
 ]);
 
 /** Three servers; the NATS node of one is cut off while it leads the log. */
-function leadingNodeCutOff(seed: number): Plan {
+function leadingNodeCutOff(seed: number, hasOutsideNats = false): Plan {
   const plan = planOf(seed);
   const cut = { kind: "nats-node-cut-off", machine: "eu-server0", as: "leader", electionMs: 5000 } as const;
   return {
     ...plan,
     calmMs: 24_000,
-    world: { ...plan.world, regions: [{ name: "eu", servers: 3, workers: 0, nodes: 3 }] },
+    world: { ...plan.world, hasOutsideNats, regions: [{ name: "eu", servers: 3, workers: 0, nodes: 3 }] },
     faults: [{ ...cut, atMs: 6000, forMs: 11_000 }],
   };
+}
+
+/** The same in an outside NATS, whose leader hears its followers until after they have elected another. */
+export function lateAnswers(seed: number): Plan {
+  return leadingNodeCutOff(seed, true);
 }
 
 /** The same again and again, and each time the other servers start an election as soon as they may. */
@@ -177,6 +182,7 @@ export const MUTANTS: readonly Mutant[] = [
     from(6, leadingNodeCutOff),
   ),
   mutant("a leader is trusted without read leases", ["linearizable"], { log: ignoreReadLeases }, earlyElections),
+  mutant("the leader of an outside NATS is trusted", ["linearizable"], { log: ignoreReadLeases }, lateAnswers),
   mutant("a periodic launch records no tick", ["periodic"], { apply: forgetTick }),
   mutant("a wake-up of blocking queries is lost", ["blocking"], { apply: loseWakeUp }),
   mutant(

@@ -40,6 +40,8 @@ export interface WorldOptions {
   };
   /** Whether nodes play their tasks through, and do so under a singleton's lease. By default they only say that they run. */
   readonly tasks?: keyof typeof NODES;
+  /** No server grants read leases, and the answers of NATS's followers can be late. */
+  readonly hasOutsideNats?: boolean;
   /** MHz a node. */
   readonly nodeCpu: number;
   /** Largest difference of a machine's wall clock, milliseconds, and of its rate. */
@@ -176,7 +178,7 @@ export class Region {
     this.bus = new BusHub(place, world.network, world.random.child(`${place} bus`));
     const fail = (check: string, text: string) => world.fail(check, `${name}: ${text}`);
     this.witness = new Witness(world.parts.apply, fail, () => this.logs.isLost);
-    this.logs = new LogStore(place, world.random.child(place), {
+    this.logs = new LogStore(place, world.options.hasOutsideNats === true, world.random.child(place), {
       begun: (identity, snapshot) => {
         world.tell(`log ${identity.epoch} of ${name} begins behind ${identity.base}`);
         return this.witness.begun(identity, snapshot);
