@@ -1,21 +1,46 @@
-/** Binary heap. `before(a, b)` says that `a` leaves first; ties leave in any order. */
+/** Smaller heaps are not worth compacting. */
+const COMPACT_MIN = 1_024;
+
+/**
+ * Binary heap with lazy deletion. `before(a, b)` says that `a` leaves first; ties leave in any order. An item that is no
+ * longer `isValid` is dropped when it comes first, or when the heap has doubled: it may be due in a year.
+ */
 export class Heap<T> {
-  readonly #items: T[] = [];
+  #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;
+  readonly #isValid: (item: T) => boolean;
+  #compactAt = COMPACT_MIN;
 
-  constructor(before: (a: T, b: T) => boolean) {
+  constructor(before: (a: T, b: T) => boolean, isValid: (item: T) => boolean) {
     this.#before = before;
+    this.#isValid = isValid;
   }
 
-  get size(): number {
-    return this.#items.length;
-  }
-
+  /** The first valid item. */
   peek(): T | undefined {
+    while (this.#items.length > 0 && !this.#isValid(this.#items[0] as T)) this.pop();
     return this.#items[0];
   }
 
   push(item: T): void {
+    if (this.#items.length >= this.#compactAt) this.#compact();
+    this.#insert(item);
+  }
+
+  /** Removes what `peek` returned. */
+  pop(): void {
+    const last = this.#items.pop();
+    if (this.#items.length > 0) this.#sink(last as T);
+  }
+
+  #compact(): void {
+    const valid = this.#items.filter(this.#isValid);
+    this.#items = [];
+    for (const item of valid) this.#insert(item);
+    this.#compactAt = Math.max(COMPACT_MIN, 2 * valid.length);
+  }
+
+  #insert(item: T): void {
     const items = this.#items;
     let at = items.length;
     while (at > 0) {
@@ -25,23 +50,6 @@ export class Heap<T> {
       at = parent;
     }
     items[at] = item;
-  }
-
-  pop(): T | undefined {
-    const items = this.#items;
-    const first = items[0];
-    const last = items.pop();
-    if (items.length > 0) this.#sink(last as T);
-    return first;
-  }
-
-  /** The first item that is still `valid`; those before it are dropped for good. */
-  peekValid(valid: (item: T) => boolean): T | undefined {
-    for (let first = this.peek(); first !== undefined; first = this.peek()) {
-      if (valid(first)) return first;
-      this.pop();
-    }
-    return undefined;
   }
 
   #sink(item: T): void {

@@ -10,7 +10,10 @@ export function notBeforeNs(evaluation: Evaluation): number {
 /** Evaluations whose time has not come, on the wall clock. */
 export class DelayedEvaluations {
   readonly #byId: Map<string, Evaluation> = new Map();
-  readonly #heap: Heap<Evaluation> = new Heap((a, b) => notBeforeNs(a) < notBeforeNs(b));
+  readonly #heap: Heap<Evaluation> = new Heap(
+    (a, b) => notBeforeNs(a) < notBeforeNs(b),
+    (it) => this.#byId.get(it.ID) === it,
+  );
 
   get size(): number {
     return this.#byId.size;
@@ -29,7 +32,7 @@ export class DelayedEvaluations {
   /** Takes out those whose time has come. */
   takeDue(wallNs: number): Evaluation[] {
     const due: Evaluation[] = [];
-    for (let next = this.#first(); next !== undefined && notBeforeNs(next) <= wallNs; next = this.#first()) {
+    for (let next = this.#heap.peek(); next !== undefined && notBeforeNs(next) <= wallNs; next = this.#heap.peek()) {
       this.#heap.pop();
       this.#byId.delete(next.ID);
       due.push(next);
@@ -38,11 +41,7 @@ export class DelayedEvaluations {
   }
 
   nextDueNs(): number {
-    const next = this.#first();
+    const next = this.#heap.peek();
     return next === undefined ? Number.POSITIVE_INFINITY : notBeforeNs(next);
-  }
-
-  #first(): Evaluation | undefined {
-    return this.#heap.peekValid((evaluation) => this.#byId.get(evaluation.ID) === evaluation);
   }
 }

@@ -236,7 +236,7 @@ export class EvaluationQueue {
   #best(types: readonly string[]): Item | undefined {
     let best: Item | undefined;
     for (const type of types) {
-      const first = this.#ready.get(type)?.peekValid((item) => this.#isReady(item));
+      const first = this.#ready.get(type)?.peek();
       if (first === undefined) continue;
       if (best === undefined || handedOutBefore(first.evaluation, best.evaluation)) best = first;
     }
@@ -253,7 +253,10 @@ export class EvaluationQueue {
     item.place = { kind: "ready" };
     let heap = this.#ready.get(item.evaluation.Type);
     if (heap === undefined) {
-      heap = new Heap((a, b) => handedOutBefore(a.evaluation, b.evaluation));
+      heap = new Heap(
+        (a, b) => handedOutBefore(a.evaluation, b.evaluation),
+        (it) => this.#isReady(it),
+      );
       this.#ready.set(item.evaluation.Type, heap);
     }
     heap.push(item);

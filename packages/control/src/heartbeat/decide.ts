@@ -79,7 +79,10 @@ interface Timer {
  */
 export class HeartbeatTimers {
   readonly #timers: Map<string, Timer> = new Map();
-  readonly #heap: Heap<Entry> = new Heap((a, b) => a.dueMs < b.dueMs);
+  readonly #heap: Heap<Entry> = new Heap(
+    (a, b) => a.dueMs < b.dueMs,
+    (entry) => this.#timers.get(entry.id)?.entry === entry,
+  );
 
   get size(): number {
     return this.#timers.size;
@@ -135,11 +138,10 @@ export class HeartbeatTimers {
 
   #first(): Entry | undefined {
     for (let first = this.#heap.peek(); first !== undefined; first = this.#heap.peek()) {
-      const timer = this.#timers.get(first.id);
-      const counts = timer?.entry === first;
-      if (counts && timer.deadlineMs === first.dueMs) return first;
+      const timer = this.#timers.get(first.id) as Timer;
+      if (timer.deadlineMs === first.dueMs) return first;
       this.#heap.pop();
-      if (counts) timer.entry = this.#push(first.id, timer.deadlineMs);
+      timer.entry = this.#push(first.id, timer.deadlineMs);
     }
     return undefined;
   }

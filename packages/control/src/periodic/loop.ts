@@ -20,7 +20,10 @@ export class PeriodicLauncher {
   readonly #needs: PeriodicNeeds;
   readonly #signal: AbortSignal;
   readonly #alarm: Alarm = new Alarm();
-  readonly #heap: Heap<Due> = new Heap((a, b) => a.atNs < b.atNs);
+  readonly #heap: Heap<Due> = new Heap(
+    (a, b) => a.atNs < b.atNs,
+    (due) => this.#due.get(due.key) === due,
+  );
   /** The entry of each job that counts; others in the heap are out of date. */
   readonly #due: Map<JobKey, Due> = new Map();
   readonly #launching: Set<JobKey> = new Set();
@@ -38,11 +41,11 @@ export class PeriodicLauncher {
     });
     await this.#planAll([...view.jobs.periodic].map(({ key }) => key));
     while (!this.#signal.aborted) {
-      for (let due = this.#first(); due !== undefined && due.atNs <= clock.wallNs(); due = this.#first()) {
+      for (let due = this.#heap.peek(); due !== undefined && due.atNs <= clock.wallNs(); due = this.#heap.peek()) {
         this.#due.delete(due.key);
         void this.#launch(due.key);
       }
-      const nextNs = this.#first()?.atNs ?? Number.POSITIVE_INFINITY;
+      const nextNs = this.#heap.peek()?.atNs ?? Number.POSITIVE_INFINITY;
       await this.#alarm.wait(clock, (nextNs - clock.wallNs()) / 1e6, this.#signal);
     }
     unsubscribe();
@@ -55,10 +58,6 @@ export class PeriodicLauncher {
       if (this.#signal.aborted) return;
       this.#plan(key);
     }
-  }
-
-  #first(): Due | undefined {
-    return this.#heap.peekValid((due) => this.#due.get(due.key) === due);
   }
 
   #plan(key: JobKey): void {
