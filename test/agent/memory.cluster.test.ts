@@ -63,7 +63,8 @@ test("a server whose heap is nearly full refuses new jobs, and takes them again 
   });
   expect(stored).toBeGreaterThan(100);
   await process.line(({ level, msg }) => level === "error" && msg.includes("nearly out of memory"), TIMEOUT_MS);
-  expect((await call("GET", `${http}/v1/jobs`)).body).toHaveLength(stored);
+  // A list must not keep its jobs either.
+  expect((await call("GET", `${http}/v1/jobs?namespace=*`)).body).toHaveLength(stored);
   for (let n = 0; n < stored; n++) await write("DELETE", `${http}/v1/job/large-${n}?purge=true`);
   await eventually("a job is taken", TIMEOUT_MS, () => write("PUT", `${http}/v1/jobs`, { Job: largeJob("again") }));
 });

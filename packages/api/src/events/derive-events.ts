@@ -14,6 +14,7 @@ import type {
 import type { AllocationView, Changes, StateView } from "@steppe/state";
 import type { EntryEvents } from "@steppe/watch";
 import { fullAllocation, shownAuthMethod, shownEvaluation, shownNode, variableStub } from "../lists/stubs.ts";
+import { weakly } from "../weakly.ts";
 import { type EventTopicName, eventTypes } from "./event-types.ts";
 import { failoverEvents } from "./failover-events.ts";
 
@@ -102,17 +103,8 @@ interface Changed {
 
 /** Apart, so that what is kept for readers does not keep all else that is known of an entry. */
 function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): EntryEvents {
-  // Readers that keep up share the texts. Weakly, since the texts do not count towards the buffer's limit.
-  let made: WeakRef<readonly Event[]> | undefined;
-  return {
-    index,
-    bytes: bytesOf(index, changed),
-    events() {
-      const events = made?.deref() ?? eventsOf(index, typeOf, changed);
-      made = new WeakRef(events);
-      return events;
-    },
-  };
+  // Readers that keep up share the texts, which do not count towards the buffer's limit.
+  return { index, bytes: bytesOf(index, changed), events: weakly(() => eventsOf(index, typeOf, changed)) };
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Call } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import type { StateView, TableName } from "@steppe/state";
 import type { Found } from "@steppe/watch";
+import { weakly } from "../weakly.ts";
 
 type Find<T> = (view: StateView) => Found<T>;
 
@@ -14,7 +15,9 @@ const KEPT_MAX = 8;
  * for it, and a list of ten thousand jobs takes milliseconds to find for each, and much longer to write.
  */
 export class FoundOnce {
-  readonly #found = new Map<string, { readonly access: Call["access"]; readonly found: Found<unknown> }>();
+  readonly #answers = weakly(
+    () => new Map<string, { readonly access: Call["access"]; readonly found: Found<unknown> }>(),
+  );
   #at = 0;
 
   /**
@@ -32,16 +35,17 @@ export class FoundOnce {
     const question = JSON.stringify({ ...request, Query: { ...request.Query, ...WAITING } });
     return (view) => {
       const at = tables === undefined ? view.index : Math.max(...tables.map((it) => view.indexes.changedAt(it)));
-      if (this.#at !== at) this.#found.clear();
+      const answers = this.#answers();
+      if (this.#at !== at) answers.clear();
       this.#at = at;
       const asked = nodes === undefined ? question : `${nodes.revision} ${question}`;
-      const known = this.#found.get(asked);
+      const known = answers.get(asked);
       // The rights of a token may have changed since a call that waits was let in.
       if (known !== undefined && known.access === access) return known.found as Found<T>;
       const found = find(view);
-      const [oldest = ""] = this.#found.keys();
-      if (this.#found.size >= KEPT_MAX) this.#found.delete(oldest);
-      this.#found.set(asked, { access, found });
+      const [oldest = ""] = answers.keys();
+      if (answers.size >= KEPT_MAX) answers.delete(oldest);
+      answers.set(asked, { access, found });
       return found;
     };
   }

@@ -27,6 +27,7 @@ import type { Paging } from "../lists/paging.ts";
 import { perView } from "../lists/per-view.ts";
 import { AllocationRow, JobRow, shownEvaluation, shownSummary } from "../lists/stubs.ts";
 import type { Methods } from "../method.ts";
+import { weakly } from "../weakly.ts";
 import { ALLOCATION_ROWS } from "./allocations.ts";
 export const JOB_PAGING: Paging<JobListStub> = {
   filter: (view) => jobFilter(view, "JobListStub", (it) => new JobRow(it, false)),
@@ -38,7 +39,7 @@ const All: Param<boolean> = [
   ({ all = "" }) => parseBool(all) ?? false,
   "Include results from earlier jobs with the same ID.",
 ];
-const jobsInOrder = perView(() => new JobsInOrder());
+const jobsInOrder = perView(() => weakly(() => new JobsInOrder()));
 
 export const jobReads = {
   get: {
@@ -242,7 +243,7 @@ export function listJobs(
   return call.list(
     { kind: "table", id: "summaries" },
     (view, page) =>
-      foundIn(view, tables, page(jobsInOrder(view).of(view), { where, seen: jobOf, row, isSorted: true })),
+      foundIn(view, tables, page(jobsInOrder(view)().of(view), { where, seen: jobOf, row, isSorted: true })),
     tables,
   );
 }
