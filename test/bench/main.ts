@@ -26,7 +26,7 @@ import { page } from "./page.ts";
 import { pauses } from "./pauses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
-import { markdown, type Scenario } from "./scenario.ts";
+import { markdown, type Scenario, type Table } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
@@ -85,16 +85,21 @@ async function main(args: readonly string[]): Promise<number> {
     return 1;
   }
   console.log(`Node ${process.version}, ${machine()}; medians with [least–most]`);
-  for (const scenario of SCENARIOS.filter(({ name }) => args.length === 0 || args.includes(name))) await run(scenario);
-  return 0;
+  const chosen = SCENARIOS.filter(({ name }) => args.length === 0 || args.includes(name));
+  const tables: Table[] = [];
+  for (const scenario of chosen) tables.push(...(await run(scenario)));
+  const failed = tables.filter(({ hasFailed }) => hasFailed);
+  for (const { title } of failed) console.error(`failed: ${title}`);
+  return failed.length === 0 ? 0 : 1;
 }
 
-async function run(scenario: Scenario): Promise<void> {
+async function run(scenario: Scenario): Promise<Table[]> {
   const tables = await scenario.run();
   for (const table of tables) console.log(`\n${markdown(table)}`);
   mkdirSync(RESULTS, { recursive: true });
   const record = { scenario: scenario.name, node: process.version, machine: machine(), tables };
   writeFileSync(join(RESULTS, `${scenario.name}.json`), `${JSON.stringify(record, null, 2)}\n`);
+  return tables;
 }
 
 function machine(): string {

@@ -11,6 +11,8 @@ export interface Table {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: Cell[][];
+  /** The figures break a promise, and `npm run bench` exits with 1. */
+  readonly hasFailed?: boolean;
 }
 
 /** Something that `npm run bench` measures. */

@@ -56,8 +56,8 @@ export const soak: Scenario = {
     await churning;
     const left = await collectAll(site);
     const tables = [levels(slices), afterwards(site, atRest, await site.measure()), left];
-    if (tables.some(({ rows }) => rows.some((row) => row.at(-1) === "NO"))) process.exitCode = 1;
-    return [...tables, problems(churn.errors, site.machines, atStart)];
+    const judged = tables.map((table) => ({ ...table, hasFailed: table.rows.some((row) => row.at(-1) === "NO") }));
+    return [...judged, problems(churn.errors, site.machines, atStart)];
   },
 };
 
