@@ -316,19 +316,19 @@ describe("embedded log on a disk of 1 MiB", { tags: ["system"] }, () => {
     await expect(openEmbeddedLog({ path, logger })).rejects.toThrow(`the log at ${path}`);
   });
 
-  test("begun again behind a snapshot: older records are gone, indexes go on, a reader learns of it", async () => {
+  test("begun again behind a snapshot: older records are gone, indexes go on, a reader and a writer learn of it", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const log = await openEmbeddedLog({ path, logger });
     for (let i = 1; i <= 5; i++) await log.append(payload(i));
     const reader = expect(log.tail(5, () => undefined, ever)).rejects.toThrow("was compacted");
     await log.restart(100, payload(7));
     await reader;
-    expect(await log.append(payload(6))).toBe(101);
+    await expect(log.append(payload(6))).rejects.toMatchObject({ outcome: "refused" });
     await log.close();
     const again = await openEmbeddedLog({ path, logger });
     onTestFinished(() => again.close());
     expect(await again.firstIndex()).toBe(101);
-    expect(await again.lastIndex()).toBe(101);
+    expect(await again.append(payload(6))).toBe(101);
     expect(await again.loadSnapshot()).toEqual({ index: 100, data: payload(7) });
   });
 });

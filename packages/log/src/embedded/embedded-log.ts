@@ -50,7 +50,10 @@ const RECENT_MAX = 8 * 1024 * 1024;
 
 export interface EmbeddedLog extends ReplicatedLog {
   lastIndex(): Promise<number>;
-  /** Drops every record and goes on behind a snapshot of `index`, which is past them all. Tails reject. */
+  /**
+   * Drops every record and goes on behind a snapshot of `index`, which is past them all. Tails reject, and appends are
+   * refused until the log is opened again: their commands were checked against the state that is replaced.
+   */
   restart(index: number, data: SnapshotData): Promise<void>;
   /**
    * As `saveSnapshot`, of the snapshot file at `path` (`SnapshotFolder`), which is durable. The log keeps the file
@@ -139,6 +142,7 @@ class SqliteLog implements EmbeddedLog {
   #last: number;
   /** Why no more calls are taken: the log is closed or its thread died. */
   #ended: Error | undefined;
+  #isRestarted = false;
 
   constructor(thread: Worker, bounds: LogBounds, snapshot: SnapshotHead | undefined, options: EmbeddedLogOptions) {
     this.payloadMax = options.payloadMax ?? PAYLOAD_MAX;
@@ -157,6 +161,7 @@ class SqliteLog implements EmbeddedLog {
     if (payload.length > this.payloadMax)
       return Promise.reject(new PayloadTooLargeError(payload.length, this.payloadMax));
     if (this.#ended !== undefined) return Promise.reject(new AppendError("refused", this.#ended.message));
+    if (this.#isRestarted) return Promise.reject(new AppendError("refused", "the log was replaced by a restore"));
     if (signal?.aborted)
       return Promise.reject(new AppendError("refused", "cancelled before it was sent", { cause: signal.reason }));
     const index = new Promise<number>((resolve, reject) => {
@@ -301,6 +306,7 @@ class SqliteLog implements EmbeddedLog {
         throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
       // Set first: no tail may go over the gap.
       this.#first = index + 1;
+      this.#isRestarted = true;
       this.#recent.dropThrough(this.#last);
       await this.#call({ name: "snapshot-restart", head });
       this.#last = index;
