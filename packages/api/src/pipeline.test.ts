@@ -76,3 +76,25 @@ test("identical reads of another region that arrive together are forwarded once;
   await Promise.all([...together, get()]);
   expect(forwarded).toHaveBeenCalledTimes(3);
 });
+
+test("each caller of a shared read leaves by its own signal, and the last one cancels the call", async () => {
+  const forwarded = vi.spyOn(eu.services.jobs, "get").mockImplementation(() => new Promise(() => undefined));
+  onTestFinished(() => forwarded.mockRestore());
+  const callers = [new AbortController(), new AbortController()];
+  const request = JobGetRequest.create({ JobID: "web", Query: { Region: "eu" } });
+  const reads = callers.map(({ signal }) => us.services.jobs.get(request, { ...call, signal }));
+  await Promise.resolve();
+  for (const [n, caller] of callers.entries()) {
+    expect(forwarded.mock.calls.map(([, { signal }]) => signal.aborted)).toEqual([false]);
+    caller.abort(new Error(`caller ${n} left`));
+    await expect(reads[n]).rejects.toThrow(`caller ${n} left`);
+  }
+  expect(forwarded.mock.calls.map(([, { signal }]) => signal.aborted)).toEqual([true]);
+});
+
+test("a caller that has left before a shared read is sent does not fail the others", async () => {
+  const request = JobGetRequest.create({ JobID: "none", Query: { Region: "eu" } });
+  const signals = [AbortSignal.abort(new Error("left")), call.signal];
+  const reads = signals.map((signal) => us.services.jobs.get(request, { ...call, signal }));
+  expect(await Promise.allSettled(reads)).toMatchObject([{ reason: { message: "left" } }, { status: "fulfilled" }]);
+});

@@ -3,13 +3,14 @@
 //
 // The call is made after the last of them has arrived, so it is as fresh as each one's own would be. The token is part of
 // the request, so only callers with the same rights share.
+import { orAborted } from "@steppe/log";
 import type { Call } from "@steppe/model";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 
-const NEVER_ABORTED = new AbortController().signal;
-
 interface SharedRead {
+  /** Callers that still wait. */
   readers: number;
+  readonly abandoned: AbortController;
   readonly response: Promise<ApiResponse>;
 }
 
@@ -17,24 +18,30 @@ export class SharedReads {
   /** Not sent yet. */
   readonly #pending = new Map<string, SharedRead>();
 
-  /** Not for blocking queries: a call that is shared goes on until its timeout, even if all its callers have left. */
-  read<Response extends ApiResponse>(
+  /** Each caller's signal ends its own wait. The call is cancelled when the last caller has left. */
+  async read<Response extends ApiResponse>(
     method: string,
     request: ApiRequest,
-    call: Call,
+    { signal, timeoutMs }: Call,
     send: (call: Call) => Promise<Response>,
   ): Promise<Response> {
-    const key = JSON.stringify([method, call.timeoutMs, request]);
+    const key = JSON.stringify([method, timeoutMs, request]);
     const read: SharedRead = this.#pending.get(key) ?? {
       readers: 0,
+      abandoned: new AbortController(),
       // A microtask, because the HTTP server starts the handlers of a whole batch of requests without yielding.
       response: Promise.resolve().then(() => {
         this.#pending.delete(key);
-        return send(read.readers === 1 ? call : { signal: NEVER_ABORTED, timeoutMs: call.timeoutMs });
+        return send({ signal: read.abandoned.signal, timeoutMs });
       }),
     };
     read.readers += 1;
     this.#pending.set(key, read);
-    return read.response as Promise<Response>;
+    try {
+      return await orAborted(read.response as Promise<Response>, signal);
+    } finally {
+      read.readers -= 1;
+      if (read.readers === 0 && signal.aborted) read.abandoned.abort(signal.reason);
+    }
   }
 }

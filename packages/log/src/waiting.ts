@@ -11,6 +11,7 @@ export function orAborted<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = () => reject(told(signal.reason));
+    if (signal.aborted) stop();
     signal.addEventListener("abort", stop, { once: true });
     value.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
   });

@@ -37,8 +37,8 @@ function world({ isCutOff = false, failure }: { isCutOff?: boolean; failure?: Er
   };
   const reader = createReader(replica, clock, () => 0);
   const found = () => ({ changedAt: 1, index: 1, value: "found" });
-  const read = (query = QueryOptions.create(), timeoutMs = 1_000) =>
-    reader.read(query, { signal: new AbortController().signal, timeoutMs }, { kind: "job", id: "" }, found);
+  const read = (query = QueryOptions.create(), timeoutMs = 1_000, signal = new AbortController().signal) =>
+    reader.read(query, { signal, timeoutMs }, { kind: "job", id: "" }, found);
   const endTurn = () => {
     for (const work of turns.splice(0)) work();
   };
@@ -61,6 +61,17 @@ describe("reads together", () => {
     questions[0]?.answer(7);
     expect((await Promise.all(reads)).map(({ value }) => value)).toEqual(["found", "found", "found"]);
     expect(waitedFor).toEqual([7]);
+  });
+
+  it("a read that is cancelled ends at once, and the others get the answer", async () => {
+    const { read, endTurn, questions } = world();
+    const leaving = new AbortController();
+    const [cancelled, other] = [read(undefined, undefined, leaving.signal), read()];
+    endTurn();
+    leaving.abort(new Error("left"));
+    await expect(cancelled).rejects.toThrow("left");
+    questions[0]?.answer(7);
+    expect((await other).value).toBe("found");
   });
 
   it("a read of the next turn, asks again: the answer under way may be older than it", async () => {
