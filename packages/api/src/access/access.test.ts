@@ -146,6 +146,16 @@ test("a local token registers no job in other regions", async () => {
   });
 });
 
+test("a local token hands no singleton to another region", async () => {
+  const token = await tokenFor("mover", 'namespace "default" { policy = "write" }');
+  expect(await as(token, "PUT", "/v1/job/wide/handover", { To: "eu" })).toMatchObject({
+    status: 403,
+    text: "a global token is required for other regions: Permission denied",
+  });
+  const global = await as(management, "PUT", "/v1/acl/token", { Type: "client", Policies: ["mover"], Global: true });
+  expect(await as(global.json.SecretID, "PUT", "/v1/job/wide/handover", { To: "eu" })).toMatchObject({ status: 404 });
+});
+
 test("who may write a variable and not read it learns its items neither by a conflict nor by its lock", async () => {
   await put("/v1/var/db", { Items: { password: "swordfish" } });
   const token = await tokenFor("blind", 'namespace "default" { variables { path "db" { capabilities = ["write"] } } }');

@@ -118,8 +118,9 @@ test("a token with the wrong right gets no more, but for a one-time token of its
 /** Goes by the secret in its body, whoever asks. */
 const EXCHANGE = "PUT /v1/acl/token/onetime/exchange";
 
-test("a token with every right is refused only what is for management", async () => {
-  expect(await routesWhere(await tokenFor("all", EVERY_RIGHT), isRefused)).toEqual([...MANAGEMENT, EXCHANGE].sort());
+test("a local token with every right is refused only what is for management, or acts in other regions", async () => {
+  const refused = [...MANAGEMENT, EXCHANGE, "PUT /v1/job/{id}/handover"];
+  expect(await routesWhere(await tokenFor("all", EVERY_RIGHT), isRefused)).toEqual(refused.sort());
 });
 
 test("a management token is refused nothing", async () => {

@@ -5,7 +5,7 @@ import { quote, regionsOf, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { Barrier, UpdateLease, WriteOptions } from "@steppe/proto";
 import { isSingleton, jobKey } from "@steppe/state";
-import { may } from "../access/rules.ts";
+import { allOf, may } from "../access/rules.ts";
 import { fields } from "../http/replies.ts";
 import type { Methods } from "../method.ts";
 import { singletonReports } from "../multiregion/singleton.ts";
@@ -14,7 +14,7 @@ export const jobHandover = {
   handover: {
     kind: "write",
     summary: "Hand a singleton over to another region: stop it, then start it there",
-    access: may("submit-job"),
+    access: allOf(may("submit-job"), (access) => access.requireGlobal()),
     queueable: false,
     authoritative: false,
     http: { route: "PUT|POST /v1/job/{id}/handover", id: "JobID", body: "JobHandoverRequest", reply: fields("Index") },
