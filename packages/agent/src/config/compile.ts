@@ -93,6 +93,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
   const ofDrivers = config.client.enabled ? warnings : [];
   const ofGossip = config.managedNats ? [] : warnOfGossipOptions(options);
   const others = [...ofGossip, ...warnOfGossipPorts(joined), ...warnOfKeyServices(options), ...ofDrivers];
+  if (config.acl.enabled && !config.tls?.rpc) others.push(ACL_WITHOUT_TLS);
   return { config, warnings: [...settings.warnings, ...others] };
 }
 
@@ -160,6 +161,10 @@ function checkTogether({ dev, dataDir, server, client, worker, nats }: AgentConf
     checks.refuse("data_dir", "must be set (in a file or by -data-dir)");
   }
 }
+
+const ACL_WITHOUT_TLS =
+  "acl.enabled is set without tls.rpc: tokens travel in clear text, and anyone who can reach a server's gRPC port can " +
+  "join as a server or a node without a token. Enable TLS, or keep that port private";
 
 function compileAcl({ acl = {}, server = {} }: FileOptions, region: string, checks: Checks): AclConfig {
   const base = DEFAULTS.acl;

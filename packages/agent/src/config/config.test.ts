@@ -332,6 +332,16 @@ describe("agent configuration", () => {
     expect(errorOf(`${MINIMAL}autopilot { min_quorum = -1 }`)).toContain("autopilot.min_quorum");
   });
 
+  test.each([
+    ["", true],
+    ["http = true", true],
+    ["rpc = true", false],
+  ])("access control with tls { %s }: warns %s", (option, warns) => {
+    const files = 'ca_file = "/ca.pem"\ncert_file = "/cert.pem"\nkey_file = "/key.pem"';
+    const { warnings } = compile(`${MINIMAL}acl { enabled = true }\ntls {\n${option}\n${files}\n}`);
+    expect(warnings).toEqual(warns ? [expect.stringContaining("acl.enabled is set without tls.rpc")] : []);
+  });
+
   test("what has no effect: each is told with file and line", () => {
     const { warnings } = compile(
       `${MINIMAL}telemetry {\n  statsd_address = "x"\n  statsd_adress = "x"\n}\nacl { enabled = false }

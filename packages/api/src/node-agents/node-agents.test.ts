@@ -97,6 +97,17 @@ describe("reports of a node agent", () => {
     expect(statuses()).toEqual(["running", "running"]);
   });
 
+  test("that are empty, or come from no node, append no log entry", async () => {
+    const { index } = region.replica.view;
+    for (const Nodes of [[], [own]]) {
+      await agents.updateAllocations({ Nodes, Updates: [], RequestID: "" }, call());
+      await agents.reportAllocations({ Nodes, Reports: [], RequestID: "" }, call());
+    }
+    const ofNoNode = { Nodes: [], Updates: [{ ...running, ID: "unknown" }], RequestID: "" };
+    await expect(agents.updateAllocations(ofNoNode, call())).rejects.toThrow("missing node identity");
+    expect(region.replica.view.index).toBe(index);
+  });
+
   test("with ids that are cut short, change nothing", async () => {
     const [report] = reports(OWN);
     const Of = [{ DeploymentID: "", AllocIDs: (placed[OWN] ?? "").slice(1) }];

@@ -116,6 +116,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
     },
 
     async updateAllocations(request, call) {
+      if (request.Updates.length === 0) return { Index: replica.applier.durableIndex };
       checkOwners(
         request.Nodes,
         request.Updates.map(({ ID }) => ID),
@@ -128,6 +129,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
     },
 
     async reportAllocations({ Nodes, Reports, RequestID }, call) {
+      if (idsOf(Reports).next().done) return { Index: replica.applier.durableIndex };
       checkOwners(Nodes, idsOf(Reports));
       const value = { Reports };
       const outcome = await writer.write(writeOptions(RequestID), call, { $case: "ReportAllocations", value });
@@ -174,6 +176,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
 
   /** A node speaks of its own allocations only. Those that this replica does not know (yet) change nothing. */
   function checkOwners(nodes: readonly NodeIdentity[], allocIds: Iterable<string>): void {
+    if (nodes.length === 0) throw new SteppeError("invalid", "missing node identity");
     for (const identity of nodes) checkSecret(identity);
     const own = new Set(nodes.map(({ NodeID }) => NodeID));
     for (const id of allocIds) {
