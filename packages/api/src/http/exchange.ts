@@ -26,6 +26,8 @@ export interface HttpRequest {
   /** The query parameters. */
   readonly params: Params;
   readonly headers: IncomingHttpHeaders;
+  /** Aborts when the client has gone. */
+  readonly signal: AbortSignal;
   /** Every value of a query parameter that may be repeated. */
   all(name: string): string[];
   /** Read on demand, and only once: a route that takes no body ignores it, as in Nomad. */

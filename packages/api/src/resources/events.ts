@@ -69,7 +69,10 @@ export const events: Methods<"events"> = {
 };
 
 /** `{}` shows that the stream lives. When it ends before the client ends it, the last line has an `Error`. */
-async function* linesOf(batches: AsyncIterable<EventBatch>, { params, needs }: HttpRequest): AsyncGenerator<string> {
+async function* linesOf(
+  batches: AsyncIterable<EventBatch>,
+  { params, needs, signal }: HttpRequest,
+): AsyncGenerator<string> {
   const withPayload = parseBool(params.payload ?? "") !== false;
   let hasBegun = false;
   try {
@@ -79,7 +82,7 @@ async function* linesOf(batches: AsyncIterable<EventBatch>, { params, needs }: H
     }
   } catch (error) {
     if (!hasBegun) throw error;
-    if (!(error instanceof SteppeError)) needs.logger.warn({ err: error }, "event stream failed");
+    if (!(error instanceof SteppeError || signal.aborted)) needs.logger.warn({ err: error }, "event stream failed");
     yield `${JSON.stringify({ Error: error instanceof SteppeError ? error.message : "internal error" })}\n`;
   }
 }

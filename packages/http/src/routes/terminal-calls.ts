@@ -44,7 +44,8 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     await pass(socket, inbox, asked, asking, token, call);
     socket.close(1000);
   } catch (error) {
-    if (signal.aborted) return;
+    // A send fails as soon as the client has begun to close, which is before the signal aborts.
+    if (signal.aborted || socket.readyState !== socket.OPEN) return;
     const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
     if (!(error instanceof SteppeError)) asking.needs.logger.warn({ err: error }, "exec failed");
     // The protocol allows 123 bytes of reason.
