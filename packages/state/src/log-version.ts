@@ -50,6 +50,8 @@ export const ALLOCATION_ENDS_LOG_VERSION = 13;
 export const PREFERENCES_LOG_VERSION = 13;
 /** Limited the remembered outcomes in bytes. */
 export const OUTCOME_BYTES_LOG_VERSION = 13;
+/** A variable is stored only if its root key exists. */
+export const ROOT_KEY_CHECK_LOG_VERSION = 13;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

@@ -1,4 +1,5 @@
-import type { ChangeKeys, Outcome, RootKey } from "@steppe/proto";
+import type { ChangeKeys, Outcome, RootKey, Variable } from "@steppe/proto";
+import { ROOT_KEY_CHECK_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, type Step } from "../step.ts";
 
@@ -22,7 +23,7 @@ export function changeKeys(state: State, step: Step, { Put, Rekey, Remove, Resea
   for (const id of Remove) if (id !== rootKeys.active?.KeyID) rootKeys.byId.delete(id);
   for (const { Namespace, Path, ModifyIndex, Sealed } of Reseal) {
     const variable = variables.get(Namespace, Path);
-    if (variable === undefined || variable.ModifyIndex !== ModifyIndex) continue;
+    if (variable === undefined || variable.ModifyIndex !== ModifyIndex || lacksRootKey(state, { Sealed })) continue;
     variables.put({ ...variable, Items: blanks(Object.keys(variable.Items).length), Sealed });
   }
   if (Put.length + Remove.length > 0) {
@@ -30,6 +31,11 @@ export function changeKeys(state: State, step: Step, { Put, Rekey, Remove, Resea
     step.changes.tables.add("root-keys");
   }
   return done(step);
+}
+
+/** Whether the key that encrypted a variable was removed before the write was applied, so that nobody could read it. */
+export function lacksRootKey({ logVersion, rootKeys }: State, { Sealed }: Pick<Variable, "Sealed">): boolean {
+  return logVersion >= ROOT_KEY_CHECK_LOG_VERSION && Sealed !== undefined && rootKeys.get(Sealed.KeyID) === undefined;
 }
 
 /** What a variable that is encrypted has in the place of its items. */

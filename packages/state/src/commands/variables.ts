@@ -13,6 +13,7 @@ import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isNewer, mergeVersions, namedAt, nextVersion, replicatesTo } from "../variable-versions.ts";
 import { termPassed } from "./lease.ts";
+import { lacksRootKey } from "./root-keys.ts";
 
 /**
  * Writes or deletes a variable; with CheckIndex only the one that the writer saw. One that is locked is its holder's.
@@ -22,6 +23,7 @@ export function writeVariable(state: State, step: Step, command: WriteVariable):
   const given = command.Variable;
   if (given === undefined) return refuse(step, "invalid", "variable must be specified");
   if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);
+  if (lacksRootKey(state, given)) return noRootKey(step);
   const before = state.variables.get(given.Namespace, given.Path);
   const named = given.Regions.length > 0 ? given.Regions : (before?.Regions ?? []);
   const Regions = command.Delete ? [] : named;
@@ -53,6 +55,7 @@ export function mergeVariable(state: State, step: Step, command: MergeVariable):
     if (replicatesTo(Version, Region)) {
       if (given === undefined) return refuse(step, "invalid", "variable must be specified");
       if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);
+      if (lacksRootKey(state, given)) return noRootKey(step);
       state.putVariable(step, written({ ...given, Regions: Version.Regions }, before, step));
     } else if (before !== undefined && Version.Regions.includes(Region)) {
       // This region wrote that version itself, and has since been restored to an earlier one.
@@ -84,6 +87,7 @@ export function lockVariable(state: State, step: Step, command: LockVariable): O
   const given = command.Variable;
   if (given?.Lock === undefined) return refuse(step, "invalid", "missing lock information");
   if (state.namespaces.get(given.Namespace) === undefined) return noNamespace(step, given);
+  if (lacksRootKey(state, given)) return noRootKey(step);
   const before = state.variables.get(given.Namespace, given.Path);
   if (command.CheckIndex && (before?.ModifyIndex ?? 0) !== command.ModifyIndex) return done(step, { Conflict: true });
   if (command.Operation === "acquire") return acquire(state, step, given, given.Lock, before);
@@ -145,6 +149,10 @@ function written(given: Variable, before: Variable | undefined, step: Step): Var
   const created = { CreateIndex: before?.CreateIndex ?? step.index, CreateTime: before?.CreateTime ?? step.time };
   const lock = { Lock: before?.Lock, LockDelayUntil: before?.LockDelayUntil ?? 0 };
   return { ...given, ...created, ...lock, ModifyIndex: step.index, ModifyTime: step.time };
+}
+
+function noRootKey(step: Step): Outcome {
+  return refuse(step, "refused", "the root key was removed while the variable was being written; write it again");
 }
 
 function noNamespace(step: Step, { Namespace }: Variable): Outcome {
