@@ -8,7 +8,7 @@ import {
   type ToReplicaProcess,
 } from "@steppe/federation";
 import { type Logger, SteppeError } from "@steppe/model";
-import { createChannels } from "@steppe/regions";
+import { createChannels, withRestOfWait } from "@steppe/regions";
 import { createClock, createRandom } from "@steppe/runtime";
 import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { createReader } from "@steppe/server";
@@ -91,9 +91,13 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
 async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
   await restored.promise;
   const readReplica = readReplicas.get(asked.region);
-  if (readReplica?.serving === undefined || readReplica.ageMs > asked.ageMaxMs) return undefined;
-  const reader = createReader(readReplica.serving.replica, clock, () => random.fraction());
-  return await serveFromReplica(reader, asked, signal);
+  if (readReplica === undefined || readReplica.ageMs > asked.ageMaxMs) return undefined;
+  const beganMs = clock.monotonicMs();
+  return await readReplica.serve(signal, (replica, held) => {
+    const reader = createReader(replica, clock, () => random.fraction());
+    const request = withRestOfWait(asked.request, clock.monotonicMs() - beganMs);
+    return serveFromReplica(reader, { ...asked, request }, held);
+  });
 }
 
 function send(message: FromReplicaProcess): void {

@@ -13,6 +13,12 @@ export interface LogIdentity {
   readonly base: number;
 }
 
+/**
+ * Indexes that a new log skips where the end of the old one is not known: a restore does not stop writes at once, and an
+ * operator may rebuild without the server that has the newest entries.
+ */
+export const INDEX_GAP = 100_000;
+
 export function sameLog(a: LogIdentity, b: LogIdentity): boolean {
   return a.epoch === b.epoch && a.id === b.id && a.base === b.base;
 }

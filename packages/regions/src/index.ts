@@ -1,4 +1,5 @@
 export { joinAddress, splitAddress, withPort } from "./address.ts";
+export { withRestOfWait } from "./blocking.ts";
 export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";
 export type { ChannelState, ServerChannel } from "./channel.ts";
 export { type Channels, createChannels } from "./channels.ts";

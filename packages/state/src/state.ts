@@ -107,12 +107,11 @@ export class State {
   }
 
   /**
-   * Goes on at a later index than that of the last entry: what was told of any table in between is no
-   * longer so. For a state that takes the place of another, before anything is applied to it.
+   * Makes this state the successor of another, at an index that is not below that of its last entry. Any table may
+   * differ from what clients saw before that index. To be called before anything is applied.
    */
   goOnAt(index: number): void {
     distrustSingletons(this);
-    if (index === this.index) return;
     this.index = index;
     for (const table of TABLES) this.indexes.delete(table, index);
   }

@@ -22,7 +22,7 @@ import type {
   VariableVersion,
   Vote,
 } from "@steppe/proto";
-import type { JobKey, TableName } from "./changes.ts";
+import type { JobKey } from "./changes.ts";
 import type { AclTable } from "./tables/acl.ts";
 import type { AllocationState, Ask } from "./tables/allocations.ts";
 import type { DeploymentEntry, JobDeployments } from "./tables/deployments.ts";
@@ -31,6 +31,7 @@ import type { HoldingsView } from "./tables/holdings-overlay.ts";
 import type { NameCounts } from "./tables/name-counts.ts";
 import type { DynamicRange, NodeNetworks } from "./tables/node-networks.ts";
 import type { ServiceKey } from "./tables/services.ts";
+import type { TableIndexes } from "./tables/table-indexes.ts";
 
 /**
  * What the scheduler, the services and the leader's duties see of the state: everything, and no way
@@ -46,7 +47,7 @@ export interface StateView {
   readonly lease: Readonly<Lease> | undefined;
   readonly schedulerConfiguration: Readonly<SchedulerConfiguration>;
   readonly autopilotConfiguration: Readonly<AutopilotConfiguration>;
-  readonly indexes: { changedAt(table: TableName): number; deletedAt(table: TableName): number };
+  readonly indexes: Pick<TableIndexes, "changedAt" | "deletedAt" | "replacedAt">;
   readonly jobs: {
     readonly byKey: ReadonlyMap<JobKey, JobView>;
     readonly system: ReadonlySet<JobView>;

@@ -35,6 +35,7 @@ import {
 } from "@steppe/server";
 import type { apply } from "@steppe/state";
 import { type AgentConfig, formatEndpoint } from "../config/index.ts";
+import { HeldCalls } from "./held-calls.ts";
 import { createServed } from "./served.ts";
 
 /** How long running requests may take to finish when the server leaves. */
@@ -84,6 +85,7 @@ export interface Server {
   readonly inspector: RegionInspector;
   readonly directory: Directory;
   readonly exchange: MemberGossip;
+  /** For callers in this process. Their blocking queries and streams end when the server closes. */
   readonly api: Api;
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
@@ -158,13 +160,14 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   );
 
   const { directory, gossip, self } = membership;
+  const held = new HeldCalls();
   return {
     opened,
     membership,
     inspector,
     directory,
     exchange: gossip,
-    api,
+    api: held.over(api),
     leadership,
     duties,
     workers,
@@ -173,6 +176,7 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     rpcAddress: formatEndpoint({ host: self.Address, port: self.GrpcPort }),
     handOver: () => leadership.stop(),
     async close() {
+      held.close();
       await Promise.all([leadership.stop(), workers.stop(), leader.snapshotService.close()]);
       await gossip.leave();
       await grpc.close(CLOSE_GRACE_MS);

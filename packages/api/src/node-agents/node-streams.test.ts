@@ -6,7 +6,7 @@ import { NodeStream } from "./node-streams.ts";
 
 /** A stream that has sent its first message, and is told of an allocation of a job with so many groups. */
 async function world(groups: number) {
-  const view = { index: 7 };
+  const view = { index: 7, indexes: { replacedAt: 0 } };
   const stream = new NodeStream(view as StateView);
   const messages = stream.messages([], new AbortController().signal);
   await messages.next();
@@ -35,7 +35,7 @@ test("a job of many groups, is sent after others had a turn, as of the entry tha
 });
 
 test("after many jobs, a full message lets the agent forget them, and a job is sent again when it is needed", async () => {
-  const stream = new NodeStream({ index: 7 } as StateView);
+  const stream = new NodeStream({ index: 7, indexes: { replacedAt: 0 } } as StateView);
   const messages = stream.messages([], new AbortController().signal);
   await messages.next();
   const allocations = Array.from({ length: 300 }, (_, n) => ({ ID: `${n}`, Job: Job.create() }) as AllocationView);
@@ -47,7 +47,7 @@ test("after many jobs, a full message lets the agent forget them, and a job is s
 });
 
 test("a few large jobs bring a full message too, even if the stream never runs empty", async () => {
-  const stream = new NodeStream({ index: 7 } as StateView);
+  const stream = new NodeStream({ index: 7, indexes: { replacedAt: 0 } } as StateView);
   const messages = stream.messages([], new AbortController().signal);
   await messages.next();
   const Meta = { padding: "x".repeat(4 * 2 ** 20) };

@@ -153,7 +153,8 @@ function assigned(view: StateView, allocation: AllocationView): AssignedAllocati
     Name: allocation.Name,
     DesiredStatus: isUnfenced ? "stop" : allocation.DesiredStatus,
     ClientStatus: allocation.ClientStatus,
-    AllocModifyIndex: allocation.AllocModifyIndex,
+    // An agent ignores a lower index than it has seen, and so would keep an update that a restore has discarded.
+    AllocModifyIndex: Math.max(allocation.AllocModifyIndex, view.indexes.replacedAt),
     EvalID: allocation.EvalID,
     PreviousAllocation: allocation.PreviousAllocation,
     NameIndex: allocation.NameIndex,

@@ -7,7 +7,8 @@ const RETRY_MS = 1_000;
 
 /**
  * The streams of all regions as one. Each region's batches come in the order of its log; between regions there is none.
- * One that cannot be reached is reported once, and goes on where it stopped when it is back.
+ * One that cannot be reached is reported once, and goes on where it stopped when it is back. One that no longer has that
+ * index, as after a restore, is reported too, and goes on with the events that it has.
  */
 export async function* eventsOfAllRegions(
   regions: RegionsAsked,
@@ -67,6 +68,7 @@ async function* ofRegion(
   const missing = (Missing: string) => ({ ...EventBatch.create(), Region: region, Missing });
   const Query = QueryOptions.create({ ...request.Query, Region: region });
   let index = own(request.Indexes, region) ?? 0;
+  let expired = 0;
   let reported = "";
   while (known().includes(region)) {
     try {
@@ -82,7 +84,8 @@ async function* ofRegion(
           if (reported !== "") yield missing("events from while the region was unreachable may be missing");
         }
         reported = "";
-        yield { ...batch, Region: region };
+        // Another server of the region may have older events than the one that refused the index.
+        if (batch.Index === 0 || batch.Index >= expired) yield { ...batch, Region: region };
       }
     } catch (error) {
       call.signal.throwIfAborted();
@@ -90,6 +93,7 @@ async function* ofRegion(
       // The reason may change: a region that is back may no longer have the index, or reject the caller.
       if (error.message !== reported) yield missing(error.message);
       reported = error.message;
+      if (error.code === "invalid") [expired, index] = [Math.max(expired, index), 0];
     }
     await clock.after(RETRY_MS, call.signal);
   }

@@ -2,6 +2,7 @@
 //
 // 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
 // 2. When the region no longer has the entries that follow it, it is rebuilt. The old state serves reads until then.
+//    Its blocking queries then move to the new state.
 import { createLocalBus, orAborted } from "@steppe/log";
 import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
@@ -42,6 +43,8 @@ interface Serving {
 export class ReadReplica {
   readonly #deps: ReadReplicaDeps;
   #serving: Serving | undefined;
+  /** Of the reads that run on `#serving`. */
+  readonly #reads: Set<AbortController> = new Set();
 
   constructor(deps: ReadReplicaDeps) {
     this.#deps = deps;
@@ -55,6 +58,25 @@ export class ReadReplica {
   /** An upper bound on its age; infinite until it is built. */
   get ageMs(): number {
     return this.#serving?.log.silenceMs() ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Runs `read`, and runs it again if the replica is replaced meanwhile. Undefined until the replica is built. */
+  async serve<T>(
+    signal: AbortSignal,
+    read: (replica: Replica, signal: AbortSignal) => Promise<T>,
+  ): Promise<T | undefined> {
+    while (this.#serving !== undefined) {
+      const replaced = new AbortController();
+      this.#reads.add(replaced);
+      try {
+        return await read(this.#serving.replica, AbortSignal.any([signal, replaced.signal]));
+      } catch (error) {
+        if (!replaced.signal.aborted) throw error;
+      } finally {
+        this.#reads.delete(replaced);
+      }
+    }
+    return undefined;
   }
 
   /** Builds the replica without the region. To be called before `run`, which builds another if this fails. */
@@ -76,6 +98,7 @@ export class ReadReplica {
         const next = restored ?? (await this.#open());
         if (next !== this.#serving) await this.#serving?.replica.close();
         this.#serving = next;
+        for (const read of this.#reads) read.abort();
         logged = "";
         logger.info({ region, index: next.replica.view.index }, "read replica ready");
         const why = await orAborted(next.ended, signal);

@@ -26,6 +26,8 @@ export interface FoundLog {
   readonly last: number;
   /** It takes no more records: another has followed it, or is about to. */
   readonly sealed: boolean;
+  /** How many indexes an operator's rebuild left out between the entries that it kept and the base. */
+  readonly skipped?: number | undefined;
 }
 
 /**
@@ -37,7 +39,7 @@ export interface RegionLogs {
   /** The record at an index; undefined when the log does not have it. */
   markAt(log: LogIdentity, index: number): Promise<RecordMark | undefined>;
   /** Makes a log. False when one of its epoch is there already, from somebody else. */
-  create(identity: LogIdentity): Promise<boolean>;
+  create(identity: LogIdentity, skipped?: number): Promise<boolean>;
   /** From now on it takes no records. */
   seal(log: LogIdentity): Promise<void>;
   /** Where the snapshots of a log are. */
@@ -88,9 +90,9 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
       return message === null ? undefined : markOf({ index, payload: message.data });
     },
 
-    async create(identity) {
+    async create(identity, skipped) {
       try {
-        await addStream(manager, streamConfig(names, identity, replicas));
+        await addStream(manager, streamConfig(names, identity, replicas, skipped));
         return true;
       } catch (error) {
         const code = (error as { code?: number }).code;
@@ -147,13 +149,13 @@ export function logStreams(streams: readonly string[], names: RegionNames): stri
     .sort((a, b) => epochOf(a) - epochOf(b));
 }
 
-export function streamConfig(names: RegionNames, identity: LogIdentity, replicas: number) {
+export function streamConfig(names: RegionNames, identity: LogIdentity, replicas: number, skipped = 0) {
   const { stream, logSubject } = logNames(names, identity);
   const { base, epoch, id } = identity;
   return {
     name: stream,
     subjects: [logSubject],
-    description: JSON.stringify(epoch === 0 ? { base } : { base, epoch, id }),
+    description: JSON.stringify(epoch === 0 ? { base } : { base, epoch, id, skipped: skipped || undefined }),
     retention: RetentionPolicy.Limits,
     storage: StorageType.File,
     discard: DiscardPolicy.New,
@@ -184,7 +186,8 @@ export async function addStream(manager: JetStreamManager, config: ReturnType<ty
 
 function foundLog(stream: string, { description, firstSeq, lastSeq, sealed }: StreamState): FoundLog {
   const identity = identityOf(description, stream);
-  return { identity, first: identity.base + firstSeq, last: identity.base + lastSeq, sealed };
+  const { skipped } = JSON.parse(description) as Pick<FoundLog, "skipped">;
+  return { identity, first: identity.base + firstSeq, last: identity.base + lastSeq, sealed, skipped };
 }
 
 function isNoMessage(error: unknown): boolean {

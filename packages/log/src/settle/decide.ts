@@ -16,6 +16,8 @@ export interface LogSight {
   readonly identity: LogIdentity;
   readonly first: number;
   readonly last: number;
+  /** See `FoundLog.skipped`. */
+  readonly skipped?: number | undefined;
   /** Its record at the position's last index, when it has it. */
   readonly mark: RecordMark | undefined;
 }
@@ -34,9 +36,9 @@ export type Verdict =
 export function judge(own: Position, log: LogSight | undefined, who = "this server"): Verdict {
   if (own.identity === undefined) return log === undefined ? { kind: "new" } : { kind: "follow" };
   if (log === undefined) return lost("the region's log is missing");
-  const { identity } = log;
+  const { identity, skipped = 0 } = log;
   if (identity.epoch > own.identity.epoch) {
-    return { kind: "adopt", orphans: Math.max(0, own.last - identity.base) };
+    return { kind: "adopt", orphans: Math.max(0, own.last - (identity.base - skipped)) };
   }
   if (identity.epoch < own.identity.epoch) {
     return lost(`the log in NATS has epoch ${identity.epoch}, but ${who} followed epoch ${own.identity.epoch}`);

@@ -5,7 +5,7 @@ import { silentLogger } from "@steppe/model";
 import { createStepClock } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createLocalBus } from "../bus/local-bus.ts";
-import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
+import { INDEX_GAP, type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import type { Position, Report } from "./decide.ts";
 import { type Settled, type SettleNeeds, settle } from "./settle.ts";
@@ -31,9 +31,9 @@ class Logs implements RegionLogs {
   };
   close = () => undefined;
 
-  create = async (identity: LogIdentity) => {
+  create = async (identity: LogIdentity, skipped?: number) => {
     if (this.found.some((log) => log.identity.epoch === identity.epoch)) return false;
-    this.found.push({ identity, first: identity.base + 1, last: identity.base, sealed: false });
+    this.found.push({ identity, first: identity.base + 1, last: identity.base, sealed: false, skipped });
     return true;
   };
 
@@ -108,7 +108,17 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     const c = server("c", held(85), { evidence, rebuildAsked: async () => true });
     await clock.advance(12_000);
     expect(c.settled?.rebuilt).toBe(true);
-    expect(logs.found.at(-1)?.identity.base).toBe(100);
+    expect(logs.found.at(-1)?.identity.base).toBe(100 + INDEX_GAP);
+  });
+
+  test("an operator decides without a server that was never heard, skips its indexes and counts its orphans", async () => {
+    const { clock, logs, server } = world(80);
+    server("c", held(85), { rebuildAsked: async () => true });
+    await clock.advance(12_000);
+    expect(logs.found.at(-1)?.identity.base).toBeGreaterThan(100);
+    const a = server("a", held(100));
+    await clock.advance(1000);
+    expect(a.settled?.verdict).toEqual({ kind: "adopt", orphans: 15 });
   });
 
   test("the log turns out to hold it, follows", async () => {

@@ -11,6 +11,7 @@
  *    base is no smaller than any index anybody held. Making it is one atomic step of NATS, and the
  *    name follows from the epoch, so of two that rebuild one wins, and the other follows it.
  * 4. The others wait for that log to be there. Short of a quorum, all wait for an operator.
+ *    Clients may have seen later indexes on the absent servers, so an operator's rebuild skips `INDEX_GAP` indexes.
  *    An operator's request also deletes a log that elects no leader, since that can be neither read nor sealed.
  * 5. A server that brings its embedded log to a region without a log waits for nobody: no other holds any of it.
  *
@@ -18,7 +19,7 @@
  */
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
-import { EMBEDDED_LOG, type LogIdentity } from "../identity.ts";
+import { EMBEDDED_LOG, INDEX_GAP, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
@@ -139,7 +140,7 @@ class Settlement {
       if (await this.#needs.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
     } else {
       logger.warn({ why, last: own.last, servers: others.length + 1, asked }, "rebuilding the region's log");
-      await this.#rebuild(found, [report, ...others, ...this.#known.values()]);
+      await this.#rebuild(found, [report, ...others, ...this.#known.values()], asked ? INDEX_GAP : 0);
     }
     return undefined;
   }
@@ -190,7 +191,7 @@ class Settlement {
   }
 
   /** `reports`: of all that were ever heard, so that no index is given out twice. */
-  async #rebuild(found: readonly FoundLog[], reports: readonly Report[]): Promise<void> {
+  async #rebuild(found: readonly FoundLog[], reports: readonly Report[], skipped = 0): Promise<void> {
     const { logs, random } = this.#needs;
     const held = reports.map(({ position }) => position);
     const identities = [...found.map(({ identity }) => identity), ...held.flatMap(({ identity }) => identity ?? [])];
@@ -198,12 +199,12 @@ class Settlement {
     const identity = {
       epoch: 1 + Math.max(...identities.map(({ epoch }) => epoch)),
       id: random.id().slice(0, 8),
-      base: Math.max(0, ...found.map(({ last }) => last), ...held.map(({ last }) => last), ...snapshots),
+      base: skipped + Math.max(0, ...found.map(({ last }) => last), ...held.map(({ last }) => last), ...snapshots),
     };
     // Sealed first: from here on nobody can be told that a write is in the old log.
     for (const log of found) if (!log.sealed) await logs.seal(log.identity);
     await this.#needs.saveState(identity);
-    if (await logs.create(identity)) {
+    if (await logs.create(identity, skipped)) {
       this.#rebuilt = true;
       this.#needs.logger.warn({ ...identity }, "rebuilt the region's log");
     }

@@ -1,6 +1,7 @@
 import {
   createLocalBus,
   type EmbeddedLog,
+  INDEX_GAP,
   type LogGapError,
   type LogIdentity,
   type OtherServers,
@@ -117,9 +118,6 @@ export async function openDisk(
   return { files, identity, folder, snapshots, store: undefined, compact, source };
 }
 
-/** What may be written between the look at the log's end and the moment when it takes no more. */
-export const RESTORE_GAP = 100_000;
-
 export async function* recordsOf(state: State): AsyncGenerator<Uint8Array> {
   yield* encodeSnapshot(state);
 }
@@ -185,7 +183,7 @@ async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Prom
       upload: ({ index, signal }) => log.saveSnapshotFile(index, disk.snapshots.pathOf(index), signal),
     },
     replace: async (state) => {
-      state.goOnAt(Math.max(await log.lastIndex(), state.index) + RESTORE_GAP);
+      state.goOnAt(Math.max(await log.lastIndex(), state.index) + INDEX_GAP);
       await log.restart(state.index, () => recordsOf(state));
       return state.index;
     },

@@ -1,4 +1,4 @@
-import { noQuorum } from "@steppe/log";
+import { noQuorum, orAborted } from "@steppe/log";
 import { type Call, type Clock, SteppeError, type Steps, within } from "@steppe/model";
 import { type QueryMeta, QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, type StateView, type TableName } from "@steppe/state";
@@ -64,13 +64,12 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
     async read(given, call, key, find) {
       const query = given ?? QueryOptions.create();
       if (!(query.AllowStale || isCurrent(replica, query.Consistent))) {
-        await catchUps.join(query.Consistent, call.timeoutMs);
+        await orAborted(catchUps.join(query.Consistent, call.timeoutMs), call.signal);
       }
       const { MinQueryIndex: minIndex, MaxQueryTime: maxTime } = query;
+      const look = () => notBefore(view.indexes.replacedAt, find(view));
       const found =
-        minIndex === 0
-          ? find(view)
-          : await blockingQuery(() => find(view), { minIndex, maxTime, key, call }, watches, clock, fraction);
+        minIndex === 0 ? look() : await blockingQuery(look, { minIndex, maxTime, key, call }, watches, clock, fraction);
       // Calls from other servers still arrive while a diverged one closes.
       if (replica.applier.failure instanceof DigestMismatchError) throw noQuorum(replica.applier.failure);
       if (found.index > replica.applier.durableIndex) await untilKept(replica, found.index, query, call, clock);
@@ -78,7 +77,7 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
     },
 
     async readLong(call, find) {
-      if (!isCurrent(replica, false)) await catchUps.join(false, call.timeoutMs);
+      if (!isCurrent(replica, false)) await orAborted(catchUps.join(false, call.timeoutMs), call.signal);
       const { index, value } = await replica.applier.hold(async () => {
         const { index } = view;
         return { index, value: await inSlices(find(view), clock) };
@@ -87,6 +86,12 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
       return value;
     },
   };
+}
+
+/** A restore or a log rebuild counts as a change of every object, although the objects keep their own indexes. */
+function notBefore<T>(replacedAt: number, found: Found<T>): Found<T> {
+  if (replacedAt === 0) return found;
+  return { ...found, changedAt: Math.max(found.changedAt, replacedAt), index: Math.max(found.index, replacedAt) };
 }
 
 /** Nobody to ask and nothing to wait for. */
@@ -102,7 +107,7 @@ interface CatchUp {
 
 /**
  * Reads that come in one turn of the event loop ask the log together, once all of them are there: what is asked
- * is asked after each of them came, and timers and signals are the question's and not each read's.
+ * is asked after each of them came, and the timer is the question's and not each read's.
  */
 class CatchUps {
   readonly #replica: ReadReplica;

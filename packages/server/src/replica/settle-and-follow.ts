@@ -2,6 +2,7 @@ import {
   answerOthers,
   Fence,
   heedReports,
+  INDEX_GAP,
   journaledLog,
   type LogIdentity,
   NO_OTHERS,
@@ -15,7 +16,7 @@ import type { State } from "@steppe/state";
 import type { Compact } from "../compaction/compactor.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
-import { RESTORE_GAP, type RegionConnection, type RegionNeeds, recordsOf, type UploadSnapshot } from "./open-region.ts";
+import { type RegionConnection, type RegionNeeds, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
 /** How a server with a disk of its own reaches its region's logs. */
@@ -121,7 +122,7 @@ export async function settleAndFollow(
 /** The snapshot first: until the last moment the region goes on, and a failure changes nothing. */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
-  state.goOnAt(Math.max(state.index, ...found.map(({ last }) => last)) + RESTORE_GAP);
+  state.goOnAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));
   const identity = { epoch, id: random.id().slice(0, 8), base: state.index };
   await logs.snapshots(identity).save(state.index, () => recordsOf(state));

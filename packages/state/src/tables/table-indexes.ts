@@ -5,6 +5,14 @@ export class TableIndexes {
   readonly last: Map<TableName, number> = new Map();
   readonly deleted: Map<TableName, number> = new Map();
 
+  /**
+   * The index of the last restore or log rebuild; 0 if there was none. Only `State.goOnAt` records a deletion from the
+   * settings, so the snapshots of all releases have this index.
+   */
+  get replacedAt(): number {
+    return this.deletedAt("operator");
+  }
+
   changedAt(table: TableName): number {
     return this.last.get(table) ?? 0;
   }
