@@ -1,5 +1,5 @@
 // Proves that a restore or a log rebuild reaches whoever follows the region. Catches: a query or stream that stays on the
-// discarded state, an earlier index that blocks, and a task that keeps a discarded secret or job version.
+// discarded state, an earlier index that blocks, and a node that keeps a discarded secret, job version or stop.
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
@@ -17,6 +17,8 @@ import { runSteppe } from "../kit/steppe.ts";
 const LIMIT_MS = 50_000;
 /** Longer than any test. */
 const WAIT = "wait=10m";
+/** Stopped after the snapshot. */
+const STOPPED_JOBS = { service: {}, batch: { type: "batch" }, system: { type: "system" }, collected: {} };
 
 async function ok(method: string, { http }: Part, path: string, body?: unknown): Promise<Answer<Json>> {
   return await eventually(`${method} ${path}`, LIMIT_MS, async () => {
@@ -46,6 +48,15 @@ async function expectOnNode(server: Part, node: Part, word: string): Promise<voi
     const file = await call("GET", `${node.http}/v1/client/fs/cat/${ID}?path=task/local/word`);
     expect(file.text).toBe(word);
     expect((await ok("GET", server, "service/web")).body).toMatchObject([{ Tags: [word] }]);
+  });
+}
+
+/** Resolves with the ID of the job's allocation of that client status. */
+async function expectAllocation(agent: Part, job: string, status: string): Promise<string> {
+  return await eventually(`${job} is ${status}`, LIMIT_MS, async () => {
+    const { body } = await ok("GET", agent, `allocations?filter=JobID==${job} and ClientStatus==${status}`);
+    expect(body).toHaveLength(1);
+    return body[0].ID;
   });
 }
 
@@ -152,7 +163,18 @@ test.each([
     const [first, node, far] = [cluster.part("us/server-1"), cluster.part("us/client-1"), cluster.part("eu/server-1")];
     await setWord(first, "kept");
     await expectOnNode(first, node, "kept");
+    const stopped = new Map<string, string>();
+    for (const [job, parts] of Object.entries(STOPPED_JOBS)) {
+      await ok("PUT", first, "jobs", { Job: mockTaskJob(job, parts) });
+      stopped.set(job, await expectAllocation(first, job, "running"));
+    }
     const restore = await save(first);
+    for (const job of stopped.keys()) await ok("DELETE", first, `job/${job}`);
+    for (const job of stopped.keys()) await expectAllocation(first, job, "complete");
+    await eventually("the node has collected an allocation", LIMIT_MS, async () => {
+      await call("GET", `${node.http}/v1/client/allocation/${stopped.get("collected")}/gc`);
+      expect((await call("GET", `${node.http}/v1/client/fs/ls/${stopped.get("collected")}`)).status).not.toBe(200);
+    });
     await setWord(first, "discarded");
     await expectOnNode(first, node, "discarded");
     const before = (await ok("GET", first, "var/nomad/jobs/web")).index;
@@ -182,6 +204,10 @@ test.each([
     await mergedHere.ended;
     expect(wordOfJob((await ofReplica).body)).toBe("kept");
     await expectOnNode(first, node, "kept");
+    for (const [job, id] of stopped) {
+      await expectAllocation(first, job, "complete");
+      expect(await expectAllocation(first, job, "running")).not.toBe(id);
+    }
     const resumed = await call("GET", `${first.http}/v1/event/stream?index=${before + 1}`);
     expect([resumed.status, resumed.text]).toEqual([400, expect.stringContaining("no longer in the log")]);
     for (const agent of agents) await expectNewIndex(agent, before, "kept");

@@ -42,6 +42,7 @@ import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
 import { AllocationStore, type StoredAllocation } from "./runner/allocation-store.ts";
 import { hasBegun, isTerminal } from "./runner/client-status.ts";
+import { interruptedEnd } from "./runner/interrupted.ts";
 import { Removals } from "./runner/removals.ts";
 import type { ServeTask } from "./runner/task-api-step.ts";
 import { ServerPool } from "./server-pool.ts";
@@ -379,7 +380,9 @@ class Agent implements NodeAgent {
     });
     await this.#each(changes.start, (assigned) => {
       if (!this.#collected.has(assigned.ID)) this.#startRunner(assigned);
+      else if (message.Full && !this.#outbox.has(assigned.ID)) this.#endCollected(assigned);
     });
+    for (const id of changes.wantedAgain) this.#runners.get(id)?.wantedAgain();
     for (const id of changes.tell) {
       const runner = this.#runners.get(id);
       if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
@@ -393,6 +396,11 @@ class Agent implements NodeAgent {
       this.#startRunner(assigned);
       this.#stopRunner(assigned);
     } else this.#outbox.add(unseenEnd(assigned.ID));
+  }
+
+  /** A restore has discarded its end, so the servers would count it as running for ever. */
+  #endCollected(assigned: AssignedAllocation): void {
+    this.#outbox.add(interruptedEnd(assigned, this.#jobOf(assigned), this.#parts.clock.wallNs()));
   }
 
   /** A restored snapshot may list them again, so running tasks and all files stay. */
@@ -425,7 +433,8 @@ class Agent implements NodeAgent {
     const local = new Map<string, LocalAllocation>();
     for (const [id, runner] of this.#runners) {
       const { assigned, terminal, clientStatus, failingChecks } = runner;
-      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks });
+      const wasToldToStop = assigned.DesiredStatus !== "run";
+      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks, wasToldToStop });
     }
     return local;
   }

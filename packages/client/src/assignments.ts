@@ -11,6 +11,7 @@ export interface LocalAllocation {
   readonly terminal: boolean;
   readonly clientStatus: string;
   readonly failingChecks?: FailingChecks | undefined;
+  readonly wasToldToStop?: boolean;
 }
 
 export interface Changes {
@@ -23,6 +24,8 @@ export interface Changes {
   readonly unlisted: readonly string[];
   /** The servers no longer have them: stop, and remove the files. */
   readonly forget: readonly string[];
+  /** Told to stop, and a restore has discarded that: they end all the same, and have to be replaced. */
+  readonly wantedAgain: readonly string[];
   /** The servers' view is behind: tell again. */
   readonly tell: readonly string[];
 }
@@ -32,6 +35,7 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
   const update: AssignedAllocation[] = [];
   const stop: AssignedAllocation[] = [];
   const unseen: AssignedAllocation[] = [];
+  const wantedAgain: string[] = [];
   const tell: string[] = [];
   for (const assigned of message.Allocations) {
     const here = local.get(assigned.ID);
@@ -45,11 +49,12 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     const checksDiffer =
       run && !here.terminal && !sameMessage("FailingChecks", here.failingChecks, assigned.FailingChecks);
     if ((isAsked && here.clientStatus !== assigned.ClientStatus) || checksDiffer) tell.push(here.id);
+    if (run && here.wasToldToStop && assigned.AllocModifyIndex > here.index) wantedAgain.push(here.id);
     if (here.terminal || assigned.AllocModifyIndex < here.index) continue;
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);
   }
-  return { start, update, stop, unseen, tell, ...missingFrom(message, local) };
+  return { start, update, stop, unseen, wantedAgain, tell, ...missingFrom(message, local) };
 }
 
 /** Has no task states, so a batch allocation does not count as having done its work. */

@@ -41,6 +41,7 @@ import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts"
 import { type ClientStatus, clientStatus, type StatusAndReason } from "./client-status.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
 import { HealthJudge } from "./health-judge.ts";
+import { asStoppedByNode } from "./interrupted.ts";
 import { killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { awaitRemoteEnd } from "./previous-allocation.ts";
 import type { Remains } from "./removals.ts";
@@ -89,6 +90,7 @@ export class AllocRunner {
   /** Before its tasks begin: for the allocation that it replaces to end, and then for that one's disk. */
   waitsFor: "previous" | "disk" | undefined;
   #stopping = false;
+  #isWantedAgain = false;
   /** The end of one task is taking the others along. */
   #isWindingDown = false;
   #detached = false;
@@ -304,6 +306,11 @@ export class AllocRunner {
     if (!this.terminal) this.#settle();
   }
 
+  /** The servers have forgotten that they stopped it. Its reports make them replace it. */
+  wantedAgain(): void {
+    this.#isWantedAgain = true;
+  }
+
   /** When it is stopped, it waits for no shutdown delay. */
   hurry(): void {
     this.#assigned = { ...this.#assigned, NoShutdownDelay: true };
@@ -426,7 +433,8 @@ export class AllocRunner {
     const fields = { ID: this.id, ClientStatus: status, ClientDescription, DeploymentID };
     const update = AllocationUpdate.create({ ...fields, FailingChecks: this.failingChecks });
     update.Services = this.#services.resolved;
-    for (const [name, task] of this.#tasks) setOwn(update.TaskStates, name, task.state);
+    for (const [name, task] of this.#tasks)
+      setOwn(update.TaskStates, name, this.#isWantedAgain ? asStoppedByNode(task.state) : task.state);
     if (this.#health.verdict !== undefined) update.DeploymentStatus = this.#health.verdict;
     if (this.#network.status !== undefined) update.NetworkStatus = AllocNetworkStatus.create(this.#network.status);
     return update;

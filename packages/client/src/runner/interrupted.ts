@@ -1,0 +1,23 @@
+// Reports of an allocation whose stop a restore has discarded. The servers take a plain `complete` to mean that the tasks
+// ended by themselves, and replace only an allocation that its node stopped.
+import { STOPPED_BY_NODE } from "@steppe/model";
+import { AllocationUpdate, type AssignedAllocation, type Job, type TaskState } from "@steppe/proto";
+import * as happen from "../task/events.ts";
+
+export function asStoppedByNode(state: TaskState): TaskState {
+  const Events = state.Events.map((it) => (it.Type === "Killing" ? { ...it, KillReason: STOPPED_BY_NODE } : it));
+  return { ...state, Events };
+}
+
+/** For an allocation whose task states the node has collected. */
+export function interruptedEnd({ ID, TaskGroup }: AssignedAllocation, job: Job, nowNs: number): AllocationUpdate {
+  const { Tasks = [] } = job.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
+  const Events = [happen.killedBecause(STOPPED_BY_NODE)(nowNs), happen.killed(nowNs)];
+  const TaskStates = Object.fromEntries(Tasks.map(({ Name }) => [Name, { State: "dead", FinishedAt: nowNs, Events }]));
+  return AllocationUpdate.create({
+    ID,
+    ClientStatus: "complete",
+    ClientDescription: "No tasks are running",
+    TaskStates,
+  });
+}
