@@ -8,6 +8,7 @@ import { drawUpgrades } from "./faults/upgrades.ts";
 import { seededRandom } from "./kernel/random.ts";
 import type { Scenario as SingletonScenario } from "./singleton/plan.ts";
 import { playSingleton } from "./singleton/play.ts";
+import { tearDown } from "./teardown.ts";
 import { Workload } from "./workload/workload.ts";
 import { startFollowers } from "./world/follower.ts";
 import { type Parts, REAL_PARTS } from "./world/parts.ts";
@@ -101,6 +102,7 @@ export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: R
   process.on("unhandledRejection", unhandled);
   world.start();
   const played = await play(world, faults, plan);
+  if (world.failures.length === 0) await tearDown(world);
   for (const { life } of world.machines) life?.end();
   process.off("unhandledRejection", unhandled);
   return {

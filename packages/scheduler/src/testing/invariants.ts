@@ -81,7 +81,7 @@ function doubledNames(view: StateView, { job, allocations }: JobView): string[] 
     if (!allocation.holdsName) continue;
     const isCanary = canaries.has(allocation.ID) || allocation.DeploymentStatus?.Canary === true;
     const own = isCanary ? `canary ${allocation.Name} of ${allocation.DeploymentID}` : allocation.Name;
-    const name = job.Type === "system" ? `${allocation.Name} on ${allocation.NodeID}` : own;
+    const name = job.Type === "system" || job.Type === "sysbatch" ? `${allocation.Name} on ${allocation.NodeID}` : own;
     if (seen.has(name)) found.push(`${name} is there twice`);
     seen.add(name);
   }

@@ -75,6 +75,24 @@ export const loseWakeUp: Apply = (state, index, entry) => {
   return applied;
 };
 
+/** An allocation that was told to stop stays as it is when its node goes down, as before log version 13. */
+export const keepAbandoned: Apply = (state, index, entry) => {
+  const { logVersion } = state;
+  const isOfNodes = entry.Commands.every(({ Kind }) => Kind?.$case === "UpdateNodeStatus");
+  if (!isOfNodes) return apply(state, index, entry);
+  state.logVersion = Math.min(logVersion, 12);
+  const applied = apply(state, index, entry);
+  state.logVersion = logVersion;
+  return applied;
+};
+
+/** An index of the services keeps the names of those that are gone. */
+export const keepServiceNames: Apply = (state, index, entry) => {
+  const applied = apply(state, index, entry);
+  for (const key of applied.changes.services) state.services.checkedAt.set(key, index);
+  return applied;
+};
+
 /** An evaluation ends and its plan's placements are left out. */
 export const losePlacements: Apply = withCommands((_, command, index) => {
   if (command.Kind?.$case === "ApplyPlan" && index % 4 === 0) command.Kind.value.Placements = [];

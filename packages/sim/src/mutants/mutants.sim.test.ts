@@ -7,7 +7,7 @@ import { earlyElections, lateAnswers, MUTANTS, type Mutant } from "./mutants.ts"
 const SEEDS_MAX = 40;
 const SLOW = { tags: ["slow"], timeout: 1_200_000 };
 
-/** One for each promise in docs/architecture.md that has a mutant, and for the lease, failover and singletons. */
+/** One for each promise in docs/architecture.md that has a mutant, and for the lease, garbage collection, failover and singletons. */
 const IN_THE_GATE = [
   "a write is acknowledged before it is appended",
   "a replica applies other bytes than the log's",
@@ -16,6 +16,7 @@ const IN_THE_GATE = [
   "a leader is trusted without read leases",
   "a wake-up of blocking queries is lost",
   "fencing is ignored",
+  "a stopped allocation outlives its node",
   "failover needs no majority",
   "no region waits for a singleton's lease",
   "a minority grants a lease",

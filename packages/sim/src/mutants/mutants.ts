@@ -13,6 +13,8 @@ import {
   forgetBlocked,
   forgetTick,
   ignoreFencing,
+  keepAbandoned,
+  keepServiceNames,
   losePlacements,
   loseWakeUp,
   skipDeduplication,
@@ -35,7 +37,7 @@ import {
   showRunningAsHealthy,
   takeRegionalForSubmitted,
 } from "./regions.ts";
-import { acknowledgeEarly, loseAssignments, serveStale } from "./services.ts";
+import { acknowledgeEarly, hideUnstarted, loseAssignments, serveStale } from "./services.ts";
 import { countFromResponse, countUnconfirmed, grantByMinority, ignoreDeadline, waitForNothing } from "./singleton.ts";
 
 export interface Mutant {
@@ -195,6 +197,9 @@ export const MUTANTS: readonly Mutant[] = [
   mutant("a replica applies other bytes than the log's", ["digest", "fatal"], { log: blankRecords }),
   mutant("a plan's placements are lost", ["settled"], { apply: losePlacements }),
   mutant("changes are left out of the streams to nodes", ["settled"], { serve: loseAssignments }),
+  mutant("an allocation that was stopped before it started is not reported", ["ends"], { serve: hideUnstarted }, from(2)),
+  mutant("a stopped allocation outlives its node", ["ends"], { apply: keepAbandoned }, from(7)),
+  mutant("an index keeps what was collected", ["empty"], { apply: keepServiceNames }),
   mutant(
     "a write is acknowledged before the journal is durable",
     ["exactly once", "linearizable", "index"],

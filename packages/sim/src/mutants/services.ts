@@ -51,3 +51,21 @@ export function loseAssignments(real: Implementations): Implementations {
     },
   };
 }
+
+/** Nodes hear nothing of an allocation that was stopped while it was pending, so they never report its end. */
+export function hideUnstarted(real: Implementations): Implementations {
+  const { nodeAgents } = real;
+  if (nodeAgents === undefined) return real;
+  return {
+    ...real,
+    nodeAgents: {
+      ...nodeAgents,
+      async *watchAllocations(request, call) {
+        for await (const message of nodeAgents.watchAllocations(request, call)) {
+          const shown = message.Allocations.filter((it) => it.DesiredStatus === "run" || it.ClientStatus !== "pending");
+          yield { ...message, Allocations: shown };
+        }
+      },
+    },
+  };
+}

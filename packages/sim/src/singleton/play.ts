@@ -69,6 +69,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped)
     expect("missed launch", unaccounted(world, viewer.missed));
+  viewer.close();
   return { operations: runs.length, copiesBehindAtMs: [] };
 }
 

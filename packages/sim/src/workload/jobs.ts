@@ -48,6 +48,25 @@ export function periodicJob(region: string, id: string, mark: string): Job {
   });
 }
 
+/** One job of each type, with what hangs on a job: a deployment, services, ports and evaluations that wait. */
+export function lastJobs(region: string, random: SeededRandom): Job[] {
+  return ["service", "batch", "system", "sysbatch"].map((Type) => {
+    const ID = `last-${Type}`;
+    const isLong = Type === "service" || Type === "system";
+    const group = {
+      Name: "last",
+      // Some have no room, or take that of others.
+      Count: Type.startsWith("sys") ? 1 : 1 + random.below(6),
+      Networks: [{ Mode: "host", DynamicPorts: [{ Label: "http" }] }],
+      Services: [{ Name: ID, PortLabel: "http", Provider: "nomad" }],
+      ...(isLong && random.chance(0.5) && { Disconnect: { LostAfter: 3600e9, Replace: random.chance(0.5) } }),
+      Tasks: [{ ...TASK, Config: { command: "/bin/sleep", ...(!isLong && { run_for: "2s" }) } }],
+    };
+    const Priority = Type === "system" ? 90 : 50;
+    return Job.create({ Region: region, ID, Name: ID, Datacenters: ["dc1"], Type, Priority, TaskGroups: [group] });
+  });
+}
+
 function batch(count: number, seconds: number): DeepPartial<Job> {
   return {
     Type: "batch",

@@ -14,16 +14,22 @@ export class Viewer {
   /** Of all responses: a region keeps only the newest. */
   readonly missed: MissedLaunch[] = [];
   readonly #world: World;
+  #isClosed = false;
 
   constructor(world: World, fromMs: number) {
     this.#world = world;
     const random = world.random.child("viewer");
     const clients = world.regions.map((region) => [region, new Client(world, `${region.name}-viewer`)] as const);
     const tick = () => {
+      if (this.#isClosed) return;
       void this.#look(...random.pick(clients));
       world.kernel.after(EVERY_MS, "viewer", tick);
     };
     world.kernel.at(fromMs, "viewer", tick);
+  }
+
+  close(): void {
+    this.#isClosed = true;
   }
 
   async #look(region: Region, client: Client): Promise<void> {
