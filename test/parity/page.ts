@@ -52,6 +52,9 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
   the job again. To move them instead, run \`steppe alloc stop\` before the deadline.
 - \`stop_on_client_after = "0s"\` in a \`disconnect\` block means never, as if it were not set: a node that is cut off keeps the
   allocation running. To stop it as soon as a heartbeat is overdue, set a short time such as \`"1s"\`. Nomad may treat 0 differently.
+- An allocation that was told to stop becomes \`lost\` when its node goes down, and keeps the description of its stop. This
+  includes those of a stopped system job, which Nomad leaves \`running\`.
+- A change of \`affinity\` or \`spread\` updates allocations in place, and applies to later placements.
 - The plan of a periodic or parameterized job shows the placements of a single launch.
 - System jobs are updated through deployments. \`canary\` is a percentage of the nodes, and \`stagger\` has no effect.
 - A service instance is listed as long as it runs, even if its checks fail, unless the lookup
