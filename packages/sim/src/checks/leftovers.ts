@@ -23,6 +23,7 @@ const NOT_OF_JOBS_OR_NODES = new Set([
   // One value for each slot, which a later node uses again.
   "nodes.cores",
   "nodes.ids",
+  "nodes.revisions",
 ]);
 
 /** What a region keeps for each ID of a multiregion job, so that no old registration or lease comes back. */

@@ -197,7 +197,12 @@ export const MUTANTS: readonly Mutant[] = [
   mutant("a replica applies other bytes than the log's", ["digest", "fatal"], { log: blankRecords }),
   mutant("a plan's placements are lost", ["settled"], { apply: losePlacements }),
   mutant("changes are left out of the streams to nodes", ["settled"], { serve: loseAssignments }),
-  mutant("an allocation that was stopped before it started is not reported", ["ends"], { serve: hideUnstarted }, from(2)),
+  mutant(
+    "an allocation that was stopped before it started is not reported",
+    ["ends"],
+    { serve: hideUnstarted },
+    from(2),
+  ),
   mutant("a stopped allocation outlives its node", ["ends"], { apply: keepAbandoned }, from(7)),
   mutant("an index keeps what was collected", ["empty"], { apply: keepServiceNames }),
   mutant(
