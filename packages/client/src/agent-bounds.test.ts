@@ -11,6 +11,8 @@ import { createAgent, type NodeAgent } from "./agent.ts";
 import type { Connect } from "./needs.ts";
 import { AllocationStore } from "./runner/allocation-store.ts";
 import { ServerPool } from "./server-pool.ts";
+import { templateFailed } from "./task/events.ts";
+import { Answers } from "./template/answers.ts";
 import { assignedTo, jobOf, silent } from "./testing/fixtures.ts";
 import { createRegionData } from "./testing/region-data.ts";
 import { createServerDouble, type ServerDouble } from "./testing/server-double.ts";
@@ -138,4 +140,18 @@ test("allocations.db gives the space of removed allocations back", () => {
   for (const id of ids) store.remove(id);
   store.close();
   expect(readdirSync(dir).reduce((sum, name) => sum + statSync(join(dir, name)).size, 0)).toBeLessThan(MIB);
+});
+
+test("the texts of a task event are cut", () => {
+  const { DisplayMessage, Message, Details } = templateFailed("x".repeat(MIB))(1);
+  expect([DisplayMessage.length, Message.length, Details.message?.length]).toEqual([4_096, 4_096, 4_096]);
+  expect(DisplayMessage).toMatch(/^Template failed: x+…$/);
+});
+
+test("a template that waits for an answer while its other queries change does not follow them all", () => {
+  const answers = new Answers({ changed: () => {}, clock, random: createRandom(), logger: silent });
+  const signals: AbortSignal[] = [];
+  const fetch = (_: number, signal: AbortSignal) => new Promise<never>(() => signals.push(signal));
+  for (let n = 0; n < 1_500; n++) answers.follow(new Map([[`${n}`, { name: `${n}`, fetch }]]), true);
+  expect(signals.filter(({ aborted }) => !aborted).length).toBeLessThanOrEqual(1_001);
 });

@@ -64,6 +64,8 @@ export class ServerPool {
   /** The servers as one of them tells them. Those of the configuration stay as a last resort. */
   learn(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#known = addresses;
+    const kept = [this.#current, ...this.#addresses()];
+    for (const address of this.#connections.keys()) if (!kept.includes(address)) this.#connections.delete(address);
     this.#heard.abort();
     this.#heard = new AbortController();
   }

@@ -174,9 +174,13 @@ export interface TaskUsed {
 export interface ExecProcess {
   /** Never rejects. */
   readonly exited: Promise<{ readonly exitCode: number }>;
-  /** Called with each piece of output, and with undefined at the end of each stream. */
-  output(listener: (stream: "stdout" | "stderr", data: Uint8Array | undefined) => void): void;
-  write(data: Uint8Array): void;
+  /**
+   * Called with each piece of output, and with undefined at the end of each stream. A promise that the listener returns
+   * holds the stream back until it resolves.
+   */
+  output(listener: (stream: "stdout" | "stderr", data: Uint8Array | undefined) => unknown): void;
+  /** `taken` is called when the data has left the agent's memory. */
+  write(data: Uint8Array, taken?: () => void): void;
   closeInput(): void;
   /** Of its terminal, in characters; without one nothing happens. */
   resize(rows: number, columns: number): void;

@@ -23,11 +23,16 @@ function followed(child: ChildProcessWithoutNullStreams): Omit<ExecProcess, "res
     exited,
     output(listener) {
       for (const name of ["stdout", "stderr"] as const) {
-        child[name].on("data", (data: Buffer) => listener(name, data));
+        child[name].on("data", (data: Buffer) => {
+          const room = listener(name, data);
+          if (!(room instanceof Promise)) return;
+          child[name].pause();
+          void room.then(() => child[name].resume());
+        });
         child[name].once("end", () => listener(name, undefined));
       }
     },
-    write: (data) => void child.stdin.write(data),
+    write: (data, taken) => void child.stdin.write(data, taken),
     closeInput: () => void child.stdin.end(),
     kill: () => killGroup(child),
   };

@@ -7,25 +7,51 @@ interface InputMessage {
   readonly tty_size?: { readonly height?: number; readonly width?: number };
 }
 
+/** Of output that the caller has not taken yet. Beyond it, the command waits. */
+const OUTPUT_BYTES_MAX = 2 ** 20;
+/** Of input that the command has not read yet. Nothing makes the caller wait, so beyond it the command is ended. */
+const INPUT_MIB_MAX = 256;
+
 export async function* execInTask(
   process: ExecProcess,
   { signal, input }: CallContext,
 ): AsyncGenerator<Uint8Array, void> {
   const queue: (Uint8Array | undefined)[] = [];
   let wake: () => void = () => undefined;
+  /** Queued since the queue was last empty. */
+  let bytes = 0;
+  let room: PromiseWithResolvers<void> | undefined;
+  let isStopped = false;
   const push = (message: object | undefined) => {
-    queue.push(message === undefined ? undefined : Buffer.from(JSON.stringify(message)));
+    const piece = message && Buffer.from(JSON.stringify(message));
+    queue.push(piece);
+    bytes += piece?.length ?? 0;
     wake();
+    if (bytes >= OUTPUT_BYTES_MAX) room ??= Promise.withResolvers();
+    return room?.promise;
   };
-  const stop = () => process.kill();
+  const makeRoom = () => {
+    room?.resolve();
+    [bytes, room] = [0, undefined];
+  };
+  const stop = () => {
+    isStopped = true;
+    process.kill();
+    makeRoom();
+  };
   signal.addEventListener("abort", stop);
-  process.output((stream, data) => push({ [stream]: data === undefined ? { close: true } : { data: base64(data) } }));
+  process.output((stream, data) => {
+    if (!isStopped) return push({ [stream]: data === undefined ? { close: true } : { data: base64(data) } });
+  });
   process.exited.then(({ exitCode }) => {
     push({ exited: true, result: { exit_code: exitCode } });
     push(undefined);
   });
   // Input that cannot be read is the caller's fault: the command ends, and they see that.
-  feed(process, input).catch(stop);
+  feed(process, input).catch((error: Error) => {
+    push({ stderr: { data: base64(Buffer.from(`${error.message}\n`)) } });
+    process.kill();
+  });
   // The command has begun: its input may come.
   yield new Uint8Array(0);
   try {
@@ -35,20 +61,26 @@ export async function* execInTask(
         if (next === undefined) return;
         yield next;
       }
+      makeRoom();
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
     }
   } finally {
     signal.removeEventListener("abort", stop);
-    process.kill();
+    stop();
   }
 }
 
 async function feed(process: ExecProcess, input: CallContext["input"]): Promise<void> {
+  let unread = 0;
   for await (const message of input.messages()) {
     const { stdin, tty_size: size } = JSON.parse(Buffer.from(message).toString("utf8")) as InputMessage;
-    if (stdin?.data !== undefined && stdin.data !== "") process.write(Buffer.from(stdin.data, "base64"));
+    const data = Buffer.from(stdin?.data ?? "", "base64");
+    unread += data.length;
+    if (unread > INPUT_MIB_MAX * 2 ** 20)
+      throw new Error(`the command has left more than ${INPUT_MIB_MAX} MiB of its input unread`);
+    if (data.length > 0) process.write(data, () => (unread -= data.length));
     if (stdin?.close === true) process.closeInput();
     if (size !== undefined) process.resize(size.height ?? 0, size.width ?? 0);
   }

@@ -15,7 +15,7 @@ class CallInput {
   #wake: () => void = () => undefined;
 
   push(data: Uint8Array): void {
-    this.#waiting.push(data);
+    if (!this.#closed) this.#waiting.push(data);
     this.#wake();
   }
 
@@ -26,15 +26,20 @@ class CallInput {
 
   /** Ends when the call does. */
   async *messages(): AsyncGenerator<Uint8Array, void> {
-    for (;;) {
-      const next = this.#waiting.shift();
-      if (next !== undefined) yield next;
-      else if (this.#closed) return;
-      else {
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
+    try {
+      for (;;) {
+        const next = this.#waiting.shift();
+        if (next !== undefined) yield next;
+        else if (this.#closed) return;
+        else {
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve;
+          });
+        }
       }
+    } finally {
+      // Nobody would take what still comes.
+      this.#closed = true;
     }
   }
 }

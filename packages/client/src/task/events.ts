@@ -7,10 +7,21 @@ import { WITHIN_POLICY } from "./restart.ts";
 /** Newest kept per task. */
 export const EVENTS_MAX = 10;
 
+/** Characters. An error may quote a whole template, or a program's output. */
+const TEXT_MAX = 4_096;
+
 export type Happening = (timeNs: number) => TaskEvent;
 
 function event(type: string, display: string, fields: Partial<TaskEvent> = {}): Happening {
-  return (timeNs) => TaskEvent.create({ Type: type, Time: timeNs, DisplayMessage: display, ...fields });
+  const texts = withTextsCut({ DisplayMessage: display, ...fields, Details: withTextsCut(fields.Details ?? {}) });
+  return (timeNs) => TaskEvent.create({ Type: type, Time: timeNs, ...texts });
+}
+
+function withTextsCut<T extends object>(fields: T): T {
+  // Copied, because a slice keeps the whole text alive.
+  const cut = (text: string) => Buffer.from(`${text.slice(0, TEXT_MAX - 1)}…`).toString();
+  const isLong = (value: unknown) => typeof value === "string" && value.length > TEXT_MAX;
+  return Object.fromEntries(Object.entries(fields).map(([name, it]) => [name, isLong(it) ? cut(it) : it])) as T;
 }
 
 export const received = event("Received", "Task received by client");

@@ -18,6 +18,9 @@ const RETRY = { baseMs: 250, maxMs: 60_000 };
 
 const REFUSALS_MAX = 12;
 
+/** Of the queries that the last rendering did not read. They pile up while one answer stays missing. */
+const OTHERS_MAX = 1_000;
+
 interface Followed {
   readonly query: Query;
   readonly closing: AbortController;
@@ -75,7 +78,7 @@ export class Answers {
   follow(queries: ReadonlyMap<string, Query>, keepsOthers: boolean): void {
     if (this.#closed) return;
     for (const [name, { closing }] of this.#followed) {
-      if (keepsOthers || queries.has(name)) continue;
+      if (queries.has(name) || (keepsOthers && this.#followed.size < queries.size + OTHERS_MAX)) continue;
       closing.abort();
       this.#followed.delete(name);
     }

@@ -41,3 +41,11 @@ test("instances that cannot be stored are kept in memory", () => {
   lastKnown.update("db", LIVE);
   expect(lastKnown.update("db", LOST)).toMatchObject([{ ID: "a" }]);
 });
+
+test("lookups that are no longer made go, the oldest first, once there are 16 MiB", () => {
+  const large = { ...LIVE, Registrations: LIVE.Registrations.map((it) => ({ ...it, Tags: ["x".repeat(2 ** 21)] })) };
+  const lastKnown = open();
+  for (const name of ["in-use", "a", "b", "in-use", "c"]) lastKnown.update(name, large);
+  const next = open();
+  expect(["a", "b", "c", "in-use"].map((name) => next.peek(name, LOST).length)).toEqual([0, 1, 1, 1]);
+});

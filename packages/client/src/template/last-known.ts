@@ -3,7 +3,7 @@
 // While a region is unreachable, its instances stay as this task knew them. The servers alone cannot promise that: one
 // that has restarted has no read replica of the region, and a read replica may lag behind what the region last answered.
 import { join } from "node:path";
-import type { Logger } from "@steppe/model";
+import { compareText, heapBytes, type Logger } from "@steppe/model";
 import type { ServiceRegistration, ServiceRegistrationsResponse } from "@steppe/proto";
 import type { TaskContext } from "../drivers/driver.ts";
 import { readIfThere, writeAtomic } from "../durable-files.ts";
@@ -20,6 +20,8 @@ interface Lookup {
 }
 
 const FORMAT = 1;
+/** A template may compute the names that it looks up, so lookups that are no longer made would pile up. */
+const BYTES_MAX = 16 * 2 ** 20;
 
 /** Stored in a file, so that a restart of the agent changes no rendering either. */
 export class LastKnown {
@@ -36,7 +38,16 @@ export class LastKnown {
   /** Takes the newest response to the lookup `name`, and returns what the task is to see. */
   update(name: string, response: ServiceRegistrationsResponse): readonly RegionInstance[] {
     const lookup = this.#merge(name, response);
-    this.#write([...this.#known().set(name, lookup)]);
+    const known = this.#known();
+    known.delete(name);
+    let bytes = heapBytes(known) + heapBytes(lookup);
+    for (const oldest of known) {
+      if (bytes <= BYTES_MAX) break;
+      bytes -= heapBytes(oldest);
+      known.delete(oldest[0]);
+    }
+    // By name, so that the file changes only when the instances do.
+    this.#write([...known.set(name, lookup)].sort(([a], [b]) => compareText(a, b)));
     return lookup.instances;
   }
 

@@ -48,7 +48,7 @@ export function execInContainer(
     output: (listener) => {
       tell = listener;
     },
-    write: (data) => withInput((socket) => socket.write(data)),
+    write: (data, taken) => withInput((socket) => socket.write(data, taken)),
     closeInput: () => withInput((socket) => socket.end()),
     resize: (rows, columns) => {
       if (!tty || !(rows > 0 && columns > 0)) return;
@@ -75,8 +75,8 @@ async function setSize(engine: Engine, id: string, rows: number, columns: number
 async function relay(socket: Duplex, tty: boolean, tell: Parameters<ExecProcess["output"]>[0]): Promise<void> {
   const frames = new FrameReader();
   for await (const piece of socket as AsyncIterable<Buffer>) {
-    if (tty) tell("stdout", piece);
-    else for (const { stream, data } of frames.read(piece)) tell(stream, data);
+    if (tty) await tell("stdout", piece);
+    else for (const { stream, data } of frames.read(piece)) await tell(stream, data);
   }
 }
 

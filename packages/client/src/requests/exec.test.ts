@@ -1,0 +1,73 @@
+import { tmpdir } from "node:os";
+import { expect, onTestFinished, test } from "vitest";
+import { execProcess } from "../drivers/exec-process.ts";
+import { contextOf } from "../testing/fixtures.ts";
+import { execInTask } from "./exec.ts";
+import type { CallContext } from "./request-server.ts";
+
+const MIB = 2 ** 20;
+
+interface Output {
+  readonly stdout?: { readonly data?: string };
+  readonly stderr?: { readonly data?: string };
+  readonly result?: { readonly exit_code: number };
+}
+
+function exec(script: string, messages: () => AsyncGenerator<Uint8Array, void> = async function* () {}) {
+  const context = contextOf(tmpdir(), { env: { PATH: process.env.PATH ?? "" } });
+  const command = execProcess(context, "/bin/sh", ["-c", script], false);
+  const caller = new AbortController();
+  onTestFinished(() => caller.abort());
+  const pieces = execInTask(command, { signal: caller.signal, input: { messages } as CallContext["input"] });
+  return { command, caller, pieces };
+}
+
+async function* outputOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Output> {
+  for await (const piece of pieces) if (piece.length > 0) yield JSON.parse(Buffer.from(piece).toString());
+}
+
+const bytesOf = (stream: Output["stdout"]) => Buffer.from(stream?.data ?? "", "base64");
+
+test("a caller that reads slowly holds the command back, and gets all of its output", async () => {
+  const { command, pieces } = exec(`head -c ${16 * MIB} /dev/zero`);
+  let [taken, given, aheadMax] = [0, 0, 0];
+  command.output((_, data) => {
+    given += data?.length ?? 0;
+  });
+  for await (const { stdout } of outputOf(pieces)) {
+    taken += bytesOf(stdout).length;
+    aheadMax = Math.max(aheadMax, given - taken);
+    for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+  }
+  expect(taken).toBe(16 * MIB);
+  expect(aheadMax).toBeLessThan(2 * MIB);
+}, 60_000);
+
+test("a caller that leaves while the command is held back: the command ends", async () => {
+  const { command, caller, pieces } = exec("cat /dev/zero");
+  const heldBack = Promise.withResolvers<void>();
+  const { output } = command;
+  command.output = (listener) =>
+    output((stream, data) => {
+      const room = listener(stream, data);
+      if (room !== undefined) heldBack.resolve();
+      return room;
+    });
+  await pieces.next();
+  await heldBack.promise;
+  caller.abort();
+  expect(await command.exited).toEqual({ exitCode: 128 });
+});
+
+test("a command that leaves more than 256 MiB of input unread is ended, and the caller is told why", {
+  tags: ["slow"],
+}, async () => {
+  const message = Buffer.from(JSON.stringify({ stdin: { data: Buffer.alloc(4 * MIB).toString("base64") } }));
+  const { pieces } = exec("sleep 600", async function* () {
+    for (let n = 0; n < 66; n++) yield message;
+  });
+  const output: Output[] = [];
+  for await (const it of outputOf(pieces)) output.push(it);
+  expect(output.map(({ stderr }) => bytesOf(stderr)).join("")).toContain("256 MiB");
+  expect(output.at(-1)?.result).toEqual({ exit_code: 128 });
+});
