@@ -9,12 +9,16 @@ interface InputMessage {
 
 /** Of output that the caller has not taken yet. Beyond it, the command waits. */
 const OUTPUT_BYTES_MAX = 2 ** 20;
-/** Of input that the command has not read yet. Nothing makes the caller wait, so beyond it the command is ended. */
+/** Of input that the command has not read yet. Beyond it the command is ended: agents of earlier releases do not wait for it. */
 const INPUT_MIB_MAX = 256;
+/** How much input is read between two acknowledgements. */
+const ACKNOWLEDGE_BYTES = 256 * 1024;
 
+/** `acknowledges`: the output also has messages `{"read":N}`, the bytes of input messages that the command has taken. */
 export async function* execInTask(
   process: ExecProcess,
   { signal, input }: CallContext,
+  acknowledges = false,
 ): AsyncGenerator<Uint8Array, void> {
   const queue: (Uint8Array | undefined)[] = [];
   let wake: () => void = () => undefined;
@@ -48,7 +52,7 @@ export async function* execInTask(
     push(undefined);
   });
   // Input that cannot be read is the caller's fault: the command ends, and they see that.
-  feed(process, input).catch((error: Error) => {
+  feed(process, input, (read) => acknowledges && push({ read })).catch((error: Error) => {
     push({ stderr: { data: base64(Buffer.from(`${error.message}\n`)) } });
     process.kill();
   });
@@ -72,15 +76,27 @@ export async function* execInTask(
   }
 }
 
-async function feed(process: ExecProcess, input: CallContext["input"]): Promise<void> {
-  let unread = 0;
+async function feed(
+  process: ExecProcess,
+  input: CallContext["input"],
+  acknowledge: (read: number) => void,
+): Promise<void> {
+  let [received, read, acknowledged] = [0, 0, 0];
+  const take = (bytes: number) => {
+    read += bytes;
+    if (read - acknowledged < ACKNOWLEDGE_BYTES) return;
+    acknowledged = read;
+    acknowledge(read);
+  };
+  acknowledge(0);
   for await (const message of input.messages()) {
     const { stdin, tty_size: size } = JSON.parse(Buffer.from(message).toString("utf8")) as InputMessage;
-    const data = Buffer.from(stdin?.data ?? "", "base64");
-    unread += data.length;
-    if (unread > INPUT_MIB_MAX * 2 ** 20)
+    const { length } = message;
+    received += length;
+    if (received - read > INPUT_MIB_MAX * 2 ** 20)
       throw new Error(`the command has left more than ${INPUT_MIB_MAX} MiB of its input unread`);
-    if (data.length > 0) process.write(data, () => (unread -= data.length));
+    if (stdin?.data) process.write(Buffer.from(stdin.data, "base64"), () => take(length));
+    else take(length);
     if (stdin?.close === true) process.closeInput();
     if (size !== undefined) process.resize(size.height ?? 0, size.width ?? 0);
   }

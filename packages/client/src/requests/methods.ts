@@ -61,11 +61,12 @@ const METHODS: Readonly<Record<string, Method>> = {
       textsOf(args, "command"),
       flagOf(args, "tty"),
     );
-    return execInTask(process, context);
+    return execInTask(process, context, flagOf(args, "acknowledge"));
   },
   "alloc.action": (access, args, context, id) => {
     const [task, action, job] = [textOf(args, "task"), textOf(args, "action"), textOf(args, "job")];
-    return execInTask(requestsOf(access, id).runAction(task, action, job, flagOf(args, "tty")).process, context);
+    const { process } = requestsOf(access, id).runAction(task, action, job, flagOf(args, "tty"));
+    return execInTask(process, context, flagOf(args, "acknowledge"));
   },
   "alloc.pause": (access, _args, _context, id) =>
     once(async () => {

@@ -4,9 +4,10 @@ import { randomUUID } from "node:crypto";
 import { parseBool, targetOf, textReply } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
-import type { RawData, WebSocket } from "ws";
+import type { WebSocket } from "ws";
 import type { RegionServices } from "../needs.ts";
 import type { Route, RouteRequest } from "../route.ts";
+import { TerminalInput } from "./terminal-input.ts";
 
 /** The API's close codes are these and an HTTP status. */
 const CLOSE_BASE = 4000;
@@ -38,10 +39,10 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
   socket.on("error", () => leaving.abort());
   const { signal } = leaving;
   const call: Call = { signal, timeoutMs: asking.timeoutMs };
-  const inbox = new Inbox(socket, signal);
+  const input = new TerminalInput(socket, asking.needs.clock, signal);
   try {
-    const token = parseBool(asking.params.ws_handshake ?? "") === true ? tokenOf(await inbox.next()) : "";
-    await pass(socket, inbox, asked, asking, token, call);
+    const token = parseBool(asking.params.ws_handshake ?? "") === true ? tokenOf(await input.handshake()) : "";
+    await pass(socket, input, asked, asking, token, call);
     socket.close(1000);
   } catch (error) {
     // A send fails as soon as the client has begun to close, which is before the signal aborts.
@@ -51,12 +52,14 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     // The protocol allows 123 bytes of reason.
     const reason = Buffer.from(error instanceof Error ? error.message : String(error)).subarray(0, 120);
     socket.close(CLOSE_BASE + status, reason);
+  } finally {
+    input.discard();
   }
 }
 
 async function pass(
   socket: WebSocket,
-  inbox: Inbox,
+  input: TerminalInput,
   asked: TerminalRequest,
   asking: RouteRequest,
   token: string,
@@ -68,55 +71,34 @@ async function pass(
   const { AllocID, Method, Arguments } = await asked(asking, Query, call);
   const CallID = randomUUID();
   const names = { CallID, NodeID: "", AllocID };
-  const request = { Query, ...names, Method, Arguments: JSON.stringify(Arguments), Local: false };
+  const request = {
+    Query,
+    ...names,
+    Method,
+    Arguments: JSON.stringify({ ...Arguments, acknowledge: true }),
+    Local: false,
+  };
   const frames = clientCalls.open(request, call)[Symbol.asyncIterator]();
   // The node says when it has begun: input that comes before would find nobody.
   const first = await frames.next();
-  passInput(inbox, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
+  passInput(input, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
     if (!call.signal.aborted) asking.needs.logger.warn({ err: error }, "failed to forward exec input");
     socket.terminate();
   });
   for (let next = first; next.done !== true; next = await frames.next()) {
-    if (next.value.Data.length > 0) await send(socket, next.value.Data);
+    const { Data } = next.value;
+    if (Data.length > 0 && !input.takeAcknowledgement(Data)) await send(socket, Data);
   }
 }
 
 /** In order: each piece waits for the one before it. Ends with the call. */
 async function passInput(
-  inbox: Inbox,
+  input: TerminalInput,
   names: Omit<ClientInputRequest, "Data">,
   clientCalls: RegionServices["clientCalls"],
   call: Call,
 ): Promise<void> {
-  for (;;) await clientCalls.input({ ...names, Data: await inbox.next() }, call);
-}
-
-/** What the client sent and nobody has taken yet. */
-class Inbox {
-  readonly #waiting: Uint8Array[] = [];
-  readonly #signal: AbortSignal;
-  #arrived: () => void = () => undefined;
-
-  constructor(socket: WebSocket, signal: AbortSignal) {
-    this.#signal = signal;
-    socket.on("message", (data: RawData) => {
-      this.#waiting.push(bytesOf(data));
-      this.#arrived();
-    });
-    signal.addEventListener("abort", () => this.#arrived());
-  }
-
-  /** Rejects when the connection ends. */
-  async next(): Promise<Uint8Array> {
-    for (;;) {
-      const next = this.#waiting.shift();
-      if (next !== undefined) return next;
-      this.#signal.throwIfAborted();
-      await new Promise<void>((resolve) => {
-        this.#arrived = resolve;
-      });
-    }
-  }
+  for (;;) await clientCalls.input({ ...names, Data: await input.next() }, call);
 }
 
 const STATUS: Readonly<Partial<Record<string, number>>> = { invalid: 400, "not-found": 404, "permission-denied": 403 };
@@ -136,11 +118,6 @@ export function readJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function bytesOf(data: RawData): Uint8Array {
-  if (Array.isArray(data)) return Buffer.concat(data);
-  return data instanceof ArrayBuffer ? new Uint8Array(data) : data;
 }
 
 function send(socket: WebSocket, data: Uint8Array): Promise<void> {

@@ -1,0 +1,101 @@
+// The input of a command in a task, from its websocket to the node agent. The client waits while the command does not
+// read, so that a large file can be piped into a slow command without filling an agent's memory.
+import { type Clock, timer } from "@steppe/model";
+import type { RawData, WebSocket } from "ws";
+
+/** Received from the client and not yet sent on. Beyond it, the socket is not read. */
+const WAITING_BYTES_MAX = 2 ** 20;
+/** Sent on, and not yet acknowledged by the node agent. */
+const WINDOW_BYTES = 4 * 2 ** 20;
+/** A socket that is not read shows that its client has gone only when it is written to. */
+const PING_MS = 2_000;
+const ACKNOWLEDGEMENT = /^\{"read":(\d+)\}$/;
+
+export class TerminalInput {
+  readonly #socket: WebSocket;
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  readonly #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  #sentBytes = 0;
+  /** Infinite until the first acknowledgement: node agents of earlier releases send none. */
+  #readBytes = Number.POSITIVE_INFINITY;
+  #wake: () => void = () => undefined;
+  #stopPinging: () => void = () => undefined;
+
+  constructor(socket: WebSocket, clock: Clock, signal: AbortSignal) {
+    this.#socket = socket;
+    this.#clock = clock;
+    this.#signal = signal;
+    socket.on("message", (data: RawData) => this.#receive(bytesOf(data)));
+    signal.addEventListener("abort", () => this.#wake());
+  }
+
+  /** The first message, which does not go to the node agent. */
+  async handshake(): Promise<Uint8Array> {
+    const message = await this.next();
+    this.#sentBytes = 0;
+    return message;
+  }
+
+  /** The next message, once the node agent has room for it. Rejects when the connection ends. */
+  async next(): Promise<Uint8Array> {
+    for (;;) {
+      const next = this.#sentBytes - this.#readBytes < WINDOW_BYTES ? this.#waiting.shift() : undefined;
+      if (next !== undefined) {
+        this.#sentBytes += next.length;
+        this.#waitingBytes -= next.length;
+        if (this.#waitingBytes < WAITING_BYTES_MAX) this.#resume();
+        return next;
+      }
+      this.#signal.throwIfAborted();
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  /** Whether a message of the node agent is an acknowledgement, which is not for the client. */
+  takeAcknowledgement(message: Uint8Array): boolean {
+    const read = ACKNOWLEDGEMENT.exec(Buffer.from(message.subarray(0, 32)).toString("latin1"))?.[1];
+    if (read === undefined) return false;
+    this.#readBytes = Number(read);
+    this.#wake();
+    return true;
+  }
+
+  /** When the command has ended. The client's closing frame is behind the rest of its input. */
+  discard(): void {
+    this.#socket.removeAllListeners("message");
+    this.#waiting.length = 0;
+    this.#resume();
+  }
+
+  #receive(message: Uint8Array): void {
+    this.#waiting.push(message);
+    this.#waitingBytes += message.length;
+    if (this.#waitingBytes >= WAITING_BYTES_MAX && !this.#socket.isPaused) {
+      this.#socket.pause();
+      this.#pingLater();
+    }
+    this.#wake();
+  }
+
+  #pingLater(): void {
+    this.#stopPinging = timer(this.#clock, PING_MS, () => {
+      if (this.#signal.aborted) return;
+      this.#socket.ping();
+      this.#pingLater();
+    });
+  }
+
+  #resume(): void {
+    this.#stopPinging();
+    this.#socket.resume();
+  }
+}
+
+function bytesOf(data: RawData): Uint8Array {
+  if (Array.isArray(data)) return Buffer.concat(data);
+  return data instanceof ArrayBuffer ? new Uint8Array(data) : data;
+}
