@@ -366,8 +366,7 @@ class Agent implements NodeAgent {
 
   async #received(message: NodeAllocations, isAfterDataLoss: boolean): Promise<void> {
     if (this.#stopped) return;
-    if (message.Full) this.#jobs.clear();
-    this.#jobs.add(message.Jobs);
+    this.#jobs.take(message);
     const decided = decideChanges(message, this.#local());
     const changes = isAfterDataLoss && message.Full ? this.#sparingSurvivors(decided) : decided;
     for (const id of message.HurriedIDs) this.#runners.get(id)?.hurry();

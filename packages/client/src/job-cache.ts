@@ -1,20 +1,21 @@
-import type { AssignedAllocation, Job } from "@steppe/proto";
+import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
+import { isTerminal } from "./runner/client-status.ts";
 
 /** The job versions that a stream has carried: allocations refer to them. */
 export class JobCache {
   readonly #jobs = new Map<string, Job>();
 
-  add(jobs: readonly Job[]): void {
-    for (const job of jobs) this.#jobs.set(key(job.Namespace, job.ID, job.Version), job);
+  /** After a full message, only the jobs of its live allocations stay. Some may have come ahead of it. */
+  take({ Jobs, Full, Allocations }: NodeAllocations): void {
+    for (const job of Jobs) this.#jobs.set(key(job.Namespace, job.ID, job.Version), job);
+    if (!Full) return;
+    const live = Allocations.filter((it) => !isTerminal(it.ClientStatus));
+    const needed = new Set(live.map((it) => key(it.Namespace, it.JobID, it.JobVersion)));
+    for (const known of this.#jobs.keys()) if (!needed.has(known)) this.#jobs.delete(known);
   }
 
   find({ Namespace, JobID, JobVersion }: AssignedAllocation): Job | undefined {
     return this.#jobs.get(key(Namespace, JobID, JobVersion));
-  }
-
-  /** A new stream carries everything again. */
-  clear(): void {
-    this.#jobs.clear();
   }
 }
 

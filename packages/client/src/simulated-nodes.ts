@@ -200,11 +200,8 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
     }
   };
   const received = (message: NodeAllocations) => {
-    if (message.Full) {
-      jobs.clear();
-      behaviours.clear();
-    }
-    jobs.add(message.Jobs);
+    if (message.Full) behaviours.clear();
+    jobs.take(message);
     for (const assigned of message.Allocations) act(assigned);
     for (const id of message.RemovedIDs) {
       wheel.cancel(id);

@@ -1,5 +1,6 @@
 export { joinAddress, splitAddress, withPort } from "./address.ts";
 export { withRestOfWait } from "./blocking.ts";
+export { MESSAGE_BYTES_MAX } from "./call-batches.ts";
 export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";
 export type { ChannelState, ServerChannel } from "./channel.ts";
 export { type Channels, createChannels } from "./channels.ts";

@@ -1,6 +1,7 @@
 import { giveWay } from "@steppe/log";
 import { FENCING_DRIVERS, heapBytes, own } from "@steppe/model";
-import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
+import { type AssignedAllocation, type Job, NodeAllocations } from "@steppe/proto";
+import { MESSAGE_BYTES_MAX } from "@steppe/regions";
 import { type AllocationView, type Changes, groupOf, isSingleton, type StateView } from "@steppe/state";
 import { isWide } from "../wide-job.ts";
 
@@ -53,11 +54,11 @@ export class NodeStream {
     const stop = () => this.#wake();
     signal.addEventListener("abort", stop);
     try {
-      yield this.#full(nodeIds);
+      yield* inParts(this.#full(nodeIds));
       while (!signal.aborted) {
-        if (this.#bytesLeft < 0) yield afterOthers(this.#full(nodeIds));
-        else if (this.#changed.size + this.#removed.size > 0) yield afterOthers(this.#next());
-        else if (this.#jobsLeft < 0) yield this.#full(nodeIds);
+        const hasChanges = this.#changed.size + this.#removed.size > 0;
+        const isFullDue = this.#bytesLeft < 0 || (this.#jobsLeft < 0 && !hasChanges);
+        if (isFullDue || hasChanges) yield* inParts(isFullDue ? this.#full(nodeIds) : this.#next());
         else await this.#woken(signal);
       }
     } finally {
@@ -128,6 +129,20 @@ function bytesOf(job: Job): number {
   const bytes = sizes.get(job) ?? heapBytes(job);
   sizes.set(job, bytes);
   return bytes;
+}
+
+/**
+ * The jobs of a message that is too large for gRPC go ahead of it, one by one. Only then, because agents of earlier
+ * releases forget all jobs at a full message.
+ */
+function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise<NodeAllocations>> {
+  const mayBeTooLarge = message.Jobs.reduce((sum, job) => sum + bytesOf(job), 0) > MESSAGE_BYTES_MAX / 2;
+  if (mayBeTooLarge && NodeAllocations.encode(message).finish().length > MESSAGE_BYTES_MAX) {
+    for (const job of message.Jobs) yield { ...NodeAllocations.create(), Jobs: [job] };
+    yield { ...message, Jobs: [] };
+  } else {
+    yield afterOthers(message);
+  }
 }
 
 /**

@@ -51,7 +51,7 @@ export class LeaseNode extends ReportingNode {
     const jobs = new JobCache();
     const tasks = () => new Map([...allocations].map(([id, { task }]) => [id, task]));
     const received = (message: NodeAllocations, isAfterDataLoss: boolean) => {
-      jobs.add(message.Jobs);
+      jobs.take(message);
       const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks());
       const missing = isAfterDataLoss && message.Full ? [] : [...unlisted, ...forget];
       for (const it of [...start, ...unseen]) {

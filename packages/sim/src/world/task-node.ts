@@ -85,7 +85,7 @@ export class TaskNode extends ReportingNode {
     // Tasks that died with the machine wait for the servers' list.
     let isConfirmed = false;
     const received = (message: NodeAllocations) => {
-      jobs.add(message.Jobs);
+      jobs.take(message);
       const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks);
       for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job, life));
       for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it), life);
