@@ -1,5 +1,5 @@
 import { getHeapSpaceStatistics } from "node:v8";
-import { oldSpaceLimit } from "@steppe/runtime";
+import { oldSpaceLimit } from "@steppe/runtime/heap";
 
 /** The rest of the heap is for checking and saving the history. */
 const HISTORY_SHARE = 0.4;

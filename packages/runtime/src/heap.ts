@@ -1,5 +1,5 @@
 // How much memory V8 keeps for a process that runs for long.
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** Node has these compiled already, but V8 rejects that code once any of its flags has changed. */
 const BUILTINS = [
@@ -40,3 +40,10 @@ export function letHeapGrow(): void {
  * Go's collector lets it (GOGC=100), there are a third as many.
  */
 const GROWTH_PERCENT = 100;
+
+/** V8's own limit includes the young generation, which is much of a small heap but keeps nothing for long. */
+export function oldSpaceLimit(): number {
+  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+  const megabytes = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return Math.min(getHeapStatistics().heap_size_limit, Number(megabytes) * 2 ** 20 || Infinity);
+}

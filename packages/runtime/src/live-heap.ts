@@ -2,6 +2,7 @@
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { oldSpaceLimit } from "./heap.ts";
 
 export class LiveHeap {
   readonly limitBytes: number = oldSpaceLimit();
@@ -26,11 +27,4 @@ export class LiveHeap {
   #measure(): void {
     this.bytes = getHeapStatistics().used_heap_size;
   }
-}
-
-/** V8's own limit includes the young generation, which is much of a small heap but keeps nothing for long. */
-export function oldSpaceLimit(): number {
-  const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
-  const megabytes = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  return Math.min(getHeapStatistics().heap_size_limit, Number(megabytes) * 2 ** 20 || Infinity);
 }
