@@ -18,7 +18,9 @@ docker version >/dev/null || fail "cannot reach a Docker engine. Start one, or s
 node=$(PATH="$root/node_modules/.bin:$PATH" sh "$root/bin/find-node.sh")
 # A version manager may put a script on the PATH.
 node=$("$node" -p process.execPath)
-folders="$PATH:$root/node_modules/.bin:${XDG_CACHE_HOME:-$HOME/.cache}/steppe/nats/bin:/usr/local/sbin:/usr/sbin"
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/steppe/nats
+# The tested version first.
+folders="$cache/2.15.1:$root/node_modules/.bin:$PATH:$(printf '%s:' "$cache"/*)/usr/local/sbin:/usr/sbin"
 nats=$(PATH="$folders" command -v "${NATS_SERVER:-nats-server}") ||
   fail "nats-server was not found. Install it, set NATS_SERVER, or let \`steppe demo\` download it."
 busybox=$(command -v busybox) || fail "busybox was not found: apt-get install busybox-static"

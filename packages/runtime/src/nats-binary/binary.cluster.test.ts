@@ -1,24 +1,34 @@
 // Downloads come from a server on loopback, apt is a script, and only `mirror.test` resolves.
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { downloadNatsServer, findNatsServer, natsClusterWarning, provideNatsServer } from "./binary.ts";
+import { promisify } from "node:util";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { findNatsServer, natsClusterWarning, provideNatsServer } from "./binary.ts";
 import { releaseName } from "./release.ts";
 
 vi.mock("node:dns/promises", () => ({
   lookup: (host: string) => (host === "mirror.test" ? Promise.resolve({}) : Promise.reject(new Error("EAI_AGAIN"))),
 }));
 
+// Hides the nats-server of this checkout and of this machine.
+vi.mock("node:fs", async (original) => {
+  const fs = await original<typeof import("node:fs")>();
+  return {
+    ...fs,
+    existsSync: (path: string) => (path.startsWith(folder) || !path.endsWith("/nats-server")) && fs.existsSync(path),
+  };
+});
+
 type Reply = (response: ServerResponse) => void;
 
 const ARCHIVE = `${releaseName()}.tar.gz`;
-const CACHED = "steppe/nats/bin/nats-server";
+const CACHED = "steppe/nats/2.15.1/nats-server";
 
 let folder: string;
 let server: Server;
@@ -39,6 +49,7 @@ beforeEach(async () => {
   vi.stubEnv("XDG_CACHE_HOME", folder);
   vi.stubEnv("PATH", `${folder}/bin:${process.env.PATH}`);
   vi.stubEnv("NATS_SERVER", undefined);
+  for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) vi.stubEnv(name, undefined);
 });
 
 afterEach(() => {
@@ -64,7 +75,14 @@ function publish(code: string): void {
   ]);
 }
 
-const cached = () => readdirSync(dirname(join(folder, CACHED)));
+function stubApt(mirror: string, version: string, config = ""): void {
+  script("package/usr/sbin/nats-server", `echo nats-server: v${version}`);
+  script("bin/apt-get", `[ $1 = indextargets ] && echo ${mirror} || tar -cf nats.deb -C ${folder}/package usr`);
+  script("bin/apt-config", `echo ${config}`);
+  script("bin/dpkg-deb", 'tar -xf "$2" -C "$3"');
+}
+
+const cached = () => readdirSync(join(folder, "steppe/nats"), { recursive: true });
 
 test("a release is downloaded through a redirect, with progress, and replaces a broken copy", async () => {
   script(CACHED, "exit 1");
@@ -72,18 +90,18 @@ test("a release is downloaded through a redirect, with progress, and replaces a 
   replies.set("/storage", (response) => response.end(archive));
   const lines: string[] = [];
 
-  const found = await downloadNatsServer({ onProgress: (line) => lines.push(line) });
+  const found = await provideNatsServer({ onProgress: (line) => lines.push(line) });
 
   expect(found).toEqual({ path: join(folder, CACHED), version: "2.15.1" });
   expect(String(execFileSync(join(folder, CACHED)))).toContain("v2.15.1");
-  expect(lines.join("\n")).toMatch(/^Downloading nats-server from http.*Saved nats-server 2\.15\.1/s);
+  expect(lines.join("\n")).toMatch(/^Skipping .*Downloading nats-server from http.*Saved nats-server 2\.15\.1/s);
 });
 
 test("two downloads at once both succeed", async () => {
-  const found = await Promise.all([downloadNatsServer({}), downloadNatsServer({})]);
+  const found = await Promise.all([provideNatsServer({}), provideNatsServer({})]);
 
   expect(found.map(({ path }) => path)).toEqual([join(folder, CACHED), join(folder, CACHED)]);
-  expect(cached()).toEqual(["nats-server"]);
+  expect(cached()).toEqual(["2.15.1", "2.15.1/nats-server"]);
 });
 
 test.each<[string, () => void, string]>([
@@ -98,7 +116,7 @@ test.each<[string, () => void, string]>([
 ])("%s: nothing is kept, and the reason is given", async (_name, prepare, reason) => {
   prepare();
 
-  const found = await downloadNatsServer({ stallMs: 600_000 });
+  const found = await provideNatsServer({ stallMs: 600_000 });
 
   expect(found).toEqual({ reason: expect.stringMatching(`${reason}.*; E: no network`) });
   expect(cached()).toEqual([]);
@@ -110,7 +128,7 @@ test.each<[string, Reply]>([
 ])("a server that stalls %s is given up", async (_name, reply) => {
   replies.set(ARCHIVE, reply);
 
-  expect(await downloadNatsServer({ stallMs: 200 })).toEqual({ reason: expect.stringContaining("no data for 0.2 s") });
+  expect(await provideNatsServer({ stallMs: 200 })).toEqual({ reason: expect.stringContaining("no data for 0.2 s") });
   expect(cached()).toEqual([]);
 });
 
@@ -118,7 +136,7 @@ test("an aborted download throws and leaves nothing", async () => {
   const user = new AbortController();
   replies.set(ARCHIVE, () => user.abort(new Error("interrupted")));
 
-  await expect(downloadNatsServer({ signal: user.signal, stallMs: 600_000 })).rejects.toThrow("interrupted");
+  await expect(provideNatsServer({ signal: user.signal, stallMs: 600_000 })).rejects.toThrow("interrupted");
   expect(cached()).toEqual([]);
 });
 
@@ -129,17 +147,45 @@ test.each([
   ["is not waited for offline", "http://other.test/", "", { reason: expect.stringContaining("any apt mirror") }],
 ])("without a release, apt %s", async (_name, mirror, config, expected) => {
   replies.clear();
-  vi.stubEnv("http_proxy", "").stubEnv("https_proxy", "");
-  script("package/usr/sbin/nats-server", "echo nats-server: v2.9.10");
-  script("bin/apt-get", `[ $1 = indextargets ] && echo ${mirror} || tar -cf nats.deb -C ${folder}/package usr`);
-  script("bin/apt-config", `echo ${config}`);
-  script("bin/dpkg-deb", 'tar -xf "$2" -C "$3"');
+  stubApt(mirror, "2.9.10", config);
 
-  expect(await downloadNatsServer({})).toMatchObject(expected);
+  expect(await provideNatsServer({})).toMatchObject(expected);
 });
 
-test("the PATH comes before the cache, and a program that does not run is skipped", async () => {
-  script(CACHED, "echo nats-server: v2.15.1");
+test("the tested version is used wherever it is, and nothing is downloaded", async () => {
+  script("bin/nats-server", "echo nats-server: v2.16.0");
+  const path = script(CACHED, "echo nats-server: v2.15.1");
+  const lines: string[] = [];
+
+  expect(await provideNatsServer({ onProgress: (line) => lines.push(line) })).toEqual({ path, version: "2.15.1" });
+  expect([findNatsServer(), lines]).toEqual([path, []]);
+});
+
+test.each([
+  ["on the PATH", "bin/nats-server"],
+  ["that an earlier release cached", "steppe/nats/bin/nats-server"],
+])("the tested version is downloaded, although there is another %s", async (_name, other) => {
+  script(other, "echo nats-server: v2.9.10");
+
+  expect(await provideNatsServer()).toEqual({ path: join(folder, CACHED), version: "2.15.1" });
+});
+
+test("the distribution's version is kept, and used only while the release cannot be downloaded", async () => {
+  const published = new Map(replies);
+  replies.clear();
+  stubApt("file:/srv/debian/", "2.9.10");
+  const ofApt = { path: join(folder, "steppe/nats/2.9.10/nats-server"), version: "2.9.10" };
+  expect(await provideNatsServer()).toEqual(ofApt);
+  script("bin/apt-get", "exit 100");
+  expect(await provideNatsServer()).toEqual(ofApt);
+
+  replies = published;
+  expect(await provideNatsServer()).toEqual({ path: join(folder, CACHED), version: "2.15.1" });
+});
+
+test("without the tested version, the PATH comes first, and a program that does not run is skipped", async () => {
+  replies.clear();
+  script("steppe/nats/2.12.0/nats-server", "echo nats-server: v2.12.0");
   script("bin/nats-server", "exit 1");
   const path = script("more/nats-server", "echo nats-server: v2.11.0-RC.1");
   vi.stubEnv("PATH", `${folder}/bin:${folder}/more`);
@@ -148,22 +194,55 @@ test("the PATH comes before the cache, and a program that does not run is skippe
 });
 
 test("for a cluster, an installed one that is too old is passed over", async () => {
+  replies.clear();
   const old = script("old/nats-server", "echo nats-server: v2.9.10");
-  const current = script("current/nats-server", "echo nats-server: v2.15.1");
+  const current = script("current/nats-server", "echo nats-server: v2.12.0");
   vi.stubEnv("PATH", `${dirname(old)}:${dirname(current)}`);
   expect((await provideNatsServer()).path).toBe(old);
   expect((await provideNatsServer({ clustered: true })).path).toBe(current);
 });
 
+test("the download goes through HTTPS_PROXY, unless NO_PROXY names the host", async () => {
+  const asked: (string | undefined)[] = [];
+  const proxy = createServer().on("connect", ({ url }, socket) => {
+    asked.push(url);
+    socket.end("HTTP/1.1 502 Bad Gateway\r\n\r\n");
+  });
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const mirror = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  vi.stubEnv("STEPPE_NATS_RELEASES", `https://${mirror}`);
+  vi.stubEnv("HTTPS_PROXY", `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+
+  expect(await provideNatsServer()).toEqual({ reason: expect.stringContaining("502") });
+  vi.stubEnv("NO_PROXY", "127.0.0.1");
+  await provideNatsServer();
+  expect(asked).toEqual([mirror]);
+});
+
 test("the checkout's own copy comes before the cache", () => {
   script(CACHED, "echo nats-server: v2.15.1");
-  const own = script("checkout/node_modules/.bin/nats-server", "");
+  const own = script("checkout/node_modules/.bin/nats-server", "echo nats-server: v2.15.1");
   const cwd = join(folder, "checkout/packages/runtime/src/nats-binary");
   cpSync(dirname(import.meta.dirname), dirname(cwd), { recursive: true });
   const find = 'process.stdout.write((await import("./binary.ts")).findNatsServer())';
   vi.stubEnv("PATH", "");
 
-  expect(String(execFileSync(process.execPath, ["-e", find], { cwd }))).toBe(own);
+  expect(String(execFileSync(process.execPath, ["-e", find], { cwd }))).toBe(realpathSync(own));
+});
+
+test.each([
+  ["takes the tested version from Debian", "2.15.1", false, "2.15.1"],
+  ["prefers the tested release to another version of Debian", "2.16.0", true, "2.15.1"],
+  ["falls back to that other version", "2.16.0", false, "2.16.0"],
+])("setup %s", async (_name, ofDebian, hasRelease, expected) => {
+  if (!hasRelease) replies.clear();
+  stubApt("file:/srv/debian/", ofDebian);
+  const target = join(folder, "own");
+
+  await promisify(execFile)(process.execPath, [join(import.meta.dirname, "../../../../scripts/setup-nats.ts"), target]);
+
+  expect(String(execFileSync(target))).toContain(expected);
 });
 
 test("NATS_SERVER chooses a program or none, and a wrong value is an error", async () => {

@@ -1,12 +1,12 @@
 // Finds nats-server on this machine, or downloads it into the user's cache.
-import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
+import { execFile, spawnSync } from "node:child_process";
+import { existsSync, readdirSync } from "node:fs";
 import { mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
-import { delimiter, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { cacheFolder } from "../user-folders.ts";
 import { unpackPackage } from "./apt.ts";
-import { type DownloadOptions, downloadRelease, releaseName } from "./release.ts";
+import { type DownloadOptions, downloadRelease, releaseName, VERSION } from "./release.ts";
 
 const run = promisify(execFile);
 
@@ -25,14 +25,16 @@ export type NatsBinary = FoundNats | { readonly path?: undefined; readonly reaso
 /** Unpacks nats-server in an empty folder, and returns its path. */
 type Source = (folder: string, options: DownloadOptions) => Promise<string>;
 
-/** `NATS_SERVER` (empty: none is wanted), or the first one installed. Neither runs nor downloads anything. */
+/** `NATS_SERVER` (empty: none is wanted), or an installed one, of the tested version if possible. Downloads nothing. */
 export function findNatsServer(): string | undefined {
-  return (process.env.NATS_SERVER ?? installedPaths()[0]) || undefined;
+  if (process.env.NATS_SERVER !== undefined) return process.env.NATS_SERVER || undefined;
+  const paths = installedPaths();
+  return paths.find((path) => versionIn(String(spawnSync(path, ["--version"]).stdout)) === VERSION) ?? paths[0];
 }
 
 /**
- * `NATS_SERVER`, the first installed one that runs, or a download. Throws if `NATS_SERVER` does not run. `clustered`:
- * installed ones that are too old for that are skipped.
+ * `NATS_SERVER`, or else the tested version, installed or downloaded. Failing that, the first installed one that runs, or
+ * the distribution's. Throws if `NATS_SERVER` does not run. `clustered`: installed ones that are too old for that are skipped.
  */
 export async function provideNatsServer(
   options: DownloadOptions & { readonly clustered?: boolean } = {},
@@ -45,22 +47,20 @@ export async function provideNatsServer(
       throw new Error(`NATS_SERVER=${chosen} cannot be used: ${reasonOf(error)}. Correct it or unset it.`);
     });
   }
+  let other: FoundNats | undefined;
   for (const path of installedPaths()) {
     try {
       const found = await inspectNatsServer(path);
-      if (!options.clustered || natsClusterWarning(found) === undefined) return found;
-      options.onProgress?.(`Skipping ${path}: ${found.version} is older than ${MIN_CLUSTERED_VERSION}.`);
+      if (isTestedNats(found)) return found;
+      if (!options.clustered || natsClusterWarning(found) === undefined) other ??= found;
+      else options.onProgress?.(`Skipping ${path}: ${found.version} is older than ${MIN_CLUSTERED_VERSION}.`);
     } catch (error) {
       options.onProgress?.(`Skipping ${path}: ${reasonOf(error)}.`);
     }
   }
-  return await downloadNatsServer(options);
-}
-
-/** Tries the makers' release, then apt, which may have a mirror where the internet is out of reach. Needs no root. */
-export async function downloadNatsServer(options: DownloadOptions): Promise<NatsBinary> {
   const failures = new Set<string>();
-  for (const source of onPath("apt-get").length > 0 ? [fromRelease, fromApt] : [fromRelease]) {
+  // apt may have a mirror where the internet is out of reach.
+  for (const source of other === undefined && onPath("apt-get").length > 0 ? [fromRelease, fromApt] : [fromRelease]) {
     try {
       return await install(source, options);
     } catch (error) {
@@ -69,8 +69,21 @@ export async function downloadNatsServer(options: DownloadOptions): Promise<Nats
       failures.add(reasonOf(error));
     }
   }
+  if (other !== undefined) {
+    options.onProgress?.(`Using ${other.path}, which is ${other.version}. Set NATS_SERVER to it to skip the download.`);
+    return other;
+  }
   const advice = "Install it on the PATH, or set NATS_SERVER to its path (empty, to skip the download).";
   return { reason: `nats-server was not found and could not be downloaded (${[...failures].join("; ")}). ${advice}` };
+}
+
+export function isTestedNats({ version }: FoundNats): boolean {
+  return version === VERSION;
+}
+
+/** Downloads the makers' release into the user's cache. */
+export function downloadTestedNats(options: DownloadOptions): Promise<FoundNats> {
+  return install(fromRelease, options);
 }
 
 /** A warning if this version should not run on several nodes. */
@@ -87,7 +100,7 @@ function installedPaths(): string[] {
     .filter((root) => existsSync(join(root, "packages/runtime")));
   const own = checkouts.map((root) => join(root, "node_modules/.bin"));
   // Debian installs it where only root's PATH looks.
-  return onPath("nats-server", [...own, downloadFolder(), "/usr/local/bin", "/usr/sbin"]);
+  return onPath("nats-server", [...own, ...cachedFolders(), "/usr/local/bin", "/usr/sbin"]);
 }
 
 function onPath(program: string, moreFolders: readonly string[] = []): string[] {
@@ -96,15 +109,26 @@ function onPath(program: string, moreFolders: readonly string[] = []): string[] 
 }
 
 function downloadFolder(): string {
-  return resolve(cacheFolder(), "nats/bin");
+  return resolve(cacheFolder(), "nats");
+}
+
+/** One for each version, newest first. Earlier releases kept any version in `bin`, which comes last. */
+function cachedFolders(): string[] {
+  const names = existsSync(downloadFolder()) ? readdirSync(downloadFolder()) : [];
+  const versions = names.filter((name) => /^\d/.test(name)).sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
+  return [...versions, "bin"].map((name) => join(downloadFolder(), name));
 }
 
 /** Rejects unless the program is a nats-server that runs. */
 export async function inspectNatsServer(path: string): Promise<FoundNats> {
   const { stdout } = await run(path, ["--version"], { timeout: 30_000 });
-  const version = /^nats-server: v(\d+\.\d+\.\d+)/m.exec(stdout)?.[1];
+  const version = versionIn(stdout);
   if (version === undefined) throw new Error("--version does not print a version of nats-server");
   return { path, version };
+}
+
+function versionIn(output: string): string | undefined {
+  return /^nats-server: v(\d+\.\d+\.\d+)/m.exec(output)?.[1];
 }
 
 /** Only a program that has run enters the cache, and by a rename, so that concurrent downloads need no lock. */
@@ -113,7 +137,8 @@ async function install(source: Source, options: DownloadOptions): Promise<FoundN
   const work = await mkdtemp(join(downloadFolder(), "new-"));
   try {
     const { path: unpacked, version } = await inspectNatsServer(await source(work, options));
-    const path = join(downloadFolder(), "nats-server");
+    const path = join(downloadFolder(), version, "nats-server");
+    await mkdir(dirname(path), { recursive: true });
     await rename(unpacked, path);
     options.onProgress?.(`Saved nats-server ${version} as ${path}.`);
     return { path, version };

@@ -1,10 +1,14 @@
 // nats-server as its makers publish it: one archive for each platform, and a file of their checksums.
 import { createHash } from "node:crypto";
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
 
-const VERSION = "2.15.1";
+/** The version that the tests run on. */
+export const VERSION = "2.15.1";
 const RELEASES = "https://github.com/nats-io/nats-server/releases/download";
 /** Short, because behind a firewall that drops packets every start of a cluster waits this long. */
 const STALL_MS = 5_000;
+const REDIRECTS_MAX = 10;
 const PROGRESS_INTERVAL_MS = 2_000;
 const GO_ARCHITECTURES = new Map([
   ["x64", "amd64"],
@@ -50,16 +54,14 @@ async function download(url: string, { onProgress, signal, stallMs = STALL_MS }:
   signal?.addEventListener("abort", cancel);
   try {
     signal?.throwIfAborted();
-    const response = await fetch(url, { signal: request.signal });
-    if (!response.ok) throw new Error(`HTTP ${response.status}`);
-    for await (const chunk of response.body ?? []) {
+    for await (const chunk of await get(url, request.signal)) {
       stall.refresh();
       chunks.push(chunk);
     }
     return Buffer.concat(chunks);
   } catch (error) {
-    // fetch itself says only "fetch failed", and a failure on several addresses has a code but no message.
-    const { message, code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException;
+    // A failure on several addresses has a code but no message.
+    const { message, code } = (request.signal.reason ?? error) as NodeJS.ErrnoException;
     throw new Error(`${url}: ${message || code}`, { cause: error });
   } finally {
     clearTimeout(stall);
@@ -67,4 +69,19 @@ async function download(url: string, { onProgress, signal, stallMs = STALL_MS }:
     signal?.removeEventListener("abort", cancel);
     cancel();
   }
+}
+
+/** Not `fetch`, which ignores HTTPS_PROXY unless the whole process was started with a flag. */
+async function get(url: string, signal: AbortSignal, redirects: number = 0): Promise<IncomingMessage> {
+  const client = url.startsWith("https:") ? await import("node:https") : await import("node:http");
+  const sent = client.get(url, { agent: new client.Agent({ proxyEnv: process.env }), signal });
+  // A later error also ends the response.
+  sent.on("error", () => undefined);
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  const { statusCode = 0, headers } = response;
+  if (statusCode === 200) return response;
+  response.destroy();
+  if (statusCode < 300 || statusCode >= 400 || headers.location === undefined) throw new Error(`HTTP ${statusCode}`);
+  if (redirects === REDIRECTS_MAX) throw new Error("too many redirects");
+  return await get(new URL(headers.location, url).href, signal, redirects + 1);
 }
