@@ -6,6 +6,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -74,7 +75,12 @@ test("links that end inside are followed, however they are written; a loop ends"
   // The data directory is behind a link.
   symlinkSync(root, join(outside, "data"));
   const task = join(outside, "data/task");
-  const targets = { back: "../task/file", written: join(task, "file"), real: join(root, "task/file"), loop: "loop" };
+  const targets = {
+    back: "../task/file",
+    written: join(task, "file"),
+    real: realpathSync(join(root, "task/file")),
+    loop: "loop",
+  };
   for (const [name, target] of Object.entries(targets)) symlinkSync(target, join(task, name));
   for (const name of ["back", "written", "real"]) expect(String(readInside(task, join(task, name), 9))).toBe("own");
   expect(() => readInside(task, join(task, "loop"), 9)).toThrow("too many levels");
