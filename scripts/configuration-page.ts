@@ -295,6 +295,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
 
   "acl.enabled": ["Enable [access control](../operating/access-control.md).", "false"],
   "acl.replication_token": "Secret ID of a management token that this server uses in its requests to other regions.",
+  "acl.bootstrap_secret":
+    "If set, the region's first bootstrap must use this secret, a UUID, so that nobody else can be first.",
   "acl.token_min_expiration_ttl": ["Minimum TTL of a token that expires.", time(acl.tokenMinTtlMs)],
   "acl.token_max_expiration_ttl": ["Maximum TTL of a token that expires.", time(acl.tokenMaxTtlMs)],
 

@@ -59,7 +59,7 @@ func (c *Cluster) Run(region, jobFile string) {
 	c.t.Helper()
 	address, err := c.Address(region)
 	c.must(err)
-	c.steppe("job", "run", "-detach", "-address", address, "-token", c.Token, jobFile)
+	c.steppe("job", "run", "-detach", "-address", address, jobFile)
 }
 
 // Address returns the URL of a running server of the region, for any Nomad client.
@@ -107,7 +107,7 @@ func (c *Cluster) Get(instance Instance, path string) (string, error) {
 	tunnel.SetDeadline(time.Now().Add(5 * time.Second))
 	address := net.JoinHostPort(instance.Address, strconv.Itoa(instance.Port))
 	responses := bufio.NewReader(tunnel)
-	fmt.Fprintf(tunnel, "CONNECT %s HTTP/1.1\r\nHost: %[1]s\r\n\r\n", address)
+	fmt.Fprintf(tunnel, "CONNECT %s HTTP/1.1\r\nHost: %[1]s\r\nX-Nomad-Token: %[2]s\r\n\r\n", address, c.Token)
 	opened, err := http.ReadResponse(responses, nil)
 	if err != nil {
 		return "", err
@@ -163,6 +163,8 @@ func (c *Cluster) steppe(args ...string) []byte {
 	c.t.Helper()
 	var stderr bytes.Buffer
 	command := exec.Command("steppe", args...)
+	// Not as a flag, which every user of the machine could read.
+	command.Env = append(os.Environ(), "NOMAD_TOKEN="+c.Token)
 	command.Stderr = &stderr
 	output, err := command.Output()
 	if err != nil {

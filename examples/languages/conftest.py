@@ -60,13 +60,13 @@ class Cluster:
     def get(self, instance, path):
         """Reads from a service's instance. The tunnel also reaches it with -network or -docker."""
         connection = HTTPConnection(urlsplit(self.control_url).netloc, timeout=5)
-        connection.set_tunnel(instance["Address"], instance["Port"])
+        connection.set_tunnel(instance["Address"], instance["Port"], headers={"X-Nomad-Token": self.token})
         return send(connection, "GET", path)
 
     def control(self, method, path, body=None):
         """Calls the control API. Restarting a region of containers can take minutes."""
         connection = HTTPConnection(urlsplit(self.control_url).netloc, timeout=600)
-        return json.loads(send(connection, method, path, body))
+        return json.loads(send(connection, method, path, body, {"X-Nomad-Token": self.token}))
 
 
 def steppe(*args, **env):

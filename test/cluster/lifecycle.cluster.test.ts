@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSyn
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, type ClusterStatus, findControls, readState, request, until } from "@steppe/cluster";
+import { Cluster, type ClusterStatus, callControls, readState, request, until } from "@steppe/cluster";
 import { identify, isRunning, steppeCommand } from "@steppe/cluster/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../kit/jobs.ts";
@@ -44,8 +44,7 @@ async function json(...args: readonly string[]) {
 }
 
 async function apply(operation: object): Promise<void> {
-  const url = `${await findControls(folder)}/v1/operations?observe=false`;
-  expect(await request("POST", url, operation, PATIENT)).toMatchObject({ status: 200 });
+  await callControls(folder, "POST", "/v1/operations?observe=false", { body: operation, ...PATIENT });
 }
 
 /** Resolves with the process of its task. */

@@ -60,6 +60,22 @@ test("the API needs the token, and the router takes no commands from a node", as
   await expect(command).rejects.toThrow("403");
 });
 
+test("a tunnel for others reaches a node, but neither NATS, nor gRPC, nor the router, nor the host", async () => {
+  (await cluster.connectToTask("north-client-1", 4646)).destroy();
+  const router = cluster.part("north/nats-1").rpc.split(":");
+  const routerAddress = (
+    await node().exec("node", "-e", `dns.lookup("${router[0]}", (_, it) => console.log(it))`)
+  ).trim();
+  const refused = [
+    ["north-nats-1", 4222],
+    [cluster.part("north/server-1").address, 4647],
+    [routerAddress, Number(router[1])],
+    ["127.0.0.1", Number(new URL(cluster.region("north").http).port)],
+  ] as const;
+  for (const [host, port] of refused)
+    await expect(cluster.connectToTask(host, port)).rejects.toThrow("not the address");
+});
+
 test("the link to NATS can be cut and slowed", async () => {
   await cluster.cut("north/nats-1");
   expect(await isWritten("cut", 500)).toBe(false);

@@ -20,6 +20,9 @@ test("docker tasks reach another region by TCP and UDP, also on one static port"
   }
   const published = (id: string) => Promise.all([publishedPeer(api, "us", id), publishedPeer(api, "eu", id)]);
   const [[us, eu], [usBridged, euBridged]] = await Promise.all([published("plain"), published("bridged")]);
+  for (const address of [us, usBridged]) {
+    (await cluster.connectToTask("127.0.0.1", Number(address.split(":")[1]))).destroy();
+  }
   const inEu = (service: string) => `/v1/service/${service}?region=eu`;
   const fromTask = async (url: string) => onlyAddress(await ask(us, "tcp", url));
 

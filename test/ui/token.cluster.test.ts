@@ -27,3 +27,18 @@ test("a call that needs a right, asks for a token; the right one opens the page"
   await page.getByText("No nodes found.").waitFor();
   expect(await dialog.isVisible()).toBe(false);
 });
+
+test("the fault buttons appear with the cluster's token, and work", async () => {
+  await using guarded = await startStage({ regions: ["us"], natsNodes: 0, acl: true, logFolder: false });
+  const page = await guarded.open("us", "#/clients");
+  await page.getByLabel("Secret ID").fill(guarded.cluster.token ?? "");
+  await page.getByRole("button", { name: "Use token" }).click();
+  await page.getByRole("link", { name: "Regions" }).click();
+  const form = page.getByRole("group", { name: "Run an operation" });
+  await form.getByLabel("Operation", { exact: true }).selectOption("pause");
+  await form.getByLabel("target", { exact: true }).selectOption("us/client-1");
+  await form.getByRole("button", { name: "Apply" }).click();
+
+  await page.getByText("Paused us/client-1.").waitFor({ timeout: 90_000 });
+  expect(guarded.cluster.process("us/client-1").state).toBe("paused");
+});

@@ -12,6 +12,7 @@ import {
 } from "./faults/operations.ts";
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
 import { processesInState, processesNamed, processesTargeted } from "./faults/targets.ts";
+import { NO_TASK } from "./http/tunnel.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
 import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
 import { findInstances, type ServiceInstance, type ServiceOptions } from "./jobs/services.ts";
@@ -293,6 +294,12 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return socket;
   }
 
+  /** @internal For proxies, which other users of the machine can reach. */
+  async connectToTask(host: string, port: number): Promise<Duplex> {
+    if (!(await this.isTaskAddress(host, port))) throw new Error(NO_TASK);
+    return await this.connect(host, port);
+  }
+
   /** See `Cluster.commandIn`. In containers it rejects: use `runContainer`. */
   async commandIn(_name?: string): Promise<readonly string[]> {
     throw new Error(
@@ -304,6 +311,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   async saveLogs(folder: string): Promise<void> {
     await saveLogs(this, folder);
   }
+
+  /** On the cluster's own network, the HTTP APIs count too: chaos runs read services there, and tokens protect them. */
+  protected abstract isTaskAddress(host: string, port: number): Promise<boolean>;
 
   /** Why the backend cannot do it to these processes; undefined if it can. */
   protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;

@@ -3,7 +3,7 @@
 export { joinAddress } from "./address.ts";
 export { type ClientContainer, mountArguments, startClientContainer } from "./backends/docker/client-container.ts";
 export type { ContainerSettings } from "./base-cluster.ts";
-export { findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
+export { callControls, findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
 export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } from "./daemon/controls.ts";
 export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
@@ -19,7 +19,7 @@ export { NoCluster } from "./folder/daemon-file.ts";
 export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
-export { openTunnel, serveTunnel } from "./http/tunnel.ts";
+export { NO_TASK, openTunnel, serveTunnel } from "./http/tunnel.ts";
 export { driversOf, isSingleton, type JobSpec, namespaceOf, regionsOf } from "./jobs/spec.ts";
 export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";

@@ -61,6 +61,8 @@ export interface AclConfig {
   readonly authoritativeRegion: string;
   /** Secret of a management token: what servers show to those of other regions. Default "". */
   readonly replicationToken: string;
+  /** The only secret with which the region can first be bootstrapped. Default: any. */
+  readonly bootstrapSecret?: string | undefined;
   /** Default 1 min. */
   readonly tokenMinTtlMs: number;
   /** Default 24 h. */

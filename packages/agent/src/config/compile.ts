@@ -177,6 +177,7 @@ function compileAcl({ acl = {}, server = {} }: FileOptions, region: string, chec
     enabled: acl.enabled ?? false,
     authoritativeRegion: checks.name("server.authoritative_region", server.authoritative_region ?? region),
     replicationToken: acl.replication_token ?? "",
+    bootstrapSecret: acl.bootstrap_secret,
     tokenMinTtlMs,
     tokenMaxTtlMs: checks.durationMs(
       "acl.token_max_expiration_ttl",

@@ -346,6 +346,7 @@ const NO_AGENT_CACHE: NotNeeded = { notNeeded: "ACLs are resolved on the servers
 const ACL = {
   enabled: "bool",
   replication_token: "string",
+  bootstrap_secret: "string",
   token_min_expiration_ttl: "duration",
   token_max_expiration_ttl: "duration",
   token_ttl: NO_AGENT_CACHE,

@@ -15,10 +15,13 @@ export const FILES = {
 export const LOGS = "logs";
 /** In the format of `sha256sum`. */
 const MANIFEST = ".steppe-report";
+/** A report has the output of tasks and the values that clients wrote. */
+const PRIVATE_FOLDER = { recursive: true, mode: 0o700 };
+const PRIVATE_FILE = { mode: 0o600 };
 
 /** Removes an earlier report. Throws, with nothing removed, if someone else's file is in the way of a new one. */
 export async function clearFolder(folder: string, hasHistory: boolean): Promise<void> {
-  await mkdir(folder, { recursive: true });
+  await mkdir(folder, PRIVATE_FOLDER);
   const own = await ownFiles(folder);
   const names = Object.values(FILES).filter((name) => hasHistory || name !== FILES.history);
   const conflicts: string[] = names.filter((name) => isTaken(folder, name) && !own.includes(name));
@@ -43,9 +46,9 @@ type Content = string | Buffer | (() => Iterable<string>);
 export async function addFile(folder: string, path: string, content: Content): Promise<void> {
   const pieces = typeof content === "function" ? content : () => [content];
   if (!isInside(folder, path)) throw new Error(`${dirname(path)} is not a plain directory`);
-  await mkdir(dirname(join(folder, path)), { recursive: true });
-  await appendFile(join(folder, MANIFEST), `${await checksum(pieces())}  ${path}\n`);
-  await writeFile(join(folder, path), pieces(), { flag: "wx" });
+  await mkdir(dirname(join(folder, path)), PRIVATE_FOLDER);
+  await appendFile(join(folder, MANIFEST), `${await checksum(pieces())}  ${path}\n`, PRIVATE_FILE);
+  await writeFile(join(folder, path), pieces(), { ...PRIVATE_FILE, flag: "wx" });
 }
 
 export function isTaken(folder: string, path: string): boolean {

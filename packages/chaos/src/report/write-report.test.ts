@@ -45,6 +45,12 @@ test("a report links its logs, which keep their bytes", async () => {
   expect(read("logs/eu/server-1.log")).toBe("\0\xff\n");
 });
 
+test("only its owner can read a report, even in a directory that is open", async () => {
+  mkdirSync(folder, { mode: 0o755 });
+  await writeReport(resultWith(), folder, logs({ "eu/client-1/task.stdout.0.log": "private" }));
+  expect(entries().filter((it) => statSync(join(folder, it)).mode & 0o077)).toEqual([]);
+});
+
 test("the logs of clients are listed, without tokens", async () => {
   const clientLogs = new Map([["clients/orders/eu#1.stderr", `denied: ${TOKEN}`]]);
   const written = await writeReport(resultWith(), folder, { clientLogs, secrets: [TOKEN] });

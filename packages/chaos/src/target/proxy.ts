@@ -10,7 +10,9 @@ import type { ChaosTarget } from "./target.ts";
 export async function openProxy(target: ChaosTarget, signal: AbortSignal): Promise<string> {
   const server = createServer((_, response) => response.writeHead(405).end("only CONNECT is supported: use curl -p\n"));
   server.on("connect", (request, client, head) =>
-    serveTunnel([request, addAbortSignal(signal, client), head], (host, port) => target.connect(host, port)),
+    serveTunnel([request, addAbortSignal(signal, client), head], (host, port) =>
+      (target.connectToTask ?? target.connect).call(target, host, port),
+    ),
   );
   await once(server.listen({ port: 0, host: "127.0.0.1", signal }), "listening");
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { cp } from "node:fs/promises";
 import { request as send } from "node:http";
+import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import {
@@ -10,6 +11,7 @@ import {
   createSerial,
   type Fault,
   type NetworkSettings,
+  NO_TASK,
   type Operation,
   openTunnel,
   request,
@@ -34,6 +36,7 @@ export class RemoteTarget implements ChaosTarget {
     startWriting: () => this.#startWriting(),
   };
   readonly #url: string;
+  readonly #headers: Readonly<Record<string, string>>;
   /** By which the daemon knows the faults of this run. */
   readonly #run = randomUUID();
   readonly #inOrder = createSerial();
@@ -41,6 +44,7 @@ export class RemoteTarget implements ChaosTarget {
   constructor(url: string, token: string | undefined) {
     this.#url = url;
     this.token = token;
+    this.#headers = token === undefined ? {} : { "X-Nomad-Token": token };
   }
 
   /** One at a time, so that a late response cannot replace a newer one. */
@@ -53,7 +57,11 @@ export class RemoteTarget implements ChaosTarget {
    * `apply`. Rejects if another run has the cluster. Resolves with false if the daemon is too old to know.
    */
   async lock(): Promise<boolean> {
-    const open = send(`${this.#url}/v1/chaos-lock?run=${this.#run}`, { method: "POST", agent: false });
+    const open = send(`${this.#url}/v1/chaos-lock?run=${this.#run}`, {
+      method: "POST",
+      agent: false,
+      headers: this.#headers,
+    });
     open.flushHeaders();
     const [response] = await once(open, "response");
     // If the daemon dies, the run's next request reports it.
@@ -78,8 +86,17 @@ export class RemoteTarget implements ChaosTarget {
     return this.#call("GET", `/v1/allocations?region=${encodeURIComponent(region)}`);
   }
 
-  connect(host: string, port: number): Promise<Duplex> {
-    return openTunnel(this.#url, host, port);
+  /** A probe may name any address, but the daemon opens tunnels only to tasks. */
+  async connect(host: string, port: number): Promise<Duplex> {
+    if ((this.network ?? this.containers) === undefined) return await connectDirectly(host, port);
+    return await this.connectToTask(host, port).catch((error: Error) => {
+      if (error.message !== NO_TASK) throw error;
+      return connectDirectly(host, port);
+    });
+  }
+
+  connectToTask(host: string, port: number): Promise<Duplex> {
+    return openTunnel(this.#url, host, port, this.#headers);
   }
 
   commandIn(name = ""): Promise<string[]> {
@@ -111,7 +128,7 @@ export class RemoteTarget implements ChaosTarget {
 
   /** The daemon writes for as long as this request is open. */
   #startWriting(): { stop(): Promise<unknown> } {
-    const open = send(`${this.#url}/v1/ledger/writer`, { method: "POST", agent: false });
+    const open = send(`${this.#url}/v1/ledger/writer`, { method: "POST", agent: false, headers: this.#headers });
     const ended = new Promise((resolve, reject) => open.on("error", reject).on("response", (it) => resolve(text(it))));
     // Avoids an unhandled rejection: `stop` reports the error.
     ended.catch(() => undefined);
@@ -125,11 +142,20 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
-    const sent = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, { timeoutMs: TIMEOUT_MS });
+    const sent = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, {
+      headers: this.#headers,
+      timeoutMs: TIMEOUT_MS,
+    });
     const response = await sent.catch((cause) => {
       throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
     });
     if (response.status !== 200) throw new Error(response.body.error ?? response.text);
     return response.body;
   }
+}
+
+async function connectDirectly(host: string, port: number): Promise<Duplex> {
+  const socket = createConnection({ host, port });
+  await once(socket, "connect");
+  return socket;
 }

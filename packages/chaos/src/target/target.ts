@@ -37,6 +37,8 @@ export interface ChaosTarget {
   apply(operation: Operation): Promise<Fault | undefined>;
   liveAllocations(region: string): Promise<readonly string[]>;
   connect(host: string, port: number): Promise<Duplex>;
+  /** @internal Rejects for any other address. Default: `connect`. */
+  connectToTask?(host: string, port: number): Promise<Duplex>;
   commandIn?(name?: string): Promise<readonly string[]>;
   saveLogs(folder: string): Promise<void>;
 }

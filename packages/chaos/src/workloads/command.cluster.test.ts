@@ -36,7 +36,7 @@ test("a command reaches a task in containers through STEPPE_PROXY, which is empt
   const port = await serve((_, response) => response.end());
   const cluster = new FakeCluster();
   const { connect } = cluster;
-  cluster.connect = (host) =>
+  cluster.connectToTask = (host) =>
     host === "shop.invalid" ? connect("127.0.0.1", port) : Promise.reject(new Error("no route"));
   const errorOf = async (host: string) => {
     const command = `curl -fsS --noproxy "" -p -x "$STEPPE_PROXY" http://${host}/`;

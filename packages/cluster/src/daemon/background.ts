@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { tokenHeader } from "@steppe/api-client";
 import { NoCluster, readDaemon, responds } from "../folder/daemon-file.ts";
 import {
   claimFolder,
@@ -14,6 +15,7 @@ import {
 } from "../folder/manifest.ts";
 import { steppeCommand } from "../host/command.ts";
 import { isRunning } from "../host/identity.ts";
+import { type RequestOptions, request } from "../http/request.ts";
 import { rejectSuspended } from "../lifecycle/cluster-home.ts";
 import { killRecordedProcesses } from "../lifecycle/end-processes.ts";
 import type { DaemonMessage } from "./daemon.ts";
@@ -33,7 +35,7 @@ export async function findControls(folder: string): Promise<string> {
   const deadline = performance.now() + DAEMON_TIMEOUT_MS;
   for (;;) {
     const [state, daemon] = [readState(folder), readDaemon(folder)];
-    if (daemon !== undefined && (await responds(daemon, state?.holder))) return daemon.url;
+    if (daemon !== undefined && (await responds(daemon, state))) return daemon.url;
     if (state?.holder === undefined) throw new NoCluster(isChanging(folder) ? "changing" : state && "stopped");
     if (performance.now() > deadline) {
       throw new Error(
@@ -43,6 +45,20 @@ export async function findControls(folder: string): Promise<string> {
     if (!isRunning(state.holder)) await replaceDaemon(state.folder);
     await sleep(50);
   }
+}
+
+/** Calls the control API of the cluster in that directory, with its token. Rejects with the API's error. */
+export async function callControls<Body>(
+  folder: string,
+  method: string,
+  path: string,
+  { body, ...options }: Pick<RequestOptions, "timeoutMs"> & { readonly body?: object } = {},
+): Promise<Body> {
+  const url = await findControls(folder);
+  const headers = tokenHeader(readState(folder)?.token);
+  const response = await request<Body & { error: string }>(method, url + path, body, { ...options, headers });
+  if (response.status !== 200) throw new Error(response.body.error);
+  return response.body;
 }
 
 /** Starts a cluster with these flags of `up`, or resumes the one that was stopped. Resolves when it is ready. */

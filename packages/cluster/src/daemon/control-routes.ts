@@ -62,7 +62,10 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   "GET /v1/events": route({
     id: "listEvents",
     summary: "List the reports of past operations. With `Accept: text/event-stream`, also stream new ones.",
-    query: { after: optional(described("Only the reports with a higher ID.", INTEGER)) },
+    query: {
+      after: optional(described("Only the reports with a higher ID.", INTEGER)),
+      token: optional(described("The management token, for a client that cannot send headers.", STRING)),
+    },
     returns: {
       [JSON_TYPE]: listOf(ref("ClusterEvent")),
       "text/event-stream": described("The data of each event is a ClusterEvent in JSON.", STRING),

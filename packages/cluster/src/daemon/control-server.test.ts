@@ -6,7 +6,7 @@ import type { Controls } from "./controls.ts";
 test("an idle connection has no timeout, which a chaos run's next request could race with", async () => {
   const server = await openControls();
   onTestFinished(() => server.close());
-  server.serve({ events: [] } as unknown as Controls, () => undefined);
+  server.serve({ cluster: {}, events: [] } as unknown as Controls, () => undefined);
 
   const { status, headers } = await request("GET", `${server.url}/v1/events`);
 
@@ -17,7 +17,7 @@ test("an idle connection has no timeout, which a chaos run's next request could 
 test("the chaos lock has one holder, and is free once that one's connection is gone", async () => {
   const server = await openControls();
   onTestFinished(() => server.close());
-  server.serve({} as Controls, () => undefined);
+  server.serve({ cluster: {} } as Controls, () => undefined);
   const holder = new AbortController();
   const lock = async (signal: AbortSignal | null = null) =>
     (await fetch(`${server.url}/v1/chaos-lock`, { method: "POST", signal })).status;

@@ -4,9 +4,11 @@ import type { AddressInfo } from "node:net";
 import { serveTunnel } from "../http/tunnel.ts";
 import { ChaosLock } from "./chaos-lock.ts";
 import { ROUTES, reply, type Served } from "./control-routes.ts";
+import { isAdmitted, TOKEN_REQUIRED } from "./control-token.ts";
 import type { Controls } from "./controls.ts";
 
 const LOOPBACK = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
+const TUNNEL_DENIED = `HTTP/1.1 407 ${TOKEN_REQUIRED}\r\nProxy-Authenticate: Basic realm="steppe"\r\n\r\n`;
 
 export interface ControlServer {
   /** `http://127.0.0.1:port`. */
@@ -29,9 +31,12 @@ export async function openControls(port = 0): Promise<ControlServer> {
       else reply(response, 400, { error: error instanceof Error ? error.message : String(error) });
     });
   });
-  server.on("connect", (...event) =>
-    serveTunnel(event, async (host, port) => (await serving.promise).controls.cluster.connect(host, port)),
-  );
+  server.on("connect", async (request, client, head) => {
+    client.on("error", () => client.destroy());
+    const { cluster } = (await serving.promise).controls;
+    if (!isAdmitted(request, cluster.token)) client.resume().end(TUNNEL_DENIED);
+    else await serveTunnel([request, client, head], (host, port) => cluster.connectToTask(host, port));
+  });
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", resolve));
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
@@ -52,9 +57,13 @@ async function handle(served: Served, request: IncomingMessage, response: Server
     return reply(response, 403, { error: "the Host and Origin headers must name a loopback address" });
   }
   if (origin !== undefined) response.setHeader("access-control-allow-origin", origin);
-  response.setHeader("access-control-allow-headers", "content-type");
+  response.setHeader("access-control-allow-headers", "content-type, x-nomad-token");
   if (request.method === "OPTIONS") return reply(response, 200, {});
   const { pathname, searchParams } = new URL(request.url ?? "/", "http://cluster");
+  // A browser's EventSource cannot send headers.
+  const fromQuery = (pathname === "/v1/events" && searchParams.get("token")) || undefined;
+  if (!isAdmitted(request, served.controls.cluster.token, fromQuery))
+    return reply(response, 403, { error: `${TOKEN_REQUIRED} as X-Nomad-Token` });
   const route = ROUTES[`${request.method} ${pathname}`];
   if (route === undefined)
     return reply(response, 404, { error: "no such path: GET /v1/openapi.json lists the routes" });

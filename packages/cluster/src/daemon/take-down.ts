@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { tokenHeader } from "@steppe/api-client";
 import { removeContainers } from "../backends/docker/project.ts";
 import { type Daemon, NoCluster, readDaemon, responds } from "../folder/daemon-file.ts";
 import { hasOtherFiles } from "../folder/legacy.ts";
@@ -33,7 +34,8 @@ export async function takeDown(given: string): Promise<string[]> {
   // A directory that is in use without a daemon is a test's.
   if (manifest === undefined || (daemon === undefined && !manifest.isHeld && isInUse(folder, manifest)))
     throw new NoCluster();
-  if (daemon !== undefined && (await responds(daemon, state?.holder))) await dismissDaemon(folder, manifest, daemon);
+  if (daemon !== undefined && (await responds(daemon, state)))
+    await dismissDaemon(folder, manifest, daemon, state?.token);
   const deadline = performance.now() + 2 * DAEMON_GRACE_MS;
   // A watchdog or another command may start a daemon at any moment, until the directory is ours.
   while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
@@ -80,11 +82,17 @@ async function ifUnused(folder: string, action: (folder: string) => Promise<void
   return true;
 }
 
-async function dismissDaemon(folder: string, { entries }: Manifest, daemon: Daemon): Promise<void> {
+async function dismissDaemon(
+  folder: string,
+  { entries }: Manifest,
+  daemon: Daemon,
+  token: string | undefined,
+): Promise<void> {
   const identity = identify(daemon.pid);
   if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, daemon);
   // Another `down` may have been first.
-  else await request("POST", `${daemon.url}/v1/down`).catch(() => undefined);
+  else
+    await request("POST", `${daemon.url}/v1/down`, undefined, { headers: tokenHeader(token) }).catch(() => undefined);
   await untilEnded(identity, DAEMON_GRACE_MS);
 }
 

@@ -1,5 +1,6 @@
 // `cluster.json`, which names the process that runs a cluster in the background: its daemon.
 import { join } from "node:path";
+import { tokenHeader } from "@steppe/api-client";
 import { readJson } from "../host/files.ts";
 import { type Identity, identify, isRunning } from "../host/identity.ts";
 import { request } from "../http/request.ts";
@@ -21,9 +22,13 @@ export function readDaemon(folder: string): Daemon | undefined {
 }
 
 /** Whether the daemon serves its control API. Once it has died, another cluster may have that port. */
-export async function responds({ pid, url }: Daemon, identity: Identity = identify(pid)): Promise<boolean> {
-  if (!isRunning(identity)) return false;
-  const response = await request("GET", `${url}/v1/events`, undefined, { timeoutMs: 5_000 }).catch(() => undefined);
+export async function responds(
+  { pid, url }: Daemon,
+  state: { readonly holder: Identity | undefined; readonly token: string | undefined } | undefined,
+): Promise<boolean> {
+  if (!isRunning(state?.holder ?? identify(pid))) return false;
+  const options = { headers: tokenHeader(state?.token), timeoutMs: 5_000 };
+  const response = await request("GET", `${url}/v1/events`, undefined, options).catch(() => undefined);
   return response?.status === 200;
 }
 

@@ -46,7 +46,7 @@ function isActiveState(state: string): boolean {
 }
 
 /** The process may have ended, or be another user's. */
-function orEmpty(read: () => string): string {
+export function orEmpty(read: () => string): string {
   try {
     return read();
   } catch {
@@ -69,7 +69,7 @@ export function readWithTools(): ProcessEntry[] {
   }));
 }
 
-function output(tool: string, ...args: readonly string[]): string {
+export function output(tool: string, ...args: readonly string[]): string {
   const env = { ...process.env, PATH: `${process.env.PATH}:/bin:/usr/sbin` };
   return spawnSync(tool, args, { env, encoding: "utf8", timeout: 30_000 }).stdout ?? "";
 }

@@ -7,6 +7,8 @@ import { pipeline } from "node:stream/promises";
 import { joinAddress } from "../address.ts";
 
 const TIMEOUT_MS = 30_000;
+/** Why a tunnel is refused. A chaos run matches this text. */
+export const NO_TASK = "not the address of a task";
 
 /** Rejects with the proxy's reason. */
 export async function openTunnel(

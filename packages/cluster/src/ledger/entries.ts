@@ -111,7 +111,9 @@ export class Entries {
     try {
       this.#path ??= reserveEntry(this.#folder, FILE);
       // The line break comes first, so that a torn line spoils no later one.
-      appendFileSync(this.#path, [...this.#unsaved].map((id) => `\n${JSON.stringify(this.get(id))}`).join(""));
+      appendFileSync(this.#path, [...this.#unsaved].map((id) => `\n${JSON.stringify(this.get(id))}`).join(""), {
+        mode: 0o600,
+      });
       this.#unsaved.clear();
     } catch (error) {
       this.#isClosed = true;

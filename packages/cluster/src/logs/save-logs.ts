@@ -14,7 +14,7 @@ export async function saveLogs(
   target: string,
 ): Promise<void> {
   for (const { id, region, logFile } of processes) {
-    await mkdir(join(target, region), { recursive: true });
+    await mkdir(join(target, region), { recursive: true, mode: 0o700 });
     if (existsSync(logFile)) await copyFile(logFile, join(target, `${id}.log`));
   }
   if (existsSync(join(folder, WIPED))) await cp(join(folder, WIPED), target, { recursive: true });

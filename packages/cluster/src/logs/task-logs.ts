@@ -53,7 +53,7 @@ function isLog(names: readonly string[]): boolean {
 /** Creates the directory for a log file's copy, and returns the copy's path. */
 function prepare(target: string, [allocation = "", , , file]: readonly string[]): string {
   const directory = join(target, allocation.slice(0, 8));
-  mkdirSync(directory, { recursive: true });
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
   return join(directory, `${file}.log`);
 }
 

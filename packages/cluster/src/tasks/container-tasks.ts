@@ -57,6 +57,12 @@ export function dockerJobsArguments(): string[] {
   ];
 }
 
+/** Whether a docker task of the node agents in these containers has that port on the host. */
+export async function publishesPort(nodes: readonly string[], port: number): Promise<boolean> {
+  const agents = await dockerLines("ps", `--filter=publish=${port}`, '--format={{.Label "steppe.agent_container"}}');
+  return agents.some((it) => nodes.includes(it));
+}
+
 /** The path on the engine's own machine, which for Docker Desktop and on macOS is a virtual one. */
 export function engineSocket(): string {
   if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;

@@ -42,6 +42,10 @@ export function killProcesses(allocDir: string): void {
   }
 }
 
+export function taskProcesses(allocDir: string): number[] {
+  return findTargets(allocDir).filter((target) => target > 0);
+}
+
 /** The PIDs of the tasks' processes that the system shows as neither stopped nor ended. */
 export function activeProcesses(allocDir: string): number[] {
   return findTargets(allocDir, ({ isActive }) => isActive).filter((target) => target > 0);

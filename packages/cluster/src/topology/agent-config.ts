@@ -36,6 +36,11 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
   );
 }
 
+/** Otherwise any user of the machine could bootstrap first. */
+export function bootstrapConfig(token: string | undefined): AgentConfig {
+  return token === undefined ? {} : { acl: { bootstrap_secret: token } };
+}
+
 /** Blocks are merged, and any other option is replaced by the last layer that has it. */
 export function mergeConfigs(...layers: readonly (AgentConfig | false)[]): AgentConfig {
   const options = new Map<string, unknown>();

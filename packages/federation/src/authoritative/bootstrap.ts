@@ -12,6 +12,7 @@ export interface BootstrapAttempt {
 
 export interface Federation {
   readonly replicationToken: string;
+  readonly bootstrapSecret?: string | undefined;
   /** The other regions that have a live server. */
   readonly others: readonly Pick<RegionServices, "acl">[];
 }
@@ -27,6 +28,12 @@ export async function checkFirstBootstrap(
   call: Call,
 ): Promise<void> {
   if (acl.bootstrapIndex !== 0) return;
+  if (federation.bootstrapSecret && secret !== federation.bootstrapSecret) {
+    throw new SteppeError(
+      "invalid",
+      "this server has an acl.bootstrap_secret: bootstrap with that secret (steppe acl bootstrap FILE)",
+    );
+  }
   const replicated = [...acl.tokens.values(), ...acl.policies.values()];
   if (replicated.length > 0 || acl.revisions.size > 0) {
     const index = replicated.reduce(

@@ -1,8 +1,10 @@
 // The controls of `steppe cluster`, where this page is served by an agent of one: see docs/using/ui.md. They have an address of
 // their own, so faults can be undone while that agent is down.
 import { signal } from "@preact/signals";
+import { tokenHeader } from "@steppe/api-client";
 import type { ClusterEvent, ClusterStatus, Operation } from "@steppe/cluster";
 import { about } from "../regions.ts";
+import { token } from "./request.ts";
 
 export type { ClusterEvent, Operation };
 
@@ -16,11 +18,11 @@ export const events = signal<readonly ClusterEvent[]>([]);
 /** What this tab asked for, until its report is there. The controls work through it in order. */
 export const underWay = signal<readonly Operation[]>([]);
 
-/** Follows them until the signal aborts. From another machine they cannot be reached, and nothing is shown of them. */
+/** Follows them until the signal aborts. From another machine, or without the token that they may require, nothing is shown. */
 export function followFaults(signal: AbortSignal): void {
   const { Controls } = about.value;
   if (Controls === null) return;
-  const source = new EventSource(`${Controls}/v1/events`);
+  const source = new EventSource(`${Controls}/v1/events?${new URLSearchParams({ token: token.value })}`);
   source.onopen = () => {
     // Every stream begins with all events so far, and a new holder counts from 1 again.
     events.value = [];
@@ -41,8 +43,7 @@ export function followFaults(signal: AbortSignal): void {
 export async function perform(operation: Operation): Promise<void> {
   underWay.value = [...underWay.value, operation];
   try {
-    const headers = { "content-type": "application/json" };
-    await ask("operations", { method: "POST", headers, body: JSON.stringify(operation) });
+    await ask("operations", { method: "POST", body: JSON.stringify(operation) });
   } finally {
     await refresh();
     underWay.value = underWay.value.filter((it) => it !== operation);
@@ -60,7 +61,8 @@ async function refresh(): Promise<void> {
 }
 
 async function ask<T>(path: string, options?: RequestInit): Promise<T> {
-  const response = await fetch(`${about.value.Controls}/v1/${path}`, options).catch(() => {
+  const headers = tokenHeader(token.value);
+  const response = await fetch(`${about.value.Controls}/v1/${path}`, { ...options, headers }).catch(() => {
     throw new Error("The cluster's control API is unreachable. Check it with `steppe cluster status`.");
   });
   if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);

@@ -1,6 +1,6 @@
 import { useEffect } from "preact/hooks";
 import { cluster, followFaults } from "../api/faults.ts";
-import { api, quietApi } from "../api/request.ts";
+import { api, quietApi, token } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { regions } from "../regions.ts";
@@ -29,7 +29,7 @@ export function Regions() {
     const over = new AbortController();
     followFaults(over.signal);
     return () => over.abort();
-  }, []);
+  }, [token.value]);
   const known = (members.value?.Members ?? []).filter(({ Status }) => Status !== "left");
   // Until it is known which there are, those of the last visit.
   const names = stored.value?.map(({ Name }) => Name) ?? [...regions.value.keys()];

@@ -47,6 +47,7 @@ export class FakeCluster implements ChaosTarget {
     await once(socket, "connect");
     return socket;
   };
+  connectToTask = (host: string, port: number) => this.connect(host, port);
 
   async apply(operation: Operation): Promise<undefined> {
     const id = this.applied.push(formatOperation(operation));

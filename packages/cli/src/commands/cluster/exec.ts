@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
-import { findControls, request } from "@steppe/cluster";
+import { callControls } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 import { clusterCommand } from "./arguments.ts";
@@ -20,10 +20,12 @@ export const exec = clusterCommand({
   maxNames: Number.POSITIVE_INFINITY,
   async run({ folder, flags, names }) {
     if (names.length === 0) throw new UsageError("a command is required");
-    const url = `${await findControls(folder)}/v1/command?in=${encodeURIComponent(flags.in ?? "")}`;
-    const { status, body } = await request<string[] & { error: string }>("GET", url);
-    if (status !== 200) throw new Error(body.error);
-    const [command = "", ...args] = [...body, ...names];
+    const launcher = await callControls<string[]>(
+      folder,
+      "GET",
+      `/v1/command?in=${encodeURIComponent(flags.in ?? "")}`,
+    );
+    const [command = "", ...args] = [...launcher, ...names];
     const child = spawn(command, args, { stdio: "inherit" });
     // A terminal sends SIGINT to the program too, which decides what it means.
     process.on("SIGINT", () => {}).on("SIGTERM", () => child.kill());

@@ -2,14 +2,13 @@
 
 import {
   type ClusterEvent,
-  findControls,
+  callControls,
   formatOperation,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type OperationKind,
   parseOperation,
-  request,
   VALUE_TYPES,
 } from "@steppe/cluster";
 import type { Command } from "../../command.ts";
@@ -58,12 +57,11 @@ function verbOf(kind: OperationKind): Command {
 async function runOperation(verb: string, args: readonly string[]): Promise<number> {
   const { folder, flags, names } = verbArguments(args);
   const operation = readVerb(verb, names);
-  const url = `${await findControls(folder)}/v1/operations`;
   if (process.stderr.isTTY) process.stderr.write(`${formatOperation(operation)}: observing the effect …\n`);
-  const { status, body } = await request<ClusterEvent & { error: string }>("POST", url, operation, {
+  const body = await callControls<ClusterEvent>(folder, "POST", "/v1/operations", {
+    body: operation,
     timeoutMs: TIMEOUT_MS,
   });
-  if (status !== 200) throw new Error(body.error);
   const { lines, fault } = body;
   return print(
     flags,

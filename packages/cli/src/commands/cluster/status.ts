@@ -1,11 +1,11 @@
-import { type ClusterStatus, findControls, formatOperation, readState, request } from "@steppe/cluster";
+import { type ClusterStatus, callControls, findControls, formatOperation, readState } from "@steppe/cluster";
 import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
 export interface Status extends ClusterStatus {
   /** The address of the control API. */
   readonly controlUrl: string;
-  /** The controls answer every local user, so the token comes from the state file, which only its owner can read. */
+  /** From the state file, which only its owner can read. */
   readonly token: string | undefined;
 }
 
@@ -27,8 +27,7 @@ export const status = clusterCommand({
 
 export async function statusOf(folder: string): Promise<Status> {
   const controlUrl = await findControls(folder);
-  const { status, body } = await request<ClusterStatus & { error: string }>("GET", `${controlUrl}/v1/cluster`);
-  if (status !== 200) throw new Error(body.error);
+  const body = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster");
   // The daemon of an older release sends neither.
   const { faults = [], warnings = [] } = body;
   return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };

@@ -10,6 +10,9 @@ import { docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
 import { checkPortIsFree } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
 import { onEach } from "../../process.ts";
+import { publishesPort } from "../../tasks/container-tasks.ts";
+import { isOfThisMachine } from "../../tasks/task-addresses.ts";
+import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
 import type { RestoreOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 import { configFiles } from "./config-files.ts";
@@ -20,7 +23,9 @@ import { ensureImage, imagesOf } from "./images.ts";
 import { JoinedContainers } from "./joined-containers.ts";
 import { type ContainerOptions, type ContainerPlan, hasApi, type Plan, planContainers, regionsOf } from "./plan.ts";
 import { Project, removeContainers } from "./project.ts";
-import { isContainerAddress } from "./subnet.ts";
+import { fixedAddress, isContainerAddress } from "./subnet.ts";
+
+const RPC_PORT = 4647;
 
 /**
  * What `ContainerCluster.restore` needs to restore a cluster. It is plain JSON: store it, and pass it back unchanged.
@@ -122,10 +127,25 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   /** Opens a TCP connection. An address on the cluster's network, or a process's name, is reached through a tunnel. */
   override async connect(host: string, port: number): Promise<Duplex> {
-    const address = this.processes.find(({ name }) => name === host)?.address ?? host;
+    const address = this.#addressOf(host);
     return isContainerAddress(this.#subnet, address)
       ? this.links.router.client.connect(address, port)
       : super.connect(host, port);
+  }
+
+  protected override async isTaskAddress(host: string, port: number): Promise<boolean> {
+    const address = this.#addressOf(host);
+    if (isContainerAddress(this.#subnet, address)) {
+      const role = this.processes.find((it) => it.address === address)?.role;
+      const isOwnPort = role === "nats" || (role !== undefined && port === RPC_PORT);
+      return !isOwnPort && address !== fixedAddress(this.#subnet, 0);
+    }
+    const nodes = this.processes.flatMap(({ role, allocDir }) => (role === "client" && allocDir.container) || []);
+    return this.#plan.dockerJobs === true && isOfThisMachine(host) && (await publishesPort(nodes, port));
+  }
+
+  #addressOf(host: string): string {
+    return this.processes.find(({ name }) => name === host)?.address ?? host;
   }
 
   /**
@@ -159,7 +179,12 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       router: this.links.router,
       logFile: reserveEntry(this.folder, `${plan.name}.log`),
       image,
-      files: () => configFiles({ ...plan, config: ownConfig() }, this.#plan, this.clusterConfig(plan)),
+      files: (current) => {
+        // Another image may have an earlier release.
+        const knowsSecret = this.#plan.acl && role === "server" && current === undefined;
+        const ofCluster = mergeConfigs(this.clusterConfig(plan), knowsSecret && bootstrapConfig(this.token));
+        return configFiles({ ...plan, config: ownConfig() }, this.#plan, ofCluster);
+      },
     });
     const saved = { state: state === "frozen" ? "paused" : state, isFrozen: state === "frozen" } as const;
     return new ContainerProcess(plan, backend, { api, saved, onChange: () => this.changed() });

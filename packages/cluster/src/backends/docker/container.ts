@@ -36,7 +36,7 @@ export interface ContainerSetup {
   readonly logFile: string;
   readonly image: string | undefined;
   /** Its configuration files, by name. Called before each start. */
-  readonly files: () => Readonly<Record<string, string>>;
+  readonly files: (image: string | undefined) => Readonly<Record<string, string>>;
 }
 
 /** Unlike a signal to its first process, these act on everything in the container. */
@@ -89,7 +89,7 @@ export class ContainerBackend implements Backend {
 
   async create(): Promise<void> {
     const { plan, engine, router, files } = this.setup;
-    await router.client.call("writeFiles", plan.name, files());
+    await router.client.call("writeFiles", plan.name, files(this.image));
     if (this.seen.status === "removed") await docker("create", ...processArguments(plan, engine, this.image));
     await docker("start", this.name);
     this.#isStarting = true;

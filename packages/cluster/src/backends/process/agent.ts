@@ -18,7 +18,7 @@ export interface AgentSetup extends ProcessPlan {
   readonly api: ApiListener | undefined;
   /** An empty `networkInterface` means the interface of the default route. */
   readonly options: Pick<ClusterOptions, "acl" | "config" | "networkInterface">;
-  clusterConfig(): AgentConfig;
+  clusterConfig(): Promise<AgentConfig>;
 }
 
 const LOOPBACK = "127.0.0.1";
@@ -31,7 +31,8 @@ export function agentProgram(setup: AgentSetup): Program {
   return {
     async prepare() {
       const file = join(setup.folder, "agent.json");
-      await writeFile(file, `${JSON.stringify(configOf(setup), null, 2)}\n`, { mode: 0o600 });
+      const config = configOf(setup, await setup.clusterConfig());
+      await writeFile(file, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
       return [...(await steppeCommand()), command, "-config", file];
     },
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(cacheFolder(), "compile"), ...setup.env },
@@ -65,7 +66,7 @@ export function movesData({ data_dir, server, client }: AgentConfig): boolean {
   return data_dir !== undefined || blocks.some((it) => (it.data_dir ?? it.alloc_dir ?? it.state_dir) !== undefined);
 }
 
-function configOf({ id, role, folder, rpc, api, options, clusterConfig }: AgentSetup): AgentConfig {
+function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster: AgentConfig): AgentConfig {
   const own = options.config?.({ id, role }) ?? {};
   if (/^(warn|err|error|off|silent)$/i.test(String(own.log_level))) {
     throw new Error(
@@ -91,7 +92,7 @@ function configOf({ id, role, folder, rpc, api, options, clusterConfig }: AgentS
     role === "client" && { client: { enabled: true } },
     role === "client" && options.acl === true && DRIVERS,
     role !== "worker" && isNamespaced && CLIENT_CONFIG,
-    clusterConfig(),
+    ofCluster,
     own,
     // The proxy listener has the port that the user chose.
     api !== undefined && api.port === http.port && { ports: { http: 0 } },

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
@@ -10,6 +11,8 @@ import { checkPortIsFree, urlOf } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
 import { FOLDER_VARIABLE } from "../../lifecycle/end-processes.ts";
 import { type ClusterProcess, onEach, type Role } from "../../process.ts";
+import { isTaskAddress } from "../../tasks/task-addresses.ts";
+import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
 import {
   type AgentConfig,
   type ClusterOptions,
@@ -27,6 +30,7 @@ import {
   type Topology,
 } from "../../topology/topology.ts";
 import { agentProgram, configuredHttp, movesData } from "./agent.ts";
+import { type Credentials, createCredentials, issueCertificate, NATS_USER, readCredentials } from "./credentials.ts";
 import { Hub, type SavedHub } from "./hub/hub.ts";
 import { endpointsOf, machineOf, namespaced } from "./hub/namespaced.ts";
 import { isOnNetwork, type Machine } from "./hub/protocol.ts";
@@ -64,6 +68,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   /** By region: the endpoints of the routes between its NATS nodes. */
   readonly #routes = new Map<string, Endpoint[]>();
   #nats = "";
+  #credentials: Credentials | undefined;
 
   private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
     super(options, (folder) =>
@@ -81,6 +86,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     rejectSuspended(options.folder);
     const cluster = new Cluster(options);
     return await cluster.launch(warnings, async () => {
+      if (options.acl) cluster.#credentials = await createCredentials(cluster.folder);
       const planned = cluster.#plan(options);
       await onEach([planned, cluster.#hub?.start()], (it) => it);
       return await planned;
@@ -108,6 +114,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       if (binary.path === undefined)
         throw new Error(`this cluster requires nats-server, but ${nats} no longer exists. ${binary.reason}`);
       cluster.#nats = binary.path;
+      if (acl) cluster.#credentials = options.adopt ? readCredentials(folder) : await createCredentials(folder);
       return regions.map(({ name, schedules, parts }) => {
         const fixed = (port = 0): number => (fixedPorts.includes(port) ? port : 0);
         const processes = parts.map(({ id, role, httpPort }) => ({
@@ -202,6 +209,15 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     });
   }
 
+  protected override async isTaskAddress(host: string, port: number): Promise<boolean> {
+    const agents = this.processes.filter(({ role }) => role === "server" || role === "client");
+    if (this.#hub !== undefined) {
+      return agents.some((it) => machineOf(it, this.regions).address === host && it.rpc !== `${host}:${port}`);
+    }
+    const dataDirs = agents.map(({ id }) => join(this.folder, id, "data"));
+    return await isTaskAddress(dataDirs, host, port);
+  }
+
   protected override removeAll(): Promise<void> {
     return onEach([...this.processes, this.#hub], (it) => it?.kill());
   }
@@ -259,15 +275,29 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       const allRoutes = this.#routes.get(region) ?? [];
       this.#routes.set(region, allRoutes);
       if (routes !== undefined) allRoutes.push(routes);
-      return natsProgram({ ...site, binary: this.#nats, env, clients: rpc as Endpoint, routes, allRoutes });
+      const password = this.#credentials?.natsPassword;
+      return natsProgram({ ...site, binary: this.#nats, env, password, clients: rpc as Endpoint, routes, allRoutes });
     }
     return agentProgram({
       ...site,
       env: { ...env, ...this.options.env?.({ id, role }) },
       rpc: rpc as Endpoint,
       options: this.options,
-      clusterConfig: () => this.clusterConfig(site),
+      clusterConfig: async () => mergeConfigs(this.clusterConfig(site), await this.#credentialsConfig(site)),
     });
+  }
+
+  async #credentialsConfig(site: Site): Promise<AgentConfig> {
+    const credentials = this.#credentials;
+    if (credentials === undefined) return {};
+    const usesNats = site.role !== "client" && this.region(site.region).nats.length > 0;
+    // Agents cannot mix the user's certificates with these.
+    const hasOwnTls = this.processes.some((it) => it.role !== "nats" && this.#earlyConfig(it).tls !== undefined);
+    return mergeConfigs(
+      usesNats && { nats: { user: NATS_USER, password: credentials.natsPassword } },
+      site.role !== "worker" && !hasOwnTls && { tls: await issueCertificate(credentials, site) },
+      site.role === "server" && bootstrapConfig(this.token),
+    );
   }
 
   /** Downloads nats-server if that is needed. */
@@ -290,7 +320,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   }
 
   /** The user's function may look up processes that do not exist yet. Its errors count only at the start. */
-  #earlyConfig({ id, role }: ProcessPlan): AgentConfig {
+  #earlyConfig({ id, role }: Pick<ProcessPlan, "id" | "role">): AgentConfig {
     try {
       return this.options.config?.({ id, role }) ?? {};
     } catch {

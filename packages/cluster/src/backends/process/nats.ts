@@ -5,12 +5,15 @@ import { join } from "node:path";
 import { inspectNatsServer, natsClusterWarning } from "@steppe/runtime/nats-binary";
 import { readLine } from "../../links/listener.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
+import { NATS_USER } from "./credentials.ts";
 import type { Endpoint, Program } from "./local-process.ts";
 
 export interface NatsSetup extends ProcessPlan {
   readonly binary: string;
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
+  /** What clients and routes must present; undefined if anybody may connect. */
+  readonly password: string | undefined;
   readonly clients: Endpoint;
   /** For the region's other nodes; undefined if there are none. */
   readonly routes: Endpoint | undefined;
@@ -22,8 +25,11 @@ export interface NatsSetup extends ProcessPlan {
 const JETSTREAM = { max_file_store: 2 ** 50 };
 /** A dead route is closed and dialled again within seconds. By default NATS pings it only every 30 s. */
 const ROUTE_PINGS = { ping_interval: "1s", ping_max: 5 };
+/** NATS's default of 2 s would turn a slow link or a paused process into a failed login. */
+const LOGIN_TIMEOUT_S = 60;
 
-export function natsProgram({ id, region, binary, folder, env, clients, routes, allRoutes }: NatsSetup): Program {
+export function natsProgram(setup: NatsSetup): Program {
+  const { id, region, binary, folder, env, password, clients, routes, allRoutes } = setup;
   const file = join(folder, "nats-server.conf");
   if (routes?.listener !== undefined) routes.listener.readCaller = routeCaller;
   return {
@@ -32,13 +38,23 @@ export function natsProgram({ id, region, binary, folder, env, clients, routes, 
       await chmod(folder, 0o700);
       // A version that is too old for a cluster may reject these options.
       const pings = routes !== undefined && natsClusterWarning(await inspectNatsServer(binary)) === undefined;
-      await writeFile(file, JSON.stringify({ jetstream: JETSTREAM, ...(pings && { cluster: ROUTE_PINGS }) }, null, 2));
+      const access = password !== undefined && {
+        authorization: { user: NATS_USER, password, timeout: LOGIN_TIMEOUT_S },
+      };
+      const user = routes?.listener === undefined ? NATS_USER : encodeURIComponent(id);
+      const login = password === undefined ? user : `${user}:${password}`;
+      // In the file, because a command line would show the password to every user.
+      const cluster = routes && {
+        name: region,
+        listen: `${routes.bind.host}:${portOf(routes)}`,
+        advertise: routes.address,
+        routes: allRoutes.map(({ address }) => `nats://${login}@${address}`),
+        ...(pings && ROUTE_PINGS),
+        ...access,
+      };
+      await writeFile(file, JSON.stringify({ jetstream: JETSTREAM, ...access, cluster }, null, 2), { mode: 0o600 });
       const args = ["-c", file, "-a", clients.bind.host, "-p", portOf(clients), "-js", "-sd", join(folder, "data")];
-      if (routes !== undefined) {
-        args.push("--client_advertise", clients.address, "--cluster_advertise", routes.address);
-        args.push("--cluster_name", region, "--cluster", `nats://${routes.bind.host}:${portOf(routes)}`);
-        args.push("--routes", allRoutes.map(({ address }) => `nats://${encodeURIComponent(id)}@${address}`).join(","));
-      }
+      if (routes !== undefined) args.push("--client_advertise", clients.address);
       return [binary, ...args, "-n", id.replace("/", "-")];
     },
     env,
@@ -48,13 +64,12 @@ export function natsProgram({ id, region, binary, folder, env, clients, routes, 
   };
 }
 
-/** A route begins with CONNECT, which has the user of its URL. Without authorization, NATS ignores that user. */
+/** A route begins with CONNECT, which has the user of its URL. NATS accepts only one user, so the proxy replaces it. */
 async function routeCaller(socket: Socket): Promise<string> {
-  const line = await readLine(socket);
-  socket.unshift(line);
-  const { user } = JSON.parse(String(line).slice("CONNECT ".length));
+  const { user, ...others } = JSON.parse(String(await readLine(socket)).slice("CONNECT ".length));
   // Such a route would escape partitions, and is not needed: every node is given a route to every other.
-  if (typeof user !== "string") throw new Error("the route does not name its node");
+  if (typeof user !== "string" || user === NATS_USER) throw new Error("the route does not name its node");
+  socket.unshift(Buffer.from(`CONNECT ${JSON.stringify({ ...others, user: NATS_USER })}\r\n`));
   return user;
 }
 

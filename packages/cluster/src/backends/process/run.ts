@@ -36,7 +36,7 @@ export class Run {
     const logOffset = sizeOf(logFile);
     const folder = dirname(logFile);
     const fifo = openFifo(folder);
-    const log = openSync(logFile, "a");
+    const log = openSync(logFile, "a", 0o600);
     try {
       // A terminal's signals must not reach it. A daemon has no terminal, and its processes stay in its session: Linux
       // divides the processors among sessions first, so a low priority counts only within one.

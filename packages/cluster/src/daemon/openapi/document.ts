@@ -2,8 +2,8 @@
 import { type Optional, ref, type Schema, schemaOf } from "./json-schema.ts";
 import { schemas } from "./schemas.ts";
 
-const DESCRIPTION = `Inspects a local cluster of \`steppe cluster up\`, and injects faults into it. It listens on loopback and
-requires no token. The same port is an HTTP proxy: \`CONNECT host:port\` opens a tunnel to a task's address.`;
+const DESCRIPTION = `Inspects a local cluster of \`steppe cluster up\`, and injects faults into it. It listens on loopback. A
+cluster with access control requires its management token. The same port is an HTTP proxy: \`CONNECT host:port\` opens a tunnel to a task's address.`;
 
 /** A schema for each media type. */
 type Content = Readonly<Record<string, Schema>>;
@@ -39,7 +39,11 @@ export function openApiDocument(
     },
     servers: [{ url }],
     paths: Object.fromEntries(paths),
-    components: { schemas: schemas() },
+    security: [{}, { token: [] }],
+    components: {
+      schemas: schemas(),
+      securitySchemes: { token: { type: "apiKey", in: "header", name: "X-Nomad-Token" } },
+    },
   };
 }
 

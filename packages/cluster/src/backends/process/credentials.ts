@@ -1,0 +1,58 @@
+// Every user of the machine can reach a port on loopback, and tokens protect only the HTTP API. So with access control,
+// NATS requires a password, and gRPC a certificate. Both are new at each start of the whole cluster.
+import { randomBytes } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { reserveEntry } from "../../folder/manifest.ts";
+import { readJson, replaceFile } from "../../host/files.ts";
+import type { AgentConfig } from "../../topology/options.ts";
+import type { ProcessPlan } from "../../topology/topology.ts";
+
+const FILE = "credentials.json";
+/** Longer than any cluster runs. */
+const DAYS = 3650;
+export const NATS_USER = "steppe";
+
+/** A stored format, for the daemon that takes over. */
+export interface Credentials {
+  readonly natsPassword: string;
+  /** In PEM. */
+  readonly authority: { readonly cert: string; readonly key: string };
+}
+
+export async function createCredentials(folder: string): Promise<Credentials> {
+  const { createAuthority } = await import("@steppe/certificates");
+  const { cert, key } = await createAuthority("Steppe local cluster", DAYS);
+  const credentials = { natsPassword: randomBytes(24).toString("hex"), authority: { cert, key } };
+  reserveEntry(folder, `${FILE}.new`);
+  replaceFile(reserveEntry(folder, FILE), JSON.stringify(credentials), 0o600);
+  return credentials;
+}
+
+/** Undefined if an earlier release started the processes. */
+export function readCredentials(folder: string): Credentials | undefined {
+  return readJson<Credentials>(join(folder, FILE)) as Credentials | undefined;
+}
+
+/** Writes an agent's certificate into its directory, and resolves with its `tls` block. */
+export async function issueCertificate(
+  { authority }: Credentials,
+  { role, region, folder }: ProcessPlan & { readonly folder: string },
+): Promise<AgentConfig> {
+  const { openAuthority } = await import("@steppe/certificates");
+  const issuer = await openAuthority(authority.cert, authority.key);
+  const name = `${role}.${region}.steppe`;
+  const { cert, key } = await issuer.sign({ commonName: name, dnsNames: [name], ipAddresses: [], days: DAYS });
+  const write = async (file: string, pem: string): Promise<string> => {
+    await writeFile(join(folder, file), pem, { mode: 0o600 });
+    return join(folder, file);
+  };
+  return {
+    rpc: true,
+    // All keys belong to one user, whose configuration may also give an agent another role or region.
+    verify_server_hostname: false,
+    ca_file: await write("ca.pem", authority.cert),
+    cert_file: await write("cert.pem", cert),
+    key_file: await write("key.pem", key),
+  };
+}

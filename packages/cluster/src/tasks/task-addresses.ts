@@ -1,0 +1,47 @@
+// Whether an address belongs to the tasks of node agents on this machine. No agent is asked: all may be dead.
+import { existsSync } from "node:fs";
+import { networkInterfaces } from "node:os";
+import { join } from "node:path";
+import { listensAlone } from "../host/listeners.ts";
+import { taskProcesses } from "./task-processes.ts";
+
+/** The part of a node agent's record (packages/client/src/runner/allocation-store.ts) that has addresses. */
+interface AllocationRecord {
+  readonly assigned: { readonly Claims?: { readonly Ports?: readonly number[] } };
+  readonly tasks: Readonly<Record<string, { state: { State: string }; handle?: { address?: string } }>>;
+}
+
+/** A port that a live allocation was given or that a task listens on, or any port of a task's container. */
+export async function isTaskAddress(dataDirs: readonly string[], host: string, port: number): Promise<boolean> {
+  const isLocal = isOfThisMachine(host);
+  for (const { assigned, tasks } of (await Promise.all(dataDirs.map(readAllocations))).flat()) {
+    const live = Object.values(tasks).filter(({ state }) => state.State !== "dead");
+    if (isLocal && live.length > 0 && assigned.Claims?.Ports?.includes(port)) return true;
+    if (live.some(({ handle }) => handle?.address === host)) return true;
+  }
+  return isLocal && listensAlone(port, () => dataDirs.flatMap((dir) => taskProcesses(join(dir, "alloc"))));
+}
+
+export function isOfThisMachine(host: string): boolean {
+  const addresses = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+  return host === "localhost" || /^127(\.\d+){3}$/.test(host) || addresses.includes(host);
+}
+
+async function readAllocations(dataDir: string): Promise<AllocationRecord[]> {
+  const path = join(dataDir, "client/allocations.db");
+  if (!existsSync(path)) return [];
+  // The library also runs on a Node without this module.
+  const { DatabaseSync } = await import("node:sqlite");
+  const db = new DatabaseSync(path, { readOnly: true });
+  try {
+    return db
+      .prepare("SELECT snapshot FROM snapshots")
+      .all()
+      .map(({ snapshot }) => JSON.parse(String(snapshot)));
+  } catch {
+    // An agent that is just starting, or whose database is damaged, must not hide the tasks of the others.
+    return [];
+  } finally {
+    db.close();
+  }
+}
