@@ -1,4 +1,5 @@
 // Limits in bytes for what a process keeps: an estimate of a value's size, and a cache that counts by that estimate.
+import { own } from "@steppe/proto";
 import { LRUCache } from "lru-cache";
 
 /** V8's header of a string, an array or an object, with room for a backing store. */
@@ -20,7 +21,7 @@ export function heapBytes(value: unknown): number {
     bytes += value.byteLength;
   } else {
     // The names of a message's fields are shared, but the keys of a map, such as `Meta`, may be as long as its values.
-    for (const key in value) bytes += SLOT_BYTES + key.length + heapBytes((value as Record<string, unknown>)[key]);
+    for (const key in value) bytes += SLOT_BYTES + key.length + heapBytes(own(value as Record<string, unknown>, key));
   }
   return bytes;
 }
