@@ -105,3 +105,21 @@ test("allocations that are stopped after their node has died are lost, and are c
   await allAreCollected(http);
   expect((await call("GET", `${http}/v1/nodes`)).body).toEqual([]);
 });
+
+test("a restart of its node agent does not change an ended allocation, which would postpone its collection", async () => {
+  await using cluster = await startRegion({ heartbeat_grace: "1h" });
+  const { http } = cluster.region("us");
+  await registerAll(http);
+  await allAre(http, "run/running");
+  await stopAll(http);
+  await allAre(http, "stop/complete");
+  const ended = async () =>
+    (await call<Json[]>("GET", `${http}/v1/allocations`)).body.filter((it) => it.JobID !== "later");
+  const before = await ended();
+
+  await cluster.restart(NODE);
+  // A node agent reports in order.
+  await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("later") });
+  await watchUntil(`${http}/v1/job/later/allocations`, ([it]) => it?.ClientStatus === "running", WAIT_MS);
+  expect(await ended()).toEqual(before);
+});

@@ -561,8 +561,10 @@ export class AllocRunner {
   }
 
   #judgeHealth(): void {
+    // A restarted agent knows of a stop only by the desired status.
+    if (this.#stopping || this.#assigned.DesiredStatus !== "run") return;
     // As with the status, the verdict waits for the tasks that a failure takes along.
-    if (this.#stopping || nextStep(this.#standings()).kill !== undefined) return;
+    if (nextStep(this.#standings()).kill !== undefined) return;
     const states = new Map([...this.#tasks].map(([name, task]) => [name, task.state]));
     const inDeployment = this.#assigned.DeploymentID !== "";
     const checks = this.#services.standing();

@@ -1,4 +1,4 @@
-import { reportedIds, wasStoppedByNode } from "@steppe/model";
+import { own, reportedIds, sameMessage, wasStoppedByNode } from "@steppe/model";
 import type { AllocationUpdate, Outcome, ReportAllocations, StopAllocation, UpdateAllocations } from "@steppe/proto";
 import { ALLOCATION_ENDS_LOG_VERSION, CHECKS_LOG_VERSION, NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
@@ -100,10 +100,19 @@ class Followed {
 function isNews(state: State, allocation: AllocationState, update: AllocationUpdate): boolean {
   if (allocation.ClientStatus === "lost") return false;
   const ended = allocation.ClientStatus === "complete" || allocation.ClientStatus === "failed";
-  // A node that has dropped its record of an allocation reports the end without tasks.
-  if (ended && state.logVersion >= ALLOCATION_ENDS_LOG_VERSION && Object.keys(update.TaskStates).length === 0)
-    return false;
-  return !(ended && (update.ClientStatus === "pending" || update.ClientStatus === "running"));
+  if (!ended) return true;
+  if (state.logVersion >= ALLOCATION_ENDS_LOG_VERSION && repeatsEnd(allocation, update)) return false;
+  return update.ClientStatus !== "pending" && update.ClientStatus !== "running";
+}
+
+/**
+ * A node agent reports its ended allocations again at each start, which must not postpone their garbage collection. If it has
+ * dropped its record of an allocation, the report has no tasks.
+ */
+function repeatsEnd({ ClientStatus, TaskStates: known }: AllocationState, update: AllocationUpdate): boolean {
+  const tasks = Object.entries(update.TaskStates);
+  if (tasks.length > 0 && update.ClientStatus !== ClientStatus) return false;
+  return tasks.every(([name, task]) => sameMessage("TaskState", task, own(known, name)));
 }
 
 function take(state: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
