@@ -38,3 +38,15 @@ test("log tap: a reader that is slow, is told how many lines it missed, and memo
   expect((await first).value?.fields).toEqual({ lines: 488 });
   expect((await lines.next()).value?.fields).toEqual({ n: 488 });
 });
+
+test("log tap: long lines are dropped by their size, and a field with a cycle does no harm", async () => {
+  const { tap, logger } = world();
+  const lines = tap.read("debug", new AbortController().signal);
+  const first = lines.next();
+  const cycle: { self?: object } = {};
+  cycle.self = cycle;
+  logger.info({ cycle }, "line");
+  for (let n = 0; n < 20; n++) logger.info({ n, text: "x".repeat(100_000) }, "line");
+  expect((await first).value?.fields).toEqual({ lines: 11 });
+  expect((await lines.next()).value?.fields).toMatchObject({ n: 10 });
+});

@@ -3,6 +3,7 @@ import type { Clock, Logger } from "@steppe/model";
 
 /** Lines kept for a reader that is slow; then the oldest are dropped, and it is told how many. */
 const LINES_MAX = 512;
+const BYTES_MAX = 2 ** 20;
 
 const RANK: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
 
@@ -53,13 +54,16 @@ export class LogTap {
 
   #publish(level: LogLevel, fields: Readonly<Record<string, unknown>>, message: string): void {
     const line = { time: this.#clock.wallNs(), level, message, fields: shown(fields) };
-    for (const reader of this.#readers) if (RANK[level] >= reader.rank) reader.add(line);
+    const readers = [...this.#readers].filter(({ rank }) => RANK[level] >= rank);
+    const bytes = readers.length === 0 ? 0 : sizeOf(line);
+    for (const reader of readers) reader.add(line, bytes);
   }
 }
 
 class Reader {
   readonly rank: number;
-  readonly #lines: LogLine[] = [];
+  readonly #lines: { readonly line: LogLine; readonly bytes: number }[] = [];
+  #bytes = 0;
   #dropped = 0;
   wake: () => void = () => undefined;
 
@@ -67,20 +71,27 @@ class Reader {
     this.rank = rank;
   }
 
-  add(line: LogLine): void {
-    this.#lines.push(line);
-    if (this.#lines.length > LINES_MAX) {
-      this.#lines.shift();
+  add(line: LogLine, bytes: number): void {
+    this.#lines.push({ line, bytes });
+    this.#bytes += bytes;
+    while (this.#lines.length > LINES_MAX || this.#bytes > BYTES_MAX) {
+      this.#shift();
       this.#dropped += 1;
     }
     this.wake();
   }
 
   next(now: number): LogLine | undefined {
-    if (this.#dropped === 0) return this.#lines.shift();
+    if (this.#dropped === 0) return this.#shift();
     const fields = { lines: this.#dropped };
     this.#dropped = 0;
     return { time: now, level: "warn", message: "Monitor dropped logs", fields };
+  }
+
+  #shift(): LogLine | undefined {
+    const oldest = this.#lines.shift();
+    this.#bytes -= oldest?.bytes ?? 0;
+    return oldest?.line;
   }
 
   woken(signal: AbortSignal): Promise<void> {
@@ -88,6 +99,15 @@ class Reader {
       this.wake = resolve;
       if (signal.aborted) resolve();
     });
+  }
+}
+
+/** Never throws, whatever was logged: a field may have a cycle. */
+function sizeOf(line: LogLine): number {
+  try {
+    return JSON.stringify(line).length;
+  } catch {
+    return 0;
   }
 }
 
