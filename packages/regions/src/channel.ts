@@ -101,6 +101,7 @@ export class Channel implements ServerChannel {
   readonly #clock: Clock;
   readonly #tls: TlsIdentity | undefined;
   readonly #lookups: HostLookups;
+  readonly #onConnect: (channel: Channel) => void;
   /** Takes the new calls. */
   #current: Connection | undefined;
   /** Also those that are left, while calls or streams are open on them. */
@@ -108,7 +109,14 @@ export class Channel implements ServerChannel {
   #failed: { readonly untilMs: number; readonly cause: unknown } | undefined;
   #isClosed = false;
 
-  constructor({ address, region }: Destination, clock: Clock, tls: TlsIdentity | undefined, lookups: HostLookups) {
+  constructor(
+    { address, region }: Destination,
+    clock: Clock,
+    tls: TlsIdentity | undefined,
+    lookups: HostLookups,
+    onConnect: (channel: Channel) => void = () => undefined,
+  ) {
+    this.#onConnect = onConnect;
     this.address = address;
     this.#region = region;
     this.#clock = clock;
@@ -120,6 +128,11 @@ export class Channel implements ServerChannel {
     if (this.#isClosed) return "closed";
     if (this.#current !== undefined) return this.#current.calls.isConnected ? "ready" : "connecting";
     return this.#refusal(this.#clock.monotonicMs()) === undefined ? "idle" : "down";
+  }
+
+  /** It needs no tick, and a new channel would do as well. */
+  get isUnused(): boolean {
+    return this.#connections.size === 0 && this.state === "idle";
   }
 
   get names(): readonly CertificateName[] | undefined {
@@ -229,6 +242,7 @@ export class Channel implements ServerChannel {
     });
     const connection: Connection = { client, calls, streams: new Set(), isCongested: false, sinceMs: nowMs };
     this.#connections.add(connection);
+    this.#onConnect(this);
     this.#watch(connection);
     return connection;
   }

@@ -24,9 +24,21 @@ export function createChannels(options: {
   readonly tls?: TlsIdentity;
 }): Channels {
   const { clock, logger, tls } = options;
-  const channels = new Map<string, Channel>();
+  // Servers come and go, so a channel lives only while it is in use or a caller holds it.
+  const channels = new Map<string, WeakRef<Channel>>();
+  const inUse = new Set<Channel>();
+  const collected = new FinalizationRegistry<string>((key) => {
+    if (channels.get(key)?.deref() === undefined) channels.delete(key);
+  });
   const lookups = new HostLookups(clock);
   const closing = new AbortController();
+
+  function tick(nowMs: number, lateMs: number): void {
+    for (const channel of inUse) {
+      channel.tick(nowMs, lateMs);
+      if (channel.isUnused) inUse.delete(channel);
+    }
+  }
 
   async function watch(): Promise<void> {
     for (let previousMs = clock.monotonicMs(); ; ) {
@@ -34,7 +46,7 @@ export function createChannels(options: {
       const nowMs = clock.monotonicMs();
       const lateMs = Math.max(0, nowMs - previousMs - 2 * TICK_MS);
       previousMs = nowMs;
-      for (const channel of channels.values()) channel.tick(nowMs, lateMs);
+      tick(nowMs, lateMs);
     }
   }
   watch().catch((error) => {
@@ -46,16 +58,18 @@ export function createChannels(options: {
       // Without TLS nothing is checked, so that one connection will do.
       const region = tls === undefined ? undefined : anyOrRegion;
       const key = `${region ?? ""} ${address} ${lane}`;
-      let channel = channels.get(key);
+      let channel = channels.get(key)?.deref();
       if (channel === undefined) {
-        channel = new Channel({ address, region }, clock, tls, lookups);
-        channels.set(key, channel);
+        channel = new Channel({ address, region }, clock, tls, lookups, (it) => inUse.add(it));
+        channels.set(key, new WeakRef(channel));
+        collected.register(channel, key);
+        if (closing.signal.aborted) channel.close();
       }
       return channel;
     },
     close() {
       closing.abort();
-      for (const channel of channels.values()) channel.close();
+      for (const channel of channels.values()) channel.deref()?.close();
     },
   };
 }

@@ -49,7 +49,8 @@ export function createForward(options: ForwardOptions, role: Role = "origin"): F
   const view = viewOf(options);
   return (region, token) => {
     const forwarder = forwarders.get(region) ?? new Forwarder(region, options, view, role);
-    forwarders.set(region, forwarder);
+    // A request may name any region.
+    if (view.knows(region)) forwarders.set(region, forwarder);
     return forwarder.services(token);
   };
 }

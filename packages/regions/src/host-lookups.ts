@@ -6,11 +6,15 @@
 // 3. While a lookup is slow, the previous one's addresses stand in for it.
 import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status } from "@grpc/grpc-js";
-import type { Clock } from "@steppe/model";
+import { type BoundedCache, boundedCache, type Clock } from "@steppe/model";
 import { splitAddress } from "./address.ts";
 
 /** Leaves most of the connect timeout for the handshakes. */
 const SLOW_MS = 250;
+
+/** Some 2,000 names. */
+const NAMES_BYTES_MAX = 2 ** 20;
+const NAME_BYTES = 400;
 
 type LookUp = (host: string) => Promise<readonly string[]>;
 
@@ -23,7 +27,7 @@ interface Name {
 export class HostLookups {
   readonly #clock: Clock;
   readonly #lookUp: LookUp;
-  readonly #names: Map<string, Name> = new Map();
+  readonly #names: BoundedCache<Name> = boundedCache(NAMES_BYTES_MAX, () => NAME_BYTES);
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(clock: Clock, lookUp: LookUp = systemLookUp) {

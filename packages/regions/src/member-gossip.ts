@@ -7,7 +7,7 @@
 //
 // Two regions a round, in turn, exchange all that they know; the others tell only of themselves. So a server's traffic
 // grows with the number of regions and not with its square, and news of a region still gets round a broken link.
-import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
+import { boundedCache, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { type Member, type MemberList, MembershipDefinition } from "@steppe/proto";
 import { withPort } from "./address.ts";
 import { type CertificateName, hasRole } from "./certificate-names.ts";
@@ -104,7 +104,7 @@ class Rounds {
   #turn = 0;
   #asking = new Set<string>();
   /** What was last logged of an address. */
-  #answers = new Map<string, boolean>();
+  #answers = boundedCache<{ readonly answers: boolean }>(ANSWERS_BYTES_MAX);
 
   constructor(options: MemberGossipOptions) {
     this.#options = options;
@@ -232,8 +232,8 @@ class Rounds {
   /** One line per change, not per round. */
   #note(address: string, error: unknown): void {
     const answers = error === undefined;
-    if (this.#answers.get(address) === answers) return;
-    this.#answers.set(address, answers);
+    if (this.#answers.get(address)?.answers === answers) return;
+    this.#answers.set(address, { answers });
     const { logger } = this.#options;
     if (answers) logger.info({ address }, "membership exchange established");
     else if (error instanceof TransportFailure)
@@ -275,5 +275,8 @@ function portHint(address: string): string {
   if (address.endsWith(`:${GRPC_PORT}`) || NOMAD_GOSSIP.test(address)) return "";
   return "; if that is the server's gossip port (ports.serf), use its gRPC port (ports.rpc)";
 }
+
+/** Some 5,000 addresses. */
+const ANSWERS_BYTES_MAX = 2 ** 20;
 
 const NEVER = new AbortController().signal;

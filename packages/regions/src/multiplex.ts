@@ -3,7 +3,7 @@ import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { type Logger, SteppeError } from "@steppe/model";
 import { type CallBatch, CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
 import { answerCall, type ServedMethod } from "./answer-call.ts";
-import { BATCH_BYTES, batches, CALL_BYTES_MAX } from "./call-batches.ts";
+import { BATCH_BYTES, batches, bytesOf, CALL_BYTES_MAX, congestion } from "./call-batches.ts";
 import type { CertificateName } from "./certificate-names.ts";
 import { grpcMethods } from "./grpc-definition.ts";
 import { encodeError, UNIMPLEMENTED, type WireStatus } from "./grpc-errors.ts";
@@ -41,7 +41,10 @@ class Carrier {
   #open = new Map<number, AbortController>();
   #replies: CallReply[] = [];
   /** Long answers, of which a piece is sent in turn. */
-  #long: CallReply[] = [];
+  #long = new Map<number, CallReply & { readonly sentBytes: number }>();
+  #isSendingLong = false;
+  /** Of short answers that were handed to grpc-js, and not yet to the socket. */
+  #writingBytes = 0;
   #ending = false;
   #forget: () => void;
 
@@ -55,8 +58,9 @@ class Carrier {
   }
 
   take(request: CallRequest): void {
-    if (request.Method === "") this.#open.get(request.ID)?.abort(new Error("the caller disconnected"));
-    else void this.#serve(request);
+    if (request.Method !== "") return void this.#serve(request);
+    this.#open.get(request.ID)?.abort(new Error("the caller disconnected"));
+    this.#long.delete(request.ID);
   }
 
   /** The caller sends no more, or this server wants no more: what is under way is still answered. */
@@ -91,28 +95,32 @@ class Carrier {
 
   #answer(ID: number, Message: Uint8Array, inPieces: boolean): void {
     const reply = { ID, Status: 0, Text: "", Code: "", Message, More: false };
-    if (Message.length > CALL_BYTES_MAX) {
-      const error = new SteppeError(
-        "too-large",
-        `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`,
-      );
-      this.#fail(ID, encodeError(error, "", this.#options.logger));
-    } else if (!inPieces || Message.length <= BATCH_BYTES) this.#send(reply);
-    else if (this.#long.push(reply) === 1) void this.#sendLong();
+    const error =
+      Message.length > CALL_BYTES_MAX
+        ? new SteppeError("too-large", `the response has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`)
+        : congestion(Message, () => this.#writingBytes + bytesOf(this.#replies) + bytesOf(this.#long.values()));
+    if (error !== undefined) this.#fail(ID, encodeError(error, "", this.#options.logger));
+    else if (!inPieces || Message.length <= BATCH_BYTES) this.#send(reply);
+    else {
+      this.#long.set(ID, { ...reply, sentBytes: 0 });
+      if (!this.#isSendingLong) void this.#sendLong();
+    }
   }
 
   /** One piece after the other has left, so that short answers go between them. */
   async #sendLong(): Promise<void> {
-    for (let reply = this.#long[0]; reply !== undefined; reply = this.#long[0]) {
-      const { Message } = reply;
-      const More = Message.length > BATCH_BYTES;
+    this.#isSendingLong = true;
+    for (const [ID, reply] of this.#long) {
+      const sentBytes = reply.sentBytes + BATCH_BYTES;
+      const More = reply.Message.length > sentBytes;
       const piece = MULTIPLEX.encodeResponse({
-        Replies: [{ ...reply, Message: Message.subarray(0, BATCH_BYTES), More }],
+        Replies: [{ ...reply, Message: reply.Message.subarray(reply.sentBytes, sentBytes), More }],
       });
       await new Promise((resolve) => this.#call.write(piece, resolve));
-      this.#long.shift();
-      if (More) this.#long.push({ ...reply, Message: Message.subarray(BATCH_BYTES) });
+      // To the back of the queue, unless its caller has given up meanwhile.
+      if (this.#long.delete(ID) && More) this.#long.set(ID, { ...reply, sentBytes });
     }
+    this.#isSendingLong = false;
     this.#endIfDone();
   }
 
@@ -133,12 +141,16 @@ class Carrier {
     const replies = this.#replies;
     this.#replies = [];
     if (this.#call.cancelled) return;
-    for (const Replies of batches(replies)) this.#call.write(MULTIPLEX.encodeResponse({ Replies }));
+    for (const Replies of batches(replies)) {
+      const bytes = bytesOf(Replies);
+      this.#writingBytes += bytes;
+      this.#call.write(MULTIPLEX.encodeResponse({ Replies }), () => (this.#writingBytes -= bytes));
+    }
     this.#endIfDone();
   }
 
   #endIfDone(): void {
-    if (!this.#ending || this.#open.size > 0 || this.#replies.length > 0 || this.#long.length > 0) return;
+    if (!this.#ending || this.#open.size > 0 || this.#replies.length > 0 || this.#isSendingLong) return;
     this.#forget();
     this.#call.end();
   }

@@ -8,7 +8,7 @@
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { SteppeError } from "@steppe/model";
 import { type CallReply, type CallRequest, CallsDefinition } from "@steppe/proto";
-import { batches, CALL_BYTES_MAX } from "./call-batches.ts";
+import { batches, bytesOf, CALL_BYTES_MAX, congestion } from "./call-batches.ts";
 import { asBuffer, grpcMethods } from "./grpc-definition.ts";
 import { decodeError } from "./grpc-errors.ts";
 import { refused, TransportFailure } from "./transport-failure.ts";
@@ -47,6 +47,8 @@ export class SharedStream {
   readonly #open: Map<number, OpenCall> = new Map();
   /** Not handed to grpc-js yet. */
   #queue: CallRequest[] = [];
+  /** Handed to grpc-js, and not yet to the socket. */
+  #writingBytes = 0;
   #lastId = 0;
   #isConnected = false;
   #hasEnded = false;
@@ -102,6 +104,8 @@ export class SharedStream {
       const text = `the request has ${Message.length} bytes; the limit is ${CALL_BYTES_MAX}`;
       return Promise.reject(new SteppeError("too-large", text));
     }
+    const congested = congestion(Message, () => this.#writingBytes + bytesOf(this.#queue));
+    if (congested !== undefined) return Promise.reject(congested);
     return new Promise((resolve, reject) => {
       this.#lastId = (this.#lastId + 1) >>> 0;
       const ID = this.#lastId;
@@ -178,7 +182,11 @@ export class SharedStream {
     if (!this.#isConnected) return;
     const queue = this.#queue;
     this.#queue = [];
-    for (const batch of batches(queue)) this.#stream.write(batch);
+    for (const batch of batches(queue)) {
+      const bytes = bytesOf(batch);
+      this.#writingBytes += bytes;
+      this.#stream.write(batch, () => (this.#writingBytes -= bytes));
+    }
   }
 
   #take({ ID, Status, Text, Code, Message, More }: CallReply): void {
