@@ -83,3 +83,15 @@ test("a region starts again without its data: its replica follows the new log, w
   await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob("new", { count: 0 }) });
   await replicaHas("new");
 });
+
+test("a region that is removed: its replica is dropped", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  await eu.crash();
+  const readReplica = () => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`);
+  await expect.poll(readReplica, { timeout: WAIT_MS }).toMatchObject({ body: [{ ID: "web" }] });
+  const remove = () => call("DELETE", `${us.http}/v1/operator/region/eu`);
+  await expect.poll(remove, { timeout: WAIT_MS }).toMatchObject({ status: 200 });
+  expect(await logs(us, "read replica dropped")).toMatchObject({ region: "eu" });
+  expect(await readReplica()).toMatchObject({ status: 500 });
+}, 90_000);

@@ -18,8 +18,9 @@ import { openTls, reloadTls } from "./tls.ts";
 const clock = createClock();
 const random = createRandom();
 const logger: Logger = { ...at("debug"), ...at("info"), ...at("warn"), ...at("error"), child: () => logger };
-const readReplicas = new Map<string, ReadReplica>();
+const readReplicas = new Map<string, { readonly readReplica: ReadReplica; readonly stop: AbortController }>();
 let regions: ReadonlyMap<string, readonly string[]> = new Map();
+let removed: readonly string[] = [];
 const reads = new Map<number, AbortController>();
 const restored = Promise.withResolvers<void>();
 let reload = async (): Promise<void> => undefined;
@@ -33,6 +34,7 @@ process.on("message", (message: ToReplicaProcess<AgentConfig>) => {
   else if (message.kind === "read") void read(message.id, message.read);
   else if (message.kind === "cancel") reads.get(message.id)?.abort(new Error("the read was cancelled"));
   else if (message.kind === "reload") void reload();
+  else if (message.kind === "removed") removed = message.regions;
   else regions = message.regions;
 });
 
@@ -46,27 +48,30 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
   const add = (region: string) => {
     const federation = connectFeed(region, () => regions.get(region) ?? [], channels);
     const readReplica = new ReadReplica({ config, region, federation, clock, random, logger });
-    readReplicas.set(region, readReplica);
-    return readReplica;
+    const stop = new AbortController();
+    readReplicas.set(region, { readReplica, stop });
+    return { readReplica, run: () => void readReplica.run(stop.signal) };
   };
   for (const [region, recording] of recordings) {
-    const readReplica = add(region);
+    const { readReplica, run } = add(region);
     await readReplica.restore({ ...recording, askedMs });
-    void readReplica.run(UNTIL_KILLED);
+    run();
   }
   restored.resolve();
   // Only now, because a read may have been waiting for this process to start.
   lowerPriority();
   for (;;) {
-    for (const region of regions.keys()) if (!readReplicas.has(region)) void add(region).run(UNTIL_KILLED);
+    for (const region of regions.keys()) if (!readReplicas.has(region) && !removed.includes(region)) add(region).run();
+    for (const region of removed) {
+      readReplicas.get(region)?.stop.abort();
+      if (readReplicas.delete(region)) logger.info({ region }, "read replica dropped");
+    }
     await clock.after(LOOK_MS);
   }
 }
 
 /** How soon a region that has come up is followed. */
 const LOOK_MS = 250;
-
-const UNTIL_KILLED = new AbortController().signal;
 
 async function read(id: number, asked: ReplicaRead): Promise<void> {
   const controller = new AbortController();
@@ -90,7 +95,7 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
 /** Undefined: there is no replica, or it is older than the caller accepts. */
 async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
   await restored.promise;
-  const readReplica = readReplicas.get(asked.region);
+  const readReplica = readReplicas.get(asked.region)?.readReplica;
   if (readReplica === undefined || readReplica.ageMs > asked.ageMaxMs) return undefined;
   const beganMs = clock.monotonicMs();
   return await readReplica.serve(signal, (replica, held) => {

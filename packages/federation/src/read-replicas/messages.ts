@@ -8,6 +8,8 @@ export type ToReplicaProcess<Config = ServerSettings> =
   | { readonly kind: "begin"; readonly config: Config; readonly recordings: ReadonlyMap<string, Recording> }
   /** gRPC addresses of the servers of all other regions, sent whenever they change. */
   | { readonly kind: "regions"; readonly regions: ReadonlyMap<string, readonly string[]> }
+  /** An operator has removed these regions. */
+  | { readonly kind: "removed"; readonly regions: readonly string[] }
   /** Reload the certificates. */
   | { readonly kind: "reload" }
   | { readonly kind: "read"; readonly id: number; readonly read: ReplicaRead }

@@ -95,7 +95,7 @@ export class ReadReplica {
     let logged = "";
     for (let restored = this.#serving; !signal.aborted; restored = undefined) {
       try {
-        const next = restored ?? (await this.#open());
+        const next = restored ?? (await this.#open(undefined, signal));
         if (next !== this.#serving) await this.#serving?.replica.close();
         this.#serving = next;
         for (const read of this.#reads) read.abort();
@@ -114,7 +114,7 @@ export class ReadReplica {
     await this.#serving?.replica.close();
   }
 
-  async #open(recording?: ReceivedRecording): Promise<Serving> {
+  async #open(recording?: ReceivedRecording, signal = new AbortController().signal): Promise<Serving> {
     const { config, region, federation, clock, random, logger, compression = DEFLATE } = this.#deps;
     const token = config.acl.replicationToken;
     const old = this.#serving;
@@ -146,7 +146,8 @@ export class ReadReplica {
     });
     const failed = ended.promise.then((error) => Promise.reject(error));
     try {
-      await Promise.race([log.complete, failed]);
+      signal.throwIfAborted();
+      await orAborted(Promise.race([log.complete, failed]), signal);
     } catch (error) {
       await replica.close();
       throw error;

@@ -2,7 +2,16 @@
 // Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps recordings.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { type Call, type Clock, isErrorCode, type Logger, pause, SteppeError } from "@steppe/model";
+import {
+  type Call,
+  type Clock,
+  isErrorCode,
+  isKnownVersion,
+  type Logger,
+  parseRegionVersions,
+  pause,
+  SteppeError,
+} from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { type Channels, createChannels, joinAddress, LEFT, type TlsIdentity } from "@steppe/regions";
 import type { ServerSettings } from "@steppe/server";
@@ -51,7 +60,7 @@ class ReadReplicaProcess implements ReadReplicas {
   readonly #closing = new AbortController();
   readonly #reads = new Map<number, OpenRead>();
   /** By region. Empty once the process has taken over. */
-  readonly #recorders = new Map<string, Recorder>();
+  readonly #recorders = new Map<string, { readonly recorder: Recorder; readonly stop: AbortController }>();
   readonly #recording = new AbortController();
   #isNeeded = false;
   #child: ChildProcess | undefined;
@@ -63,7 +72,7 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   read(read: Omit<ReplicaRead, "timeoutMs">, { signal, timeoutMs }: Call): Promise<Uint8Array | undefined> {
-    const recording = this.#recorders.get(read.region)?.recording;
+    const recording = this.#recorders.get(read.region)?.recorder.recording;
     if (recording !== undefined && recording.ageMs <= read.ageMaxMs) this.#start();
     if (this.#child === undefined) return Promise.resolve(undefined);
     this.#lastId += 1;
@@ -102,13 +111,18 @@ class ReadReplicaProcess implements ReadReplicas {
     // Connections of their own, so that no forwarded request waits behind a transfer.
     let channels: Channels | undefined;
     while (!signal.aborted) {
+      for (const region of this.#removedRegions()) {
+        this.#recorders.get(region)?.stop.abort();
+        this.#recorders.delete(region);
+      }
       for (const region of this.#regions().keys()) {
         if (this.#recorders.has(region)) continue;
         channels ??= createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
         const federation = connectFeed(region, () => this.#regions().get(region) ?? [], channels);
         const recorder = new Recorder({ config, region, federation, clock, logger });
-        this.#recorders.set(region, recorder);
-        void recorder.run(signal).then(() => this.#start());
+        const stop = new AbortController();
+        this.#recorders.set(region, { recorder, stop });
+        void recorder.run(AbortSignal.any([signal, stop.signal])).then(() => stop.signal.aborted || this.#start());
       }
       await pause(clock, LOOK_MS, signal);
     }
@@ -117,7 +131,13 @@ class ReadReplicaProcess implements ReadReplicas {
 
   #handOverRecordings(): Map<string, Recording> {
     const recordings = new Map<string, Recording>();
-    for (const [region, { recording }] of this.#recorders) if (recording) recordings.set(region, recording);
+    for (const [
+      region,
+      {
+        recorder: { recording },
+      },
+    ] of this.#recorders)
+      if (recording) recordings.set(region, recording);
     this.#recording.abort();
     this.#recorders.clear();
     return recordings;
@@ -164,9 +184,11 @@ class ReadReplicaProcess implements ReadReplicas {
     void ended.then(() => over.abort());
     for (let sent = ""; !over.signal.aborted; ) {
       const regions = this.#regions();
-      const text = JSON.stringify([...regions]);
+      const removed = this.#removedRegions();
+      const text = JSON.stringify([...regions, removed]);
       // None are known for a moment when the server starts again.
       if (text !== sent && regions.size > 0) this.#send({ kind: "regions", regions });
+      if (text !== sent) this.#send({ kind: "removed", regions: removed });
       sent = text;
       await pause(clock, LOOK_MS, over.signal);
     }
@@ -187,6 +209,11 @@ class ReadReplicaProcess implements ReadReplicas {
       regions.set(Region, [...(regions.get(Region) ?? []), joinAddress(Address, GrpcPort)]);
     }
     return regions;
+  }
+
+  #removedRegions(): string[] {
+    const [self] = this.#deps.members();
+    return [...parseRegionVersions(self?.Tags.regions)].flatMap(([region, it]) => (isKnownVersion(it) ? [] : region));
   }
 
   #send(message: ToReplicaProcess): void {
