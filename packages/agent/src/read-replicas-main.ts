@@ -61,7 +61,8 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
   // Only now, because a read may have been waiting for this process to start.
   lowerPriority();
   for (;;) {
-    for (const region of regions.keys()) if (!readReplicas.has(region) && !removed.includes(region)) add(region).run();
+    regions = new Map([...regions].filter(([region]) => !removed.includes(region)));
+    for (const region of regions.keys()) if (!readReplicas.has(region)) add(region).run();
     for (const region of removed) {
       readReplicas.get(region)?.stop.abort();
       if (readReplicas.delete(region)) logger.info({ region }, "read replica dropped");

@@ -131,13 +131,10 @@ class ReadReplicaProcess implements ReadReplicas {
 
   #handOverRecordings(): Map<string, Recording> {
     const recordings = new Map<string, Recording>();
-    for (const [
-      region,
-      {
-        recorder: { recording },
-      },
-    ] of this.#recorders)
+    for (const [region, { recorder }] of this.#recorders) {
+      const { recording } = recorder;
       if (recording) recordings.set(region, recording);
+    }
     this.#recording.abort();
     this.#recorders.clear();
     return recordings;
