@@ -9,6 +9,7 @@ export {
   metadataGroup,
   type NodeState,
   removeNode,
+  type StreamGroup,
   setReplicas,
   stepDownFromCluster,
   stepDownFromStreams,

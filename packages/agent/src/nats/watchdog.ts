@@ -1,12 +1,13 @@
 // Inspects a server's NATS node once a second, and carries out the repairs that `decide.ts` chooses.
 import { randomBytes } from "node:crypto";
-import { nodeSuffix, type RaftGroup } from "@steppe/log";
+import { nodeSuffix } from "@steppe/log";
 import {
   inspectNode,
   isUnrouted,
   metadataGroup,
   type NatsConnection,
   type NodeState,
+  type StreamGroup,
   stepDownFromStreams,
   streamGroups,
 } from "@steppe/log/nats";
@@ -149,7 +150,7 @@ export class Watchdog {
       streamGroups(connection, config.region).catch(() => undefined),
       store.hasRoom(),
     ]);
-    const groups: RaftGroup[] | undefined = metadata && streams && [metadata, ...streams];
+    const groups: StreamGroup[] | undefined = metadata && streams && [metadata, ...streams];
     const name = supervisor.nodeName;
     const lasted = (timer: Timer, key: string | false) =>
       this.#timers[timer].read(key === false ? undefined : key, clock.monotonicMs());
@@ -196,10 +197,10 @@ export class Watchdog {
     });
   }
 
-  async #obstacleToWrites(groups: readonly RaftGroup[] | undefined): Promise<Lag | undefined> {
+  async #obstacleToWrites(groups: readonly StreamGroup[] | undefined): Promise<Lag | undefined> {
     if (groups === undefined) return { text: "the log has no leader", last: 0 };
-    const log = groups[1];
-    const isCutOff = log !== undefined && (await isUnrouted(this.#needs.connection, log.name));
+    const subject = groups[1]?.subject;
+    const isCutOff = subject !== undefined && (await isUnrouted(this.#needs.connection, subject));
     return isCutOff ? { text: "writes have no route to the log's leader", last: 0 } : undefined;
   }
 

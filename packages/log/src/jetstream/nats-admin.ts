@@ -50,6 +50,9 @@ interface StreamInfo {
   readonly cluster?: ClusterInfo;
 }
 
+/** `subject`: of writes to the log; absent from a snapshot's group. */
+export type StreamGroup = RaftGroup & { readonly subject?: string };
+
 export async function inspectNode(system: NatsConnection): Promise<NodeState> {
   const node = `$SYS.REQ.SERVER.${system.info?.server_id}`;
   const [{ data: report }, { data: health }] = await Promise.all([
@@ -81,7 +84,7 @@ export async function metadataGroup(system: NatsConnection): Promise<RaftGroup> 
  * The groups of the region's newest log and of its snapshots, the log first; none before the region has a log. Rejects
  * while the log or the metadata group has no leader. A snapshot without a leader has no members.
  */
-export async function streamGroups(connection: NatsConnection, region: string): Promise<RaftGroup[]> {
+export async function streamGroups(connection: NatsConnection, region: string): Promise<StreamGroup[]> {
   const names = regionNames(region);
   const all = await streamNames(await jetstreamManager(connection, { checkAPI: false, timeout: ASK_MS }));
   const log = logStreams(all, names).at(-1);
@@ -100,16 +103,18 @@ export async function streamGroups(connection: NatsConnection, region: string): 
       (it) => groupOf(name, it),
       () => ({ name, size: info.config.num_replicas, members: [] }),
     );
-  return [groupOf(log, info), ...(await Promise.all(snapshots.map(ofSnapshot)))];
+  return [
+    { ...groupOf(log, info), subject: info.config.subjects[0] },
+    ...(await Promise.all(snapshots.map(ofSnapshot))),
+  ];
 }
 
 /**
- * Whether the connection's node has nowhere to send writes, although the stream has a leader. Raft and the JetStream API
- * use the route of the system account, so both can work meanwhile. A leader that is only slow does not count.
+ * Whether the connection's node has nowhere to send a stream's writes, although the stream has a leader. Raft and the JetStream
+ * API use the route of the system account, so both can work meanwhile. A leader that is only slow does not count.
  */
-export async function isUnrouted(connection: NatsConnection, stream: string): Promise<boolean> {
+export async function isUnrouted(connection: NatsConnection, subject: string): Promise<boolean> {
   try {
-    const [subject] = (await streamInfo(connection, stream)).config.subjects;
     await connection.request(subject, "", { timeout: ASK_MS, headers: NEVER_STORED });
     return false;
   } catch (error) {
