@@ -43,7 +43,7 @@ export const busy: Scenario = {
   },
 };
 
-function loadAllCores(): Disposable {
+export function loadAllCores(): Disposable {
   const loops = Array.from({ length: availableParallelism() }, () => spawn(process.execPath, ["-e", "for (;;);"]));
   return {
     [Symbol.dispose]() {

@@ -8,6 +8,7 @@ import { blocking } from "./blocking.ts";
 import { busy } from "./busy.ts";
 import { checkers } from "./checkers.ts";
 import { cluster } from "./cluster.ts";
+import { coldStarts } from "./cold-starts.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
@@ -70,6 +71,7 @@ const SCENARIOS: readonly Scenario[] = [
   page,
   ...PACKAGE_SCRIPTS,
   outages,
+  coldStarts,
   busy,
   nomad,
 ];

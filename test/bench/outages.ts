@@ -1,8 +1,6 @@
 // How long a region of three machines is out when it starts, loses a machine, or is restarted; often enough to meet rare cases.
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { inspect } from "node:util";
 import { eventually } from "../kit/api.ts";
 import { FreshReads } from "../kit/fresh-reads.ts";
 import { type Machine, Machines } from "../kit/machines.ts";
@@ -19,8 +17,8 @@ import {
   SteadyWrites,
 } from "./nomad/steady-writes.ts";
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
+import { saveStuckRegion } from "./stuck-region.ts";
 
-const LOGS = join(import.meta.dirname, "../../.cache/bench");
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
 
 interface Case {
@@ -139,7 +137,9 @@ async function repeat(it: Case, servers: readonly Machine[]) {
     } catch (error) {
       result.stuck++;
       acknowledged = undefined;
-      console.error(`${it.name} ${n} of ${count}: stuck, see ${saveLogs(`${it.name} ${n}`, servers, error)}`);
+      console.error(
+        `${it.name} ${n} of ${count}: stuck, see ${await saveStuckRegion(`${it.name} ${n}`, servers, error)}`,
+      );
     }
   }
   return result;
@@ -189,15 +189,4 @@ async function countMissing(servers: readonly Machine[], acknowledged: readonly 
   };
   const held = await Promise.all(servers.map(jobsOf));
   return acknowledged.filter(({ jobId }) => !held.every((ids) => ids.has(jobId))).length;
-}
-
-function saveLogs(run: string, servers: readonly Machine[], error: unknown): string {
-  const file = join(LOGS, `stuck-${run.replaceAll(" ", "-")}.log`);
-  const logs = servers.flatMap(({ name, process }) => [
-    `\n== ${name}`,
-    ...process.lines.map((line) => JSON.stringify(line)),
-  ]);
-  mkdirSync(LOGS, { recursive: true });
-  writeFileSync(file, [inspect(error, { depth: 6 }), ...logs, ""].join("\n"));
-  return file;
 }
