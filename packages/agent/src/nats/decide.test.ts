@@ -11,6 +11,7 @@ const WELL = {
 };
 const DAMAGED = { ...WELL, isHealthy: false, needsReset: true };
 const NEW = { ...DAMAGED, hasJournal: false, streams: {} };
+const UNWRITTEN = { ...NEW, streams: { log: 0 } };
 
 const group = (name: string, names: string) => ({
   name,
@@ -57,6 +58,8 @@ test.each([
   ["the same, and one could not follow", view(DAMAGED, [DAMAGED, DAMAGED, undefined], SILENT), "none"],
   ["the same, and a disk is full", view(DAMAGED, [DAMAGED, { ...DAMAGED, hasRoom: false }], SILENT), "none"],
   ["a new cluster elects nobody", view(NEW, [NEW, NEW], SILENT), "reset-cluster"],
+  ["nor does its first log", view(UNWRITTEN, [UNWRITTEN, NEW], SILENT), "reset-cluster"],
+  ["the same, but one node has a record", view(UNWRITTEN, [{ ...NEW, streams: { log: 1 } }, NEW], SILENT), "none"],
   ["an operator asks the only survivor", view(WELL, [NEW, NEW], { ...SILENT, isRebuildAsked: true }), "reset-cluster"],
   ["the same, with too few nodes for a log", view(WELL, [NEW], { ...SILENT, isRebuildAsked: true }), "none"],
 ])("%s", (_, given, kind) => {

@@ -89,7 +89,8 @@ function clusterReset(view: RepairView): Repair | undefined {
   if (nodes.length <= others.size || nodes.length < Math.min(expected, REPLICAS_MAX)) return undefined;
   const needed = Math.max(expected, clusterSize);
   const hasAllJournals = nodes.filter((it) => it?.hasJournal).length >= needed;
-  const isEmpty = nodes.length >= needed && nodes.every((it) => Object.keys(it?.streams ?? {}).length === 0);
+  const isEmpty =
+    nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
   const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && (hasAllJournals || isEmpty);
   if (!isDue && !(view.isRebuildAsked && own.hasJournal)) return undefined;

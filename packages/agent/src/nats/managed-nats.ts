@@ -21,7 +21,7 @@ import {
   streamGroups,
   transferLeadership,
 } from "@steppe/log/nats";
-import { type Clock, type Logger, pause, SteppeError, silentLogger } from "@steppe/model";
+import { type Clock, type Logger, pause, retry, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
 import { type LogPeers, makePrivateFolder, type NatsConfig, REPLICAS_MAX, serverFolder } from "@steppe/server";
@@ -40,6 +40,7 @@ const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
 /** A nats-server that has not echoed so many announcements hangs. Not a time: the whole machine may have been paused. */
 const UNECHOED_MAX = 20;
+const CONNECT_AGAIN_MS = 1000;
 /** Between two surveys: while servers are missing, and while none is. */
 const SEARCH_MS = 500;
 const SURVEY_MS = 5000;
@@ -315,10 +316,18 @@ export class ManagedNats implements LogPeers {
   }
 
   async #connect(user: string): Promise<NatsConnection> {
-    const { settings } = this.#parts;
+    const { settings, clock, logger } = this.#parts;
+    const { signal } = this.#closing;
     const login = { user, pass: settings.clientPassword, name: `${settings.name}.${user}` };
     // The server's own connection logs the same events.
-    const connection = await connectNats({ servers: this.config.servers, ...login, logger: silentLogger });
+    const connect = () => connectNats({ servers: this.config.servers, ...login, logger: silentLogger });
+    const connection = await retry(clock, signal, connect, (err) => {
+      logger.error({ err }, "cannot connect to nats-server; restarting it");
+      // Nothing else notices a hang before there are connections.
+      if (this.#supervisor.isReady) this.#supervisor.kill();
+      return CONNECT_AGAIN_MS;
+    });
+    if (connection === undefined) throw signal.reason;
     this.#opened.push(connection);
     return connection;
   }

@@ -67,6 +67,11 @@ export class NatsProcess {
     return this.#storeFailure;
   }
 
+  /** Whether a signal has ended it, and not a fault of its configuration or store. */
+  get wasKilled(): boolean {
+    return this.#child.signalCode !== null && this.#storeFailure === undefined;
+  }
+
   /** Has it read its configuration and certificates again. One at a time, and only once it is ready. */
   async reload(): Promise<void> {
     const failure = await new Promise<string | undefined>((resolve) => {

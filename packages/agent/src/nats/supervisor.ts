@@ -23,7 +23,10 @@ const CRASH_WITHIN_MS = 60_000;
  * to this time, plus a multiple of what it took to read the whole store.
  */
 const DAMAGED_START_MS = 10_000;
-const DAMAGED_START_SCRUBS = 10;
+const START_SCRUBS = 10;
+/** The limit for any other start, and for a reload. It doubles with each hang in a row, in case it was too short. */
+const HUNG_MS = 20_000;
+const REMIND_MS = 5000;
 
 export interface SupervisorNeeds {
   readonly binary: string;
@@ -45,6 +48,8 @@ export class Supervisor {
   /** Starts and reloads share the file, so they take turns. */
   #turn: Promise<unknown> = Promise.resolve();
   #placeholders = 0;
+  /** Since nats-server last started. */
+  #hangs = 0;
   #clientPort = -1;
   #isReady = false;
   /** Of a restart that was asked for: what to do while nats-server is stopped. */
@@ -69,8 +74,13 @@ export class Supervisor {
     return nodeOfServer(this.#needs.settings.name, this.#needs.store.identity.suffix);
   }
 
+  /** Rejects only for what another attempt would not change, such as a port that is in use. */
   async start(): Promise<void> {
-    await this.#spawn();
+    const spawn = () => this.#spawn();
+    await retry(this.#needs.clock, this.#closing.signal, spawn, (err) => {
+      if (!this.#process?.wasKilled) throw err;
+      return this.#tryAgain(err);
+    });
     this.#supervising = this.#supervise(this.#closing.signal);
   }
 
@@ -117,11 +127,13 @@ export class Supervisor {
         this.#whileStopped = () => this.#discardStore(failure);
       }
       await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
-      await retry(clock, signal, again, (err) => {
-        logger.error({ err }, "nats-server cannot start; trying again");
-        return RESTART_MS;
-      });
+      await retry(clock, signal, again, (err) => this.#tryAgain(err));
     }
+  }
+
+  #tryAgain(err: unknown): number {
+    this.#needs.logger.error({ err }, "nats-server cannot start; trying again");
+    return RESTART_MS;
   }
 
   #spawn(): Promise<void> {
@@ -134,27 +146,45 @@ export class Supervisor {
       const scrubbingMs = clock.monotonicMs();
       // Before nats-server gets to cut a damaged block.
       await store.scrub();
-      const limitMs = DAMAGED_START_MS + DAMAGED_START_SCRUBS * (clock.monotonicMs() - scrubbingMs);
-      await this.#launch(store.damage === undefined ? undefined : limitMs).catch(async (error: unknown) => {
+      await this.#launch(START_SCRUBS * (clock.monotonicMs() - scrubbingMs)).catch(async (error: unknown) => {
         const failure = this.#process?.storeFailure;
         if (failure === undefined || !(await store.hasRoom())) throw error;
         await this.#discardStore(failure);
-        await this.#launch();
+        await this.#launch(0);
       });
       await this.#applyRoutes();
       this.#isReady = true;
+      this.#hangs = 0;
       logger.info({ natsPid: this.#process?.pid, gossip: formatEndpoint(settings.listen) }, "nats-server started");
     });
   }
 
-  async #launch(limitMs?: number): Promise<void> {
-    const { binary, expected, logger, prepare } = this.#needs;
+  /** `storeMs`: the time that it gets for reading its store. */
+  async #launch(storeMs: number): Promise<void> {
+    const { binary, store, expected, logger, prepare } = this.#needs;
     this.#process = undefined;
     // A new cluster takes its size from the number of routes. The node needs the real ones before its first campaign.
     const routes = (await prepare()).slice(0, expected - 1);
     this.#process = new NatsProcess(binary, await this.#write(expected - routes.length, routes), logger);
-    if (limitMs !== undefined) this.#process.limitStart(limitMs);
-    this.#clientPort = await this.#process.ready;
+    if (store.damage !== undefined) this.#process.limitStart(DAMAGED_START_MS + storeMs);
+    this.#clientPort = await this.#waitFor(this.#process.ready, "start", HUNG_MS + storeMs);
+  }
+
+  /** Kills a nats-server that takes too long, which rejects `step`. Counts rounds, since the machine may have been paused. */
+  async #waitFor<T>(step: Promise<T>, verb: string, limitMs: number): Promise<T> {
+    const { clock, logger } = this.#needs;
+    const done = new AbortController();
+    const watch = async () => {
+      for (let waitedMs = REMIND_MS; await pause(clock, REMIND_MS, done.signal); waitedMs += REMIND_MS) {
+        logger.warn({ seconds: waitedMs / 1000 }, `waiting for nats-server to ${verb}`);
+        if (waitedMs < limitMs * 2 ** this.#hangs) continue;
+        logger.error({}, `nats-server does not ${verb}; killing it`);
+        this.#hangs++;
+        return this.kill();
+      }
+    };
+    void watch();
+    return await step.finally(() => done.abort());
   }
 
   /** A node that does not run cannot ask the others whether it is safe to, so this relies on the journals. */
@@ -178,7 +208,7 @@ export class Supervisor {
 
   async #applyRoutes(): Promise<void> {
     await this.#write(1, await this.#needs.prepare());
-    await this.#process?.reload();
+    if (this.#process !== undefined) await this.#waitFor(this.#process.reload(), "reload", HUNG_MS);
   }
 
   /** Resolves with the file's path. */

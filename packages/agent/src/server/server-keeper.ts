@@ -44,12 +44,17 @@ export class ServerKeeper {
     return this.#server;
   }
 
+  /** Tries again for as long as the region's log is unavailable. Rejects for any other reason. */
   async start(lost?: LogGapError): Promise<void> {
-    this.#server = await this.#start({
-      signal: this.#closing.signal,
-      lost,
-      onFatal: (error) => this.#failed(error),
+    const { clock, logger } = this.#needs;
+    const { signal } = this.#closing;
+    const start = () => this.#start({ signal, lost, onFatal: (error) => this.#failed(error) });
+    this.#server = await retry(clock, signal, start, (err) => {
+      if (!(err instanceof SteppeError && err.code === "no-quorum")) throw err;
+      logger.warn({ err }, `not serving: ${err.message}; trying again`);
+      return RETRY_MS;
     });
+    if (this.#server === undefined) throw signal.reason;
   }
 
   /** Closes the server and starts it again, unless the agent is shutting down. */

@@ -2,7 +2,7 @@ import { ReadableStream } from "node:stream/web";
 import { type JetStreamManager, jetstream, StorageType } from "@nats-io/jetstream";
 import { type NatsConnection, nuid } from "@nats-io/nats-core";
 import { Objm } from "@nats-io/obj";
-import { type Clock, timer } from "@steppe/model";
+import { type Clock, SteppeError, timer } from "@steppe/model";
 import type { SnapshotData } from "../log.ts";
 import { SnapshotFileError } from "../snapshots/snapshot-file.ts";
 
@@ -115,7 +115,10 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
 
   return {
     save: (index, data) => persistently(options, () => save(index, data)),
-    load: () => persistently(options, load),
+    load: () =>
+      persistently(options, load).catch((cause: Error) => {
+        throw new SteppeError("no-quorum", `cannot load the region's snapshot: ${cause.message}`, { cause });
+      }),
     newest: () => persistently(options, async () => (await indexes()).at(-1) ?? 0),
   };
 }

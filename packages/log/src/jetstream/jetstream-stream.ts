@@ -1,5 +1,5 @@
 import type { JetStreamManager } from "@nats-io/jetstream";
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, SteppeError } from "@steppe/model";
 import type { LogIdentity } from "../identity.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import { ERR, JetStreamRefusal, type StreamState, streamState } from "./jetstream-api.ts";
@@ -115,5 +115,5 @@ function explain(error: unknown, stream: string): Error {
     error instanceof RequestError && error.reason === "no-responders"
       ? " (is JetStream enabled on the NATS servers, and is a majority of them running?)"
       : "";
-  return new Error(`cannot open stream ${stream}: ${reason}${hint}`, { cause: error });
+  return new SteppeError("no-quorum", `cannot open stream ${stream}: ${reason}${hint}`, { cause: error });
 }

@@ -8,7 +8,7 @@
  */
 import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS } from "@steppe/log";
 import { connectNats, createNatsBus } from "@steppe/log/nats";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, pause, retry } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 import { createFiles } from "@steppe/runtime";
 import { apply, type State } from "@steppe/state";
@@ -31,7 +31,12 @@ export interface GrowNeeds {
 /** Step 1. Resolves early when the signal aborts. */
 export async function untilNewServersWait(needs: GrowNeeds, nats: NatsConfig, signal: AbortSignal): Promise<void> {
   const { name, region, server } = needs.config;
-  const connection = await connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: needs.logger });
+  const connect = () => connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: needs.logger });
+  const connection = await retry(needs.clock, signal, connect, (err) => {
+    needs.logger.warn({ err }, "cannot connect to nats-server; trying again");
+    return WINDOW_MS;
+  });
+  if (connection === undefined) return;
   const bus = createNatsBus(connection, region, needs);
   const isNew = new Map<string, boolean>();
   const hear = (payload: Uint8Array) => {

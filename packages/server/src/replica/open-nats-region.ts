@@ -3,11 +3,12 @@ import {
   connectNats,
   createNatsBus,
   type JetStreamLogOptions,
+  type NatsConnection,
   type NatsOptions,
   openJetStreamLog,
   openRegionLogs,
 } from "@steppe/log/nats";
-import { retry } from "@steppe/model";
+import { retry, SteppeError } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { compact, upload } from "../compaction/compactor.ts";
 import { sourceOf } from "../compaction/entry-source.ts";
@@ -23,15 +24,17 @@ const RETRY_MS = 1000;
 export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection> {
   const { config, clock, logger } = needs;
   const { region } = config;
-  const nats = natsOf(config);
-  const connection = await connectNats({ ...natsOptions(nats), name: `${config.name}.${region}`, logger });
+  const connection = await connect(needs);
   if (config.server.enabled && (await hadLog(createFiles(), serverFolder(config.dataDir)))) {
     await requireStream(connection, needs);
   }
   // A worker waits for the servers to make the region's log, for as long as they take.
   const create = config.server.enabled;
   const wait = create ? {} : { openTimeoutMs: Number.POSITIVE_INFINITY };
-  const log = await openJetStreamLog({ ...logOptions(needs), connection, create, ...wait });
+  const log = await openJetStreamLog({ ...logOptions(needs), connection, create, ...wait }).catch(async (error) => {
+    await connection.close();
+    throw error;
+  });
   const disk = config.server.enabled ? await openDisk(log.identity, sourceOf(log), config, logger) : undefined;
   return {
     log,
@@ -40,6 +43,17 @@ export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection>
     ...(disk !== undefined && { local: { ...disk, upload: uploadTo(log.identity, config) } }),
     closeTransport: () => connection.close(),
   };
+}
+
+/**
+ * A failure with an outside NATS is taken for a wrong configuration. With the server's own it is temporary: that nats-server
+ * restarts and reloads while the cluster forms, and each reload refuses the clients that are just logging in.
+ */
+async function connect({ config, logger, logPeers }: RegionNeeds): Promise<NatsConnection> {
+  const options = { ...natsOptions(natsOf(config)), name: `${config.name}.${config.region}`, logger };
+  return await connectNats(options).catch((cause: Error) => {
+    throw logPeers === undefined ? cause : new SteppeError("no-quorum", cause.message, { cause });
+  });
 }
 
 function logOptions({ config, clock, logger, logPeers }: RegionNeeds): Omit<JetStreamLogOptions, "connection"> {
@@ -60,7 +74,7 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
   const { region } = config;
   const nats = natsOf(config);
   return await settleAndFollow(needs, createFiles(), async (store) => {
-    const connection = await connectNats({ ...natsOptions(nats), name: `${config.name}.${region}`, logger });
+    const connection = await connect(needs);
     if (store.position().identity === undefined && (await hasFollowed(config))) await requireStream(connection, needs);
     return {
       logs: await openRegionLogs({ connection, region, replicas: nats.replicas, clock }),
@@ -85,7 +99,7 @@ async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
 
 /** Closes the connection when it throws. */
 async function requireStream(
-  connection: Awaited<ReturnType<typeof connectNats>>,
+  connection: NatsConnection,
   { config, clock, logger, signal = new AbortController().signal }: RegionNeeds,
 ): Promise<void> {
   const logs = await openRegionLogs({ connection, region: config.region, replicas: natsOf(config).replicas, clock });
