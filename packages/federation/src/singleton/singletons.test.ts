@@ -1,13 +1,19 @@
 import { SECOND } from "@steppe/model";
 import { Ballot } from "@steppe/proto";
 import { countReachable, createStepClock } from "@steppe/runtime/internal";
+import { State } from "@steppe/state";
 import { expect, test } from "vitest";
 import { LEASE_RULES as rules } from "./rules.ts";
 import { type SingletonNeeds, Singletons } from "./singletons.ts";
 
 test("a server forgets the leases that are no longer renewed, and remembers those that are", async () => {
   const clock = createStepClock();
-  const singletons = new Singletons({ clock, rules, onApplied: () => () => {} } as unknown as SingletonNeeds);
+  const singletons = new Singletons({
+    state: new State(),
+    clock,
+    rules,
+    onApplied: () => () => {},
+  } as unknown as SingletonNeeds);
   let wasLive: boolean | undefined;
   singletons.quorum.renew = async (_, isLive) => {
     wasLive = isLive;
