@@ -4,13 +4,14 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { call, eventually, type Json } from "../kit/api.ts";
-import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 
 const CONFIG = { server: { enabled: true }, client: { enabled: true, network_interface: "lo" } };
 const ARGS = ["$${COLUMN}", "%%{x}", "${1 + 1}", "${UNSET:-default}", "${NOMAD_PORT_web_ui}"];
 const EARLIER = "$2 %%{x} ${1 + 1} ${UNSET:-default} 9131\n";
 const AS_NOMAD = "${COLUMN} %{x} 2 ${UNSET:-default} 80\n";
+const NOMAD_RULES_LOG_VERSION = 11;
 
 test.for(RELEASES)("from %s", async (release) => {
   await using site = new Site();
@@ -35,10 +36,12 @@ test.for(RELEASES)("from %s", async (release) => {
 
   await site.start("a", releaseCommand(release), CONFIG);
   await register();
-  expect(await dispatch()).toBe(EARLIER);
+  const stored = LOG_VERSIONS[release] < NOMAD_RULES_LOG_VERSION ? EARLIER : AS_NOMAD;
+  expect(await dispatch()).toBe(stored);
 
   await site.start("a", CURRENT, CONFIG);
-  expect(await dispatch()).toBe(EARLIER);
+  expect(await dispatch()).toBe(stored);
+  if (stored === AS_NOMAD) return;
   expect(await register()).toContain("until the task is changed");
   expect(await dispatch()).toBe(EARLIER);
 

@@ -116,7 +116,9 @@ test.each(RELEASES)(
         await allWrote(`${OUTPUT}again\n`);
       }
     }
-    expect(lstatSync(join(early.root, ".supervisor")).isSymbolicLink()).toBe(true);
+    // From 0.2.0 on, nothing is there to be moved.
+    const former = lstatSync(join(early.root, ".supervisor"), { throwIfNoEntry: false });
+    expect(former?.isSymbolicLink()).toBe(release === "5872c5fc" ? undefined : true);
 
     const allocDir = join(site.folder, "node/alloc");
     await until(async () => {

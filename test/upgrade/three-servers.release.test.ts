@@ -12,9 +12,6 @@ import type { Machine } from "../kit/machines.ts";
 import { CURRENT, isOnOlderLog, releaseCommand } from "./releases.ts";
 import { machinesOf } from "./site.ts";
 
-const RELEASE = "3dc1b24a";
-const old = releaseCommand(RELEASE);
-
 /** Every server, old or new, sees one NATS cluster in which all three replicas are current. */
 async function untilOneCluster(three: readonly Machine[]): Promise<void> {
   for (const asked of three) await untilReplicas([asked, ...three.filter((it) => it !== asked)]);
@@ -32,9 +29,12 @@ async function tlsBlock(folder: string): Promise<string> {
 }
 
 test.each([
-  ["first", "a key"],
-  ["last", "TLS"],
-])(`from ${RELEASE}, the log's leader %s, with %s`, async (turn, credential) => {
+  ["3dc1b24a", "first", "a key"],
+  ["3dc1b24a", "last", "TLS"],
+  ["5872c5fc", "first", "TLS"],
+  ["5872c5fc", "last", "a key"],
+] as const)("from %s, the log's leader %s, with %s", async (release, turn, credential) => {
+  const old = releaseCommand(release);
   const commands = new Map<string, string>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
   const three = await machines.three("global", credential === "TLS" ? await tlsBlock(machines.folder) : "");
@@ -74,7 +74,7 @@ test.each([
   await restart(b, CURRENT);
   await restart(a, CURRENT, "crash");
   await restart(c, CURRENT);
-  if (isOnOlderLog(RELEASE)) {
+  if (isOnOlderLog(release)) {
     const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
     await Promise.any(three.map(({ process }) => process.line(isRaised, SETTLED_MS)));
   }
@@ -92,7 +92,8 @@ test.each([
   expect(JSON.stringify(three.map(({ process }) => process.lines))).not.toMatch(/state digest|rebuilding the region/);
 });
 
-test(`no election is started early while a server of ${RELEASE} trusts the leader without a lease`, async () => {
+test("no election is started early while a server of 3dc1b24a trusts the leader without a lease", async () => {
+  const old = releaseCommand("3dc1b24a");
   const commands = new Map<string, string>();
   await using machines = machinesOf((name) => commands.get(name) ?? old);
   const three = await machines.three();
