@@ -1,4 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { isIP } from "node:net";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { NatsConnectionImpl } from "@nats-io/nats-core/internal";
 import {
   type ConnectionOptions,
@@ -112,6 +114,12 @@ export function payloadLimit(connection: NatsConnection): () => number {
   };
 }
 
+/** A server at an IP address may have a certificate for `localhost`. Node up to 26.10 checked only that name, and users rely on it. */
+function checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {
+  const error = checkServerIdentity(host, certificate);
+  return isIP(host) !== 0 && checkServerIdentity("localhost", certificate) === undefined ? undefined : error;
+}
+
 async function connectionOptions(options: NatsOptions): Promise<ConnectionOptions> {
   const { user, pass, token, creds, tls } = options;
   return {
@@ -132,7 +140,7 @@ async function connectionOptions(options: NatsOptions): Promise<ConnectionOption
     ...(pass !== undefined && { pass }),
     ...(token !== undefined && { token }),
     ...(creds !== undefined && { authenticator: credsAuthenticator(await readFile(creds)) }),
-    ...(tls !== undefined && { tls }),
+    ...(tls !== undefined && { tls: { ...tls, checkServerIdentity: checkIdentity } as TlsOptions }),
   };
 }
 

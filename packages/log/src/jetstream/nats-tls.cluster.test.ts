@@ -15,7 +15,7 @@ let nats: NatsServer;
 const file = (name: string) => join(folder, name);
 
 async function certificate(name: string, by = authority): Promise<{ certFile: string; keyFile: string }> {
-  // The client calls every server whose address is a number "localhost".
+  // The server is reached by its IP address, which no certificate names.
   const signed = await by.sign({ commonName: name, dnsNames: [name, "localhost"], ipAddresses: [], days: 1 });
   await writeFile(file(`${name}.pem`), signed.cert);
   await writeFile(file(`${name}-key.pem`), signed.key);
