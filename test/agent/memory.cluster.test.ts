@@ -4,14 +4,16 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { call, eventually, type Json, watchUntil } from "../kit/api.ts";
 import { HeapProbes } from "../kit/heap.ts";
 import { largeJob, mockTaskJob } from "../kit/jobs.ts";
 import { startAgentWith } from "../kit/steppe.ts";
 
-const TIMEOUT_MS = 60_000;
+// Each test moves about 100 MB through an agent.
+vi.setConfig({ testTimeout: 480_000 });
+const TIMEOUT_MS = 240_000;
 /** The event buffer's limit. Its estimate counts these texts twice, which leaves room for the other buffers. */
 const KEPT_MB_MAX = 64;
 const SERVER = `server {
@@ -92,10 +94,13 @@ test("a node agent that was away while more jobs were placed on it than one mess
   const node = await start(client);
   await watchUntil(`${server.http}/v1/nodes`, ([it]) => it?.Status === "ready", TIMEOUT_MS);
   await node.process.kill();
-  // 15 jobs of 4.5 MB.
+  // 15 jobs of 4.5 MB, nearly all of it in a group that does not run.
   const task = { Templates: [{ DestPath: "local/large", EmbeddedTmpl: "€".repeat(1_500_000) }] };
-  for (let n = 0; n < 15; n++)
-    await write("PUT", `${server.http}/v1/jobs`, { Job: mockTaskJob(`large-${n}`, { task }) });
+  const [idle] = mockTaskJob("", { count: 0, task, group: { Name: "idle" } }).TaskGroups;
+  for (let n = 0; n < 15; n++) {
+    const job = mockTaskJob(`large-${n}`);
+    await write("PUT", `${server.http}/v1/jobs`, { Job: { ...job, TaskGroups: [...job.TaskGroups, idle] } });
+  }
   const allocations = `${server.http}/v1/allocations`;
   await watchUntil(allocations, (all) => all.length === 15, TIMEOUT_MS);
   await start(client, { dataDir: node.dataDir });
