@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -14,7 +14,7 @@ let dir: string;
 beforeEach(() => {
   clock = createStepClock();
   driver = createMockDriver(clock);
-  dir = mkdtempSync(join(tmpdir(), "steppe-mock-"));
+  dir = mkdtempSync(join(realpathSync(tmpdir()), "steppe-mock-"));
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 

@@ -1,3 +1,4 @@
+import { realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test } from "vitest";
 import { execProcess } from "../drivers/exec-process.ts";
@@ -14,7 +15,7 @@ interface Output {
 }
 
 function exec(script: string, messages: () => AsyncGenerator<Uint8Array, void> = async function* () {}) {
-  const context = contextOf(tmpdir(), { env: { PATH: process.env.PATH ?? "" } });
+  const context = contextOf(realpathSync(tmpdir()), { env: { PATH: process.env.PATH ?? "" } });
   const command = execProcess(context, "/bin/sh", ["-c", script], false);
   const caller = new AbortController();
   onTestFinished(() => caller.abort());

@@ -1,5 +1,5 @@
 // What a real engine cannot be made to do on demand: other time formats, replies cut anywhere, a crash between writes.
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
@@ -13,7 +13,7 @@ const MIB = 2 ** 20;
 let dir: string;
 
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), "steppe-output-"));
+  dir = mkdtempSync(join(realpathSync(tmpdir()), "steppe-output-"));
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 

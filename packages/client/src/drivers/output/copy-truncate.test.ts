@@ -5,6 +5,7 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   symlinkSync,
   writeSync,
@@ -18,7 +19,7 @@ const limits = { filesMax: 2, fileBytesMax: 10 };
 let dir: string;
 
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), "steppe-logs-"));
+  dir = mkdtempSync(join(realpathSync(tmpdir()), "steppe-logs-"));
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
