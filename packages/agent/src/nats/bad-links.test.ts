@@ -1,20 +1,19 @@
-import { silentLogger } from "@steppe/model";
 import { expect, test } from "vitest";
-import { BadLinks } from "./bad-links.ts";
+import { judgeLinks } from "./bad-links.ts";
 
 /** Nodes are letters; `a` is the server's own. */
 type Reached = Readonly<Record<string, string>>;
 
-/** Resolves with the candidates of the first transfer. */
-async function candidatesAfter(rounds: readonly Reached[]): Promise<string | undefined> {
-  let first: string | undefined;
-  const transferLeadership = async (candidates: readonly string[]): Promise<string[]> => {
-    first ??= candidates.join("");
-    return ["log"];
-  };
-  const links = new BadLinks({ logger: silentLogger, transferLeadership });
-  for (const round of rounds) await links.round(new Map(Object.entries(round).map(([node, its]) => [node, [...its]])));
-  return first;
+/** The candidates of the first transfer. */
+function candidatesAfter(all: readonly Reached[]): string | undefined {
+  let before = 0;
+  for (const round of all) {
+    const reached = new Map(Object.entries(round).map(([node, its]) => [node, [...its]]));
+    const { rounds, transfer } = judgeLinks(before, reached);
+    if (transfer !== undefined) return transfer.candidates.join("");
+    before = rounds;
+  }
+  return undefined;
 }
 
 test.each<[string, Reached, string | undefined]>([
@@ -25,18 +24,18 @@ test.each<[string, Reached, string | undefined]>([
   ["it is cut off itself", { a: "" }, undefined],
   ["of five, only d reaches all", { a: "", b: "abde", c: "acde", d: "abcde" }, "d"],
   ["b reaches more nodes, but not c", { a: "", b: "abde", c: "ac" }, undefined],
-])("%s", async (_, reached, candidates) => {
-  expect(await candidatesAfter(Array(10).fill(reached))).toBe(candidates);
+])("%s", (_, reached, candidates) => {
+  expect(candidatesAfter(Array(10).fill(reached))).toBe(candidates);
 });
 
 const BAD_LINK: Reached = { a: "", b: "abc" };
 
-test("c stalls again and again, and b notices it a few rounds later: leadership stays", async () => {
+test("c stalls again and again, and b notices it a few rounds later: leadership stays", () => {
   const stall: Reached[] = [...Array(3).fill(BAD_LINK), ...Array(3).fill({ a: "", b: "ab" })];
-  expect(await candidatesAfter([...stall, ...stall, ...stall])).toBeUndefined();
+  expect(candidatesAfter([...stall, ...stall, ...stall])).toBeUndefined();
 });
 
-test("a round without answers only delays the transfer", async () => {
+test("a round without answers only delays the transfer", () => {
   const rounds: Reached[] = [...Array(3).fill(BAD_LINK), { a: "" }];
-  expect(await candidatesAfter([...rounds, ...rounds])).toBe("b");
+  expect(candidatesAfter([...rounds, ...rounds])).toBe("b");
 });

@@ -1,0 +1,235 @@
+/**
+ * When a server starts an election in a Raft group that has lost its leader, instead of leaving that to NATS's timeout of 4 to
+ * 9 s. Pure: `early-elections.ts` observes and acts. Times are on the server's monotonic clock.
+ *
+ * In each round, a server pings the other NATS nodes, and asks all servers for a read lease (`ReadLeases`). Their answers also
+ * say which groups they find leaderless. A server starts an election in such a group when:
+ *
+ * 1. The leases that it granted have expired. It grants none while any of its groups is leaderless.
+ * 2. The server of every node has asked it for a lease. Those of earlier releases do not, and trust a leader without one.
+ * 3. A quorum of the group agrees. So a node that is cut off itself disturbs nobody.
+ * 4. The leader's node is lost, or any campaign has had time to end.
+ *
+ * The answers also say whom each server reaches, which the leases and `bad-links.ts` need.
+ *
+ * A new cluster is another case. Its first leader needs the votes of all nodes, and each campaigns only once, as soon as it has
+ * one route. If that is too early, one server restarts its node to make it campaign again.
+ */
+import { METADATA_GROUP, type RaftView } from "@steppe/log/nats";
+import { judgeLinks, type Transfer } from "./bad-links.ts";
+
+export const ROUND_MS = 200;
+/** Rounds rather than a time, since this machine may be the one that stalls. With rule 1, a leader may stall for 1.5 s. */
+const SILENT_ROUNDS = 6;
+/** Groups are inspected for so long after a node was lost or has returned. Then NATS's timeout applies. */
+const ALERT_MS = 5000;
+/** A node campaigns within 800 ms of being made to. */
+const CAMPAIGN_MS = 1000;
+/** An older answer says nothing about the present. */
+const ANSWER_MS = 3 * ROUND_MS;
+/** A restart also disturbs the election that NATS's timeout would bring. */
+const BOOTSTRAPS_MAX = 3;
+
+export interface LeaseRequest {
+  readonly node: string;
+  /** New at each start of its nats-server. */
+  readonly serverId: string;
+  /** On the sender's monotonic clock. */
+  readonly askedMs: number;
+}
+
+export interface LeaseAnswer {
+  readonly node: string;
+  /** Of the request. */
+  readonly askedMs: number;
+  readonly isGranted: boolean;
+  /** The names of groups. */
+  readonly leaderless: readonly string[];
+  /** Its own node, and those whose servers have answered within `ANSWER_MS`. Absent from servers of an earlier release. */
+  readonly reached?: readonly string[];
+}
+
+/** A node whose server has asked for a lease. */
+interface Peer {
+  readonly serverId: string;
+  /** Rounds since it was last heard; infinite while there is no route to it. */
+  readonly silentRounds: number;
+  readonly answer?: LeaseAnswer;
+}
+
+/** A group without a working leader, and since when its term and its supposed leader have been the same. */
+type Leaderless = RaftView & { readonly sinceMs: number };
+
+export interface ElectionState {
+  /** By name, this server's own node included. */
+  readonly peers: ReadonlyMap<string, Peer>;
+  readonly leaderless: readonly Leaderless[];
+  readonly bootstraps: number;
+  readonly badLinkRounds: number;
+}
+
+export const AT_START: ElectionState = { peers: new Map(), leaderless: [], bootstraps: 0, badLinkRounds: 0 };
+
+/** The server at the time of an observation. */
+export interface Self {
+  readonly node: string;
+  readonly nowMs: number;
+  /** When the last lease that the server granted expires. */
+  readonly grantedUntilMs: number;
+  /** `bootstrap_expect`. */
+  readonly expected: number;
+}
+
+export type Observation =
+  | { readonly kind: "round" }
+  | { readonly kind: "request"; readonly request: LeaseRequest; readonly inbox: string }
+  | { readonly kind: "answer"; readonly answer: LeaseAnswer }
+  | {
+      readonly kind: "ping";
+      readonly node: string;
+      readonly serverId: string;
+      readonly result: "answered" | "silent" | "disconnected";
+    }
+  | { readonly kind: "groups"; readonly views: readonly RaftView[] }
+  | { readonly kind: "inspection ended" }
+  | { readonly kind: "earlier release"; readonly node: string };
+
+export type Action =
+  | { readonly kind: "ping"; readonly node: string; readonly serverId: string }
+  /** `ReadLeases` may still refuse a lease that the answer grants. */
+  | { readonly kind: "answer"; readonly answer: LeaseAnswer; readonly inbox: string }
+  | {
+      readonly kind: "hold lease";
+      readonly node: string;
+      readonly askedMs: number;
+      readonly reached: readonly string[];
+    }
+  | { readonly kind: "inspect"; readonly untilMs: number }
+  | { readonly kind: "elect"; readonly views: readonly RaftView[] }
+  | { readonly kind: "bootstrap" }
+  | ({ readonly kind: "transfer" } & Transfer);
+
+export interface Decision {
+  readonly state: ElectionState;
+  readonly actions: readonly Action[];
+}
+
+export function decideElections(state: ElectionState, seen: Observation, self: Self): Decision {
+  switch (seen.kind) {
+    case "round":
+      return onRound(state, self);
+    case "request":
+      return onRequest(state, seen.request, seen.inbox, self);
+    case "answer":
+      return onAnswer(state, seen.answer);
+    case "ping": {
+      const peer = state.peers.get(seen.node);
+      if (peer?.serverId !== seen.serverId) return { state, actions: [] };
+      const rounds = { answered: 0, silent: peer.silentRounds + 1, disconnected: Number.POSITIVE_INFINITY };
+      return updatePeer(state, seen.node, { ...peer, silentRounds: rounds[seen.result] }, self);
+    }
+    case "groups":
+      return onGroups(state, seen.views, self);
+    case "inspection ended":
+      return { state: { ...state, leaderless: [] }, actions: [] };
+    case "earlier release":
+      return { state: { ...state, peers: new Map([...state.peers].filter(([it]) => it !== seen.node)) }, actions: [] };
+  }
+}
+
+function onRound(state: ElectionState, self: Self): Decision {
+  const others = [...state.peers].filter(([node]) => node !== self.node);
+  const actions = others.map(([node, { serverId }]): Action => ({ kind: "ping", node, serverId }));
+  const { rounds, transfer } = judgeLinks(state.badLinkRounds, reachedBy(state, self));
+  if (transfer !== undefined) actions.push({ kind: "transfer", ...transfer });
+  return { state: { ...state, badLinkRounds: rounds }, actions };
+}
+
+function onRequest(before: ElectionState, request: LeaseRequest, inbox: string, self: Self): Decision {
+  const { node, serverId, askedMs } = request;
+  const known = before.peers.get(node);
+  const peer = { ...(known?.serverId === serverId && known), serverId, silentRounds: 0 };
+  const { state, actions } = updatePeer(before, node, peer, self);
+  const leaderless = state.leaderless.map(({ group }) => group);
+  const reached = [...reachedBy(state, self).keys()];
+  const answer = { node: self.node, askedMs, isGranted: leaderless.length === 0, leaderless, reached };
+  return { state, actions: [...actions, { kind: "answer", answer, inbox }] };
+}
+
+function onAnswer(state: ElectionState, answer: LeaseAnswer): Decision {
+  const { node, askedMs, isGranted, reached = [] } = answer;
+  const peer = state.peers.get(node);
+  return {
+    state: peer === undefined ? state : withPeer(state, node, { ...peer, answer }),
+    actions: isGranted ? [{ kind: "hold lease", node, askedMs, reached }] : [],
+  };
+}
+
+/** A node that is new, restarted, lost or back may have changed who leads. */
+function updatePeer(state: ElectionState, node: string, peer: Peer, { nowMs }: Self): Decision {
+  const known = state.peers.get(node);
+  const hasChanged = known?.serverId !== peer.serverId || isLost(known) !== isLost(peer);
+  return {
+    state: withPeer(state, node, peer),
+    actions: hasChanged ? [{ kind: "inspect", untilMs: nowMs + ALERT_MS }] : [],
+  };
+}
+
+function onGroups(before: ElectionState, views: readonly RaftView[], self: Self): Decision {
+  const timed = (view: RaftView): Leaderless => {
+    const known = before.leaderless.find(({ group }) => group === view.group);
+    return { ...view, sinceMs: known?.term === view.term && known.leader === view.leader ? known.sinceMs : self.nowMs };
+  };
+  const state = { ...before, leaderless: views.filter((view) => !hasLeader(before, view, self)).map(timed) };
+  if (state.leaderless.some((view) => needsBootstrap(state, view, self)))
+    return { state: { ...state, leaderless: [], bootstraps: state.bootstraps + 1 }, actions: [{ kind: "bootstrap" }] };
+  // Every node is a member of the metadata group.
+  const haveAllAsked = views.every(({ members }) => members.every((node) => state.peers.has(node)));
+  if (self.nowMs < self.grantedUntilMs || !haveAllAsked) return { state, actions: [] };
+  // Nodes without entries would grant the vote, instead of campaigning.
+  const due = state.leaderless.filter((view) => view.hasEntries && isDue(state, view, self));
+  return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
+}
+
+function hasLeader({ peers }: ElectionState, { group, leader }: RaftView, self: Self): boolean {
+  if (leader === undefined) return false;
+  const peer = leader === self.node ? undefined : peers.get(leader);
+  // Followers do not notice that their leader has restarted, but its own server does.
+  return !isLost(peer) && !findsLeaderless(peer, group, self);
+}
+
+function needsBootstrap({ peers, bootstraps }: ElectionState, view: Leaderless, self: Self): boolean {
+  const { group, hasEntries, term, sinceMs } = view;
+  if (group !== METADATA_GROUP || hasEntries || term === 0 || bootstraps === BOOTSTRAPS_MAX) return false;
+  const waiting = [...peers].filter(([, peer]) => findsLeaderless(peer, group, self)).map(([node]) => node);
+  const hasWaited = self.nowMs - sinceMs >= (bootstraps > 0 ? CAMPAIGN_MS : ROUND_MS);
+  return waiting.length >= self.expected && waiting.sort()[0] === self.node && hasWaited;
+}
+
+/** Rules 3 and 4. */
+function isDue({ peers }: ElectionState, { group, leader, members, quorum, sinceMs }: Leaderless, self: Self): boolean {
+  const agreeing = members.filter((node) => findsLeaderless(peers.get(node), group, self));
+  return agreeing.length >= quorum && (isLost(peers.get(leader ?? "")) || self.nowMs - sinceMs >= CAMPAIGN_MS);
+}
+
+/** As `judgeLinks` takes it. A busy server's answer to itself is the slowest, so that one is not needed. */
+function reachedBy({ peers }: ElectionState, self: Self): Map<string, readonly string[]> {
+  const answers = [...peers.values()].flatMap((peer) => recentAnswerOf(peer, self) ?? []);
+  return new Map(answers.map(({ node, reached = [] }) => [node, reached])).set(self.node, []);
+}
+
+function findsLeaderless(peer: Peer | undefined, group: string, self: Self): boolean {
+  return recentAnswerOf(peer, self)?.leaderless.includes(group) ?? false;
+}
+
+function recentAnswerOf(peer: Peer | undefined, { nowMs }: Self): LeaseAnswer | undefined {
+  return peer?.answer !== undefined && peer.answer.askedMs > nowMs - ANSWER_MS ? peer.answer : undefined;
+}
+
+function isLost(peer: Peer | undefined): boolean {
+  return peer !== undefined && peer.silentRounds >= SILENT_ROUNDS;
+}
+
+function withPeer(state: ElectionState, node: string, peer: Peer): ElectionState {
+  return { ...state, peers: new Map(state.peers).set(node, peer) };
+}
