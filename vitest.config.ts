@@ -2,8 +2,8 @@
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
-import { LongFilesFirst } from "./test/runner/long-files-first.ts";
-import { SummaryReporter } from "./test/runner/summary-reporter.ts";
+import { LongFilesFirst } from "./test/support/vitest/long-files-first.ts";
+import { SummaryReporter } from "./test/support/vitest/summary-reporter.ts";
 
 /**
  * Node loads the packages' modules itself, as it does in production, which takes a third less CPU time than through Vite.
@@ -54,7 +54,7 @@ export default defineConfig({
       suite("unit", {
         include: ["{packages/*/src,test}/**/*.test.ts"],
         exclude: ["**/*.{smoke,sim,cluster,parity,docker,release}.test.ts"],
-        setupFiles: ["test/runner/seed.ts"],
+        setupFiles: ["test/support/seed.ts"],
         env: ONLY_NODE,
         isolate: false,
         testTimeout: 60_000,
@@ -64,14 +64,14 @@ export default defineConfig({
       suite("sim"),
       suite("cluster", {
         include: ["{packages/*/src,test}/**/*.cluster.test.ts", "examples/testing/{failover,retry}.test.ts"],
-        globalSetup: ["test/runner/prepare-processes.ts"],
+        globalSetup: ["test/support/vitest/prepare-processes.ts"],
         testTimeout: 120_000,
         hookTimeout: 120_000,
       }),
-      suite("parity", { globalSetup: ["test/runner/prepare-processes.ts"] }),
+      suite("parity", { globalSetup: ["test/support/vitest/prepare-processes.ts"] }),
       suite("docker", { env: {} }),
       suite("release", {
-        globalSetup: ["test/runner/prepare-processes.ts"],
+        globalSetup: ["test/support/vitest/prepare-processes.ts"],
         // An installation builds the package from a bare clone, while other parts of the release tests run.
         testTimeout: 1_800_000,
         hookTimeout: 1_800_000,

@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { buildPage, refuseUsedFolder } from "../packages/ui/build.js";
-import { writePackageTypes } from "./package-types.ts";
+import { writePackageTypes } from "./lib/package-types.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = resolve(process.argv[2] ?? join(root, "dist"));

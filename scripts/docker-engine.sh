@@ -13,7 +13,7 @@ if [ "${1:-}" = --current ]; then
   [ $# -gt 0 ] || { echo "Usage: $0 --current COMMAND [ARGUMENT…]" >&2; exit 1; }
   scripts=$(dirname "$0")
   programs=$(realpath -m "${STEPPE_DOCKER_PROGRAMS:-$scripts/../.cache/docker}")
-  "$scripts/unpack-docker.sh" "$programs"
+  "$scripts/lib/unpack-docker.sh" "$programs"
   export PATH="$programs/bin:$PATH:/usr/sbin"
   exec "$scripts/isolated.sh" sh -ec 'DOCKER_HOST=$("$0"); export DOCKER_HOST; exec "$@"' "$0" "$@"
 fi

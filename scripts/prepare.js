@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { linkPinnedNode, NODE } from "./pinned-node.js";
+import { linkPinnedNode, NODE } from "./lib/pinned-node.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const hasNode = linkPinnedNode();

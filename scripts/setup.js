@@ -16,7 +16,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { linkPinnedNode, NODE } from "./pinned-node.js";
+import { linkPinnedNode, NODE } from "./lib/pinned-node.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const stamps = join(root, "node_modules/.steppe");
@@ -53,7 +53,7 @@ step(
 // Tried once for each tested version. Where it fails, clusters try again by themselves.
 if (!process.argv.includes("--without-nats")) {
   step("nats-server", ["packages/runtime/src/nats-binary/release.ts"], () => {
-    run(join(root, NODE), ["scripts/setup-nats.ts", join(root, "node_modules/.bin/nats-server")]);
+    run(join(root, NODE), ["scripts/lib/setup-nats.ts", join(root, "node_modules/.bin/nats-server")]);
   });
 }
 

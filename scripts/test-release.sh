@@ -33,7 +33,7 @@ export STEPPE_PACKAGE=$project/node_modules/steppe
 slow_files=$(scripts/test-tagged.sh slow --list)
 slow=(scripts/isolated.sh vitest run --tags-filter=slow)
 # On a machine that has a network.
-on_loopback=(scripts/isolated.sh scripts/loopback-only.sh)
+on_loopback=(scripts/isolated.sh test/support/loopback-only.sh)
 
 # batches SEEDS SIZE
 #
@@ -47,14 +47,14 @@ simulations() {
   for seed in $(batches 300 50); do part nice -19 npm run sim -- --seeds 50 --first "$seed"; done
 }
 
-scenarios=test/docker/scenarios.docker.test.ts
-elections=test/agent/elections.cluster.test.ts
+scenarios=test/docker/large/scenarios.release.test.ts
+elections=test/servers/elections.gate.test.ts
 alone() {
   # An early election has to beat NATS's own timeout.
   part "${slow[@]}" $elections
   # The guides show what an idle machine prints, such as "us accepted writes throughout".
   part "${on_loopback[@]}" vitest run --project cluster --project parity --maxWorkers=1 --tags-filter=!system \
-    test/guides test/cli/pages test/agent/examples examples/testing
+    test/manual test/cli/pages test/servers/examples examples/testing
   # Dozens of containers need every processor. Beside other parts, their regions lose leaders without any fault.
   # That includes the simulations, because `nice` does not yield to other control groups.
   part "${slow[@]}" $scenarios
@@ -68,10 +68,10 @@ containers() {
 
 # The long repetitions come last, so that most failures show early.
 processes() {
-  local long='^test/(systems|agent)/' health=test/agent/health-promise.cluster.test.ts
-  # These download, and isolate what they start themselves. Beside the many servers of test/agent, their builds starve.
+  local long='^test/(systems|agent)/' health=test/servers/health-promise.release.test.ts
+  # These download, and isolate what they start themselves. Beside the many servers of test/servers, their builds starve.
   for file in test/install/*.release.test.ts; do part_when_idle vitest run "$file"; done
-  for file in $(grep -vE "\.docker\.|^test/guides/|$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
+  for file in $(grep -vE "\.docker\.|^test/manual/|$long" <<<"$slow_files"); do part_when_idle "${slow[@]}" "$file"; done
   part_when_idle "${on_loopback[@]}" npm run demo
   part_when_idle env STEPPE_FUZZ_RUNS=20000 "${on_loopback[@]}" npm test
   part_when_idle env STEPPE_FUZZ_RUNS=200000 npm run test:unit -- test/fuzz/parsers

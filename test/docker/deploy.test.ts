@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { devConfig, startAgent } from "@steppe/agent";
 import { silentLogger } from "@steppe/model";
 import { describe, expect, test } from "vitest";
-import { call, eventually } from "../kit/api.ts";
-import { dashboardPanels } from "./dashboard.ts";
+import { call, eventually } from "../support/api.ts";
+import { dashboardPanels } from "./large/dashboard.ts";
 
 const DEPLOY = join(dirname(fileURLToPath(import.meta.url)), "../../deploy");
 const read = (file: string) => readFileSync(join(DEPLOY, file), "utf8");

@@ -1,9 +1,9 @@
 // A task that answers by TCP and UDP, and makes requests for the test from where it runs.
 import { until } from "@steppe/cluster/testing";
 import { expect } from "vitest";
-import { call, type Json } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
-import { PATIENCE } from "../kit/web-service.ts";
+import { call, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { PATIENCE } from "../support/web-service.ts";
 
 const PROGRAM = `
 const { env } = process;

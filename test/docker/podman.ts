@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Process } from "../kit/process.ts";
+import { Process } from "../support/process.ts";
 
 /** With storage of its own, and without systemd. */
 export function startPodman(folder: string, socket: string): Process {

@@ -1,8 +1,8 @@
 // Containers that do nothing, run by a real agent, for tests and benchmarks.
 import { execFileSync } from "node:child_process";
 import { until } from "@steppe/cluster";
-import { call, type Json, watchUntil } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
 
 export const IMAGE = "steppe-test/agent:1";
 /** The first process of a container hears SIGTERM only by a trap. */

@@ -1,4 +1,4 @@
-// Runs in a user's project, where build.cluster.test.ts expects three of these tests to fail.
+// Runs in a user's project, where build.gate.test.ts expects three of these tests to fail.
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Cluster } from "steppe/testing";

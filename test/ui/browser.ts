@@ -1,8 +1,8 @@
 // A cluster whose faults can be made from the web page, and a browser that shows it.
 import { Cluster, type ClusterOptions, Controls, openControls, type Region, until } from "@steppe/cluster";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { findChromium } from "../kit/chromium.ts";
-import { demoJob } from "../kit/jobs.ts";
+import { findChromium } from "../support/chromium.ts";
+import { demoJob } from "../support/jobs.ts";
 
 export interface Stage extends AsyncDisposable {
   readonly cluster: Cluster;

@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { call, eventually, type Json } from "../kit/api.ts";
+import { call, eventually, type Json } from "../support/api.ts";
 import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 

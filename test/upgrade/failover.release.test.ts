@@ -1,8 +1,8 @@
 // Regional failover beside a region of cb24cca, which does not know it, and after that region's upgrade.
 import { expect, test } from "vitest";
-import { eventually, type Json } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
-import { Process } from "../kit/process.ts";
+import { eventually, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { Process } from "../support/process.ts";
 import { CURRENT, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 import { api } from "./written.ts";

@@ -103,7 +103,7 @@ test("a node's allocations", () => {
 });
 
 test("a node's allocations as cb24cca stored them open whole", { tags: ["system"] }, () => {
-  execFileSync("tar", ["-xzf", join(import.meta.dirname, "../agent/fixtures/cb24cca-data/node.tar.gz"), "-C", folder]);
+  execFileSync("tar", ["-xzf", join(import.meta.dirname, "fixtures/cb24cca-data/node.tar.gz"), "-C", folder]);
   const store = new AllocationStore(join(folder, "node/client"), logger);
   const found = store.readAll(logger).map(({ job, snapshot }) => `${job.ID} ${snapshot.tasks.task?.state.State}`);
   store.close();

@@ -1,6 +1,6 @@
 // A local cluster that is stopped and resumed keeps the address of its tasks. No release before 3dc1b24a could resume one.
 import { expect, test } from "vitest";
-import { onNetworkedMachine, SERVE } from "../guides/networked-machine.ts";
+import { onNetworkedMachine, SERVE } from "../manual/networked-machine.ts";
 import { releaseCommand } from "./releases.ts";
 
 test("a cluster that 3dc1b24a stopped resumes, and its task keeps the machine's address", async () => {

@@ -2,9 +2,9 @@
 import { startNats } from "@steppe/log/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
-import type { Process } from "../kit/process.ts";
+import { call, eventually, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import type { Process } from "../support/process.ts";
 import { CURRENT, LOG_VERSIONS, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 import { api, saveSnapshot } from "./written.ts";

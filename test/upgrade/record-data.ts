@@ -1,4 +1,4 @@
-// `node test/upgrade/record-data.ts COMMIT` records what a release stores, in test/agent/fixtures/COMMIT-data. Each
+// `node test/upgrade/record-data.ts COMMIT` records what a release stores, in test/upgrade/fixtures/COMMIT-data. Each
 // region has a snapshot, and entries after it.
 import { match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -6,8 +6,8 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { startNats } from "@steppe/log/internal";
-import { startAll } from "../agent/replicated.ts";
-import { eventually } from "../kit/api.ts";
+import { startAll } from "../servers/replicated.ts";
+import { eventually } from "../support/api.ts";
 import { releaseCommand } from "./releases.ts";
 import { machinesOf, Site, WAIT_MS } from "./site.ts";
 import { api, bootstrap, createVolume, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
@@ -15,7 +15,7 @@ import { api, bootstrap, createVolume, readBack, saveSnapshot, untilKeys, untilR
 const commit = process.argv[2];
 if (commit === undefined) throw new Error("usage: node test/upgrade/record-data.ts COMMIT");
 const steppe = releaseCommand(commit);
-const target = join(import.meta.dirname, `../agent/fixtures/${commit}-data`);
+const target = join(import.meta.dirname, `fixtures/${commit}-data`);
 mkdirSync(target);
 await using site = new Site();
 await using nats = await startNats({ storeDir: join(site.folder, "nats") });

@@ -1,7 +1,7 @@
 // Multiregion jobs beside a region of 3dc1b24a, which keeps all regions at log version 7, and after its upgrade.
 import { expect, test } from "vitest";
-import { eventually, type Json } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
+import { eventually, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
 import { CURRENT, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 import { api } from "./written.ts";

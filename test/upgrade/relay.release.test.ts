@@ -5,7 +5,7 @@ import { NamespaceUpsertRequest } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
 import { expect, onTestFinished, test } from "vitest";
-import { mockTaskJob } from "../kit/jobs.ts";
+import { mockTaskJob } from "../support/jobs.ts";
 import { releaseCommand } from "./releases.ts";
 
 const WAIT = { timeout: 60_000, interval: 100 };

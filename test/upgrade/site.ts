@@ -2,9 +2,9 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { freePort } from "@steppe/log/internal";
-import { Machines } from "../kit/machines.ts";
-import { Process } from "../kit/process.ts";
-import { removeFolder } from "../parity/systems.ts";
+import { Machines } from "../support/machines.ts";
+import { Process } from "../support/process.ts";
+import { removeFolder } from "../nomad-parity/systems.ts";
 
 export const WAIT_MS = 90_000;
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");

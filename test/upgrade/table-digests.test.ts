@@ -24,7 +24,7 @@ import {
 } from "@steppe/state";
 import { rewriteSnapshot } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
-import { read } from "../replay/recording.ts";
+import { read } from "./replay/recording.ts";
 
 function run(state: State, Kind: Command["Kind"]): void {
   apply(state, state.index + 1, Entry.create({ Time: state.time + 3600e9, Commands: [{ Kind }] }));

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";
 import { Writer } from "@steppe/cluster";
 import { expect, test } from "vitest";
-import { loseLeader } from "../agent/elections.ts";
-import { expectVariables, put, SETTLED_MS, startAll, untilReplicas } from "../agent/replicated.ts";
-import { cutOff } from "../bench/nomad/steady-writes.ts";
-import { call, eventually } from "../kit/api.ts";
-import type { Machine } from "../kit/machines.ts";
+import { loseLeader } from "../servers/elections.ts";
+import { expectVariables, put, SETTLED_MS, startAll, untilReplicas } from "../servers/replicated.ts";
+import { cutOff } from "../support/steady-writes.ts";
+import { call, eventually } from "../support/api.ts";
+import type { Machine } from "../support/machines.ts";
 import { CURRENT, isOnOlderLog, releaseCommand } from "./releases.ts";
 import { machinesOf } from "./site.ts";
 

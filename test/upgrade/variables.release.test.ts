@@ -1,8 +1,8 @@
 // Replicated variables beside a region of 3dc1b24a, and after its upgrade.
 import { LOG_VERSION } from "@steppe/state";
 import { expect, test } from "vitest";
-import { call, eventually } from "../kit/api.ts";
-import { runSteppe } from "../kit/steppe.ts";
+import { call, eventually } from "../support/api.ts";
+import { runSteppe } from "../support/steppe.ts";
 import { CURRENT, LOG_VERSIONS, releaseCommand } from "./releases.ts";
 import { Site, WAIT_MS } from "./site.ts";
 import { api } from "./written.ts";

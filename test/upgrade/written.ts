@@ -1,7 +1,7 @@
 // Writes jobs, variables and tokens through the API, and checks that they read back.
 import { ok, partialDeepStrictEqual } from "node:assert/strict";
-import { call, eventually, type Json } from "../kit/api.ts";
-import { mockTaskJob } from "../kit/jobs.ts";
+import { call, eventually, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
 import { WAIT_MS } from "./site.ts";
 
 const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";

@@ -1,6 +1,6 @@
 // Maps whose keys users choose: names of groups and tasks, metadata, variables, labels. A plain object answers to keys
 // that nobody put there (`constructor`, `toString`) and takes `__proto__` for something else, so all reading and
-// writing by such a key goes through these two. `test/tidy` finds what does not.
+// writing by such a key goes through these two. `test/conventions` finds what does not.
 //
 // Literals with a computed key, spreading and `Object.fromEntries` need no help: they define what they are given.
 

@@ -1,6 +1,7 @@
 // The kit for tests of all packages: time that stands still, numbers by a seed, a logger that remembers, disks that
-// fail.
+// fail, and waits.
 
+export { DEADLINE_MS, eventually, until } from "./testing/eventually.ts";
 export { countReachable } from "./testing/reachable.ts";
 export { type LoggedLine, type RecordingLogger, recordingLogger } from "./testing/recording-logger.ts";
 export { seededRandom } from "./testing/seeded-random.ts";

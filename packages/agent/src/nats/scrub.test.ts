@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { findDamage } from "./scrub.ts";
 
-const RECORDED = join(import.meta.dirname, "../../../../test/agent/fixtures/3dc1b24a-data/three.tar.gz");
+const RECORDED = join(import.meta.dirname, "../../../../test/upgrade/fixtures/3dc1b24a-data/three.tar.gz");
 
 /** A store that a real nats-server wrote, and the block of its log. */
 function recordedStore() {

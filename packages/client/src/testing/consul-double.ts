@@ -1,4 +1,4 @@
-// A stand-in for Consul, held to the real one by test/outside/consul-contract.ts.
+// A stand-in for Consul, held to the real one by test/integrations/consul-contract.ts.
 import { type JsonBody, type JsonReply, type JsonRequest, type JsonServer, startJsonServer } from "./json-server.ts";
 
 export interface Registered extends JsonBody {

@@ -1,4 +1,4 @@
-// A stand-in for Vault, held to the real one by test/outside/vault-contract.ts. It has a versioned `kv/`, a policy `db`
+// A stand-in for Vault, held to the real one by test/integrations/vault-contract.ts. It has a versioned `kv/`, a policy `db`
 // that may read it, and at `auth/jwt-nomad` a role `web` with that policy.
 import { type JsonBody, type JsonReply, type JsonRequest, type JsonServer, startJsonServer } from "./json-server.ts";
 

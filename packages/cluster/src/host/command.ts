@@ -1,6 +1,6 @@
 // The programs and files of this installation of Steppe, be it a checkout or a package.
 import { execFile } from "node:child_process";
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -65,7 +65,7 @@ async function built(root: string): Promise<string> {
   const folder = join(all, digestOf(root));
   if (!existsSync(folder)) {
     await removeOld(all);
-    const unfinished = `${folder}.${process.pid}`;
+    const unfinished = `${folder}.${randomUUID()}`;
     await run(process.execPath, [join(root, "scripts/build.js"), unfinished]);
     // Another process may have finished the same bundle first.
     await rename(unfinished, folder).catch(() => rm(unfinished, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-// Two regions in this process, replicated step by step. Recovery on real processes is tested in test/cluster.
+// Two regions in this process, replicated step by step. Recovery on real processes is tested in test/regions.
 
 import { type GuardedRegion, type HttpRegion, openGuardedRegion, openHttpRegion } from "@steppe/agent/internal";
 import { silentLogger } from "@steppe/model";

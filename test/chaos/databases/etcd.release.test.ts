@@ -1,0 +1,27 @@
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
+import { SEED } from "../../support/seed.ts";
+import { chaos, EXAMPLES, ROUNDS, run, violationsOf } from "./example.ts";
+
+const SLOW = { tags: ["slow"], timeout: 600_000 };
+const KINDS = ["partition", "crash", "freeze"];
+
+test.for(ROUNDS)("etcd: serializable reads are stale in round %i", SLOW, async () => {
+  const violations = violationsOf((await run(3, join(EXAMPLES, "etcd/serializable.hcl"))).result);
+  expect(Object.keys(violations)).toEqual(["owner"]);
+  const witness = violations.owner?.witness?.map(({ text }) => text);
+  expect(witness).toContainEqual(expect.stringMatching(/^(write|cas) .* was acknowledged/));
+  expect(witness).toContainEqual(expect.stringMatching(/^read returned/));
+});
+
+// Each search is one trial, which applies its kind of fault to every member in turn.
+test.for(ROUNDS)("etcd: linearizable reads pass a search in round %i", SLOW, async (round) => {
+  const kind = KINDS[round % KINDS.length] ?? "";
+  const options = ["-for", "1s", "-kinds", kind, "-seed", `${SEED + round}`];
+  const { trials } = await chaos<SearchResult>(0, ["search", ...options, join(EXAMPLES, "etcd/scenario.hcl")]);
+  expect(trials).toMatchObject([{ verdict: "passed" }]);
+  const hits = trials.flatMap(({ faults }) => faults.filter(({ hasHit }) => hasHit).map(({ text }) => text));
+  expect(hits.sort()).toEqual([`${kind} ap`, `${kind} eu`, `${kind} us`]);
+  expect(trials[0]?.acknowledged).toBeGreaterThan(50);
+});

@@ -1,0 +1,252 @@
+// Tasks as containers of a real engine. Each wait is for a container to do something.
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  compileDockerOptions,
+  contextOf,
+  DockerDriver,
+  type ExecProcess,
+  silent,
+  startRequest,
+  type TaskContext,
+  type TaskHandle,
+} from "@steppe/client/internal";
+import { createClock } from "@steppe/runtime";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { HostFolder } from "../support/host-folder.ts";
+import { findEngine } from "./engine.ts";
+import { type Registry, startRegistry } from "./registry.ts";
+import { importSmallImage } from "./small-image.ts";
+
+const IMAGE = "steppe-test/small:1";
+let dir: string;
+let drivers: DockerDriver[];
+let handles: TaskHandle[];
+let registry: Registry;
+
+beforeAll(async () => {
+  process.env.DOCKER_HOST = findEngine();
+  importSmallImage(IMAGE);
+  registry = await startRegistry(IMAGE, "ann", "secret");
+});
+afterAll(() => {
+  registry.close();
+  docker("rmi", "-f", IMAGE);
+});
+beforeEach(() => {
+  drivers = [];
+  handles = [];
+  dir = mkdtempSync(join(tmpdir(), "steppe-docker-"));
+  for (const sub of ["alloc/logs", "t/local", "t/secrets", "sup"]) mkdirSync(join(dir, sub), { recursive: true });
+});
+afterEach(async () => {
+  await Promise.all(handles.map((handle) => handle.stop("SIGKILL", 0)));
+  for (const handle of handles) handle.discard?.();
+  await Promise.all(drivers.map((driver) => driver.close()));
+  rmSync(dir, { recursive: true });
+});
+
+const docker = (...args: string[]) => execFileSync("docker", args, { encoding: "utf8" });
+
+function driverWith(plugin: Record<string, unknown> = {}): DockerDriver {
+  const machine = { cpuTotalMhz: 4000, coreCount: 2 };
+  const options = compileDockerOptions(plugin, process.env);
+  const driver = new DockerDriver({ options, nodeId: "n", machine, clock: createClock(), logger: silent });
+  drivers.push(driver);
+  return driver;
+}
+
+function contextFor(config: object, fields: Partial<TaskContext> = {}): TaskContext {
+  const paths = { sharedDir: join(dir, "alloc"), logsDir: join(dir, "alloc/logs"), supervisorDir: join(dir, "sup") };
+  const logs = { disabled: false, filesMax: 3, fileBytesMax: 1e6 };
+  const allocId = dir.slice(-6);
+  return contextOf(join(dir, "t"), { allocId, ...paths, logs, config: { image: IMAGE, ...config }, ...fields });
+}
+
+async function start(context: TaskContext, driver = driverWith(), notes: string[] = []): Promise<TaskHandle> {
+  const handle = await driver.start(
+    context,
+    startRequest((text) => notes.push(text)),
+  );
+  handles.push(handle);
+  return handle;
+}
+
+const sh = (script: string, fields?: Partial<TaskContext>) =>
+  start(contextFor({ command: "sh", args: ["-c", script] }, fields));
+const output = (stream = "stdout") => readFileSync(join(dir, `alloc/logs/t.${stream}.0`), "utf8");
+const until = (check: () => void) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
+
+test("docker: output, environment, directories and exit code", async () => {
+  const handle = await sh("echo $A; echo err >&2; echo x >/local/f; touch /alloc/logs/no; exit 7", { env: { A: "1" } });
+  const message = "Docker container exited with non-zero exit code: 7";
+  expect(await handle.exited).toEqual({ exitCode: 7, signal: 0, message });
+  expect([output(), output("stderr")]).toEqual([
+    "1\n",
+    expect.stringContaining("err\ntouch: /alloc/logs/no: Read-only"),
+  ]);
+  expect(readFileSync(join(dir, "t/local/f"), "utf8")).toBe("x\n");
+});
+
+test("docker: sources that another task swaps for links during the start are mounted as they were checked", async () => {
+  const host = new HostFolder(`${dir}-host`);
+  onTestFinished(() => rmSync(host.path, { recursive: true }));
+  const sources = ["alloc/volume", "alloc/mount", "t/local"].map((name) => join(dir, name));
+  for (const source of sources) {
+    mkdirSync(source, { recursive: true });
+    writeFileSync(join(source, "file"), "own\n");
+  }
+  writeFileSync(join(dir, "alloc/single"), "single\n");
+  const secrets = join(dir, "t/secrets");
+  // As systemd has all mounts: unmounting a copy of this one would unmount it, too.
+  execFileSync("sh", [
+    "-ec",
+    'mount --bind "$0" "$0"; mount --make-shared "$0"; mount -t tmpfs none "$1"',
+    dir,
+    secrets,
+  ]);
+  writeFileSync(join(secrets, "file"), "secret\n");
+  const driver = driverWith();
+  const post = driver.engine.post.bind(driver.engine);
+  vi.spyOn(driver.engine, "post").mockImplementation((path, call) => {
+    for (const source of path.endsWith("/start") ? sources : []) {
+      renameSync(source, `${source}.moved`);
+      symlinkSync(host.path, source);
+    }
+    return post(path, call);
+  });
+  const config = {
+    command: "cat",
+    args: ["/volume/file", "/mount/file", "/local/file", "/single", "/task/secrets/file"],
+    volumes: ["../alloc/volume:/volume", "../alloc/single:/single:ro", ".:/task", "../alloc/missing:/missing"],
+    mount: [{ type: "bind", source: "../alloc/mount", target: "/mount" }],
+  };
+  try {
+    await (await start(contextFor(config, { hasSiblings: true }), driver)).exited;
+    expect(output()).toBe("own\nown\nown\nsingle\nsecret\n");
+    const mounts = readFileSync("/proc/self/mounts", "utf8")
+      .split("\n")
+      .map((line) => line.split(" ")[1]);
+    expect(mounts.filter((path) => path?.startsWith(`${dir}/`))).toEqual([secrets]);
+  } finally {
+    execFileSync("umount", ["-l", dir]);
+  }
+});
+
+test("docker: output of a terminal, with a logging driver that keeps nothing", async () => {
+  const config = { command: "printf", args: ["one\\ntwo"], tty: true, logging: [{ type: "none" }] };
+  await (await start(contextFor(config))).exited;
+  expect([output(), output("stderr")]).toEqual(["one\r\ntwo", ""]);
+});
+
+test("docker: killed by its memory limit, and says so", async () => {
+  execFileSync("mkfifo", [join(dir, "t/local/go")]);
+  const resources = { cpuMhz: 100, cores: [], memoryMb: 12, memoryMaxMb: 0 };
+  const handle = await sh("tail /dev/zero; code=$?; read x </local/go; exit $code", { resources });
+  // Docker misses the kill if it learns of the container's exit first.
+  const filters = ["--filter=event=oom", `--filter=container=${handle.state.container}`];
+  await until(() => expect(docker("events", "--since=1h", "--until=0s", ...filters)).not.toBe(""));
+  execFileSync("sh", ["-c", `echo >${join(dir, "t/local/go")}`]);
+  expect(await handle.exited).toMatchObject({ exitCode: 137, message: "OOM Killed", oomKilled: true });
+});
+
+test("docker: taken up by another agent, its output goes on without a gap and its end is learnt", async () => {
+  const context = contextFor({ command: "sh", args: ["-c", "echo one; read x </local/go; echo two; exit 3"] });
+  execFileSync("mkfifo", [join(dir, "t/local/go")]);
+  const first = await start(context);
+  await until(() => expect(output()).toBe("one\n"));
+  first.detach();
+  handles = [];
+  execFileSync("sh", ["-c", `echo >${join(dir, "t/local/go")}`]);
+  const second = await driverWith().recover(context, first.state);
+  expect(await second?.exited).toMatchObject({ exitCode: 3 });
+  expect(output()).toBe("one\ntwo\n");
+  second?.discard?.();
+  await drivers.at(-1)?.close();
+  expect(await driverWith().recover(context, first.state)).toBeUndefined();
+});
+
+test("docker: signals, the stop signal and its deadline, statistics", async () => {
+  const handle = await sh("trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done");
+  await until(() => expect(output()).toBe("up\n"));
+  await handle.signal("SIGUSR1");
+  await until(() => expect(output()).toContain("usr"));
+  await expect(handle.signal("SIGNONE")).rejects.toThrow("SIGNONE");
+  expect((await handle.usage())?.memoryBytes).toBeGreaterThan(10_000);
+  await handle.stop("", 10_000);
+  expect(await handle.exited).toMatchObject({ exitCode: 4 });
+  const deaf = await sh("trap '' TERM INT; echo deaf; while :; do sleep 0.05; done");
+  await until(() => expect(output()).toContain("deaf"));
+  await deaf.stop("SIGINT", 100);
+  expect(await deaf.exited).toMatchObject({ exitCode: 137 });
+});
+
+test("docker: a command beside the task, with and without a terminal", async () => {
+  const context = contextFor({});
+  const driver = driverWith();
+  await start(context, driver);
+  const plain = driver.exec(context, ["sh", "-c", "cat; echo no >&2; exit 5"], false);
+  plain.write(Buffer.from("typed\n"));
+  plain.closeInput();
+  expect(await outcome(plain)).toEqual({ exitCode: 5, stdout: "typed\n", stderr: "no\n" });
+  const terminal = driver.exec(context, ["sh", "-c", "read x; until stty size | grep 33; do sleep 0.05; done"], true);
+  terminal.resize(33, 99);
+  terminal.write(Buffer.from("\n"));
+  expect(await outcome(terminal)).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("33 99") });
+  expect(await outcome(driver.exec(context, ["nothing-there"], false))).toMatchObject({ exitCode: 126 });
+});
+
+test("docker: images are pulled once for all, with credentials, and removed after their last use", async () => {
+  const image = `${registry.address}/own/app:2`;
+  const auth = { username: "ann", password: "secret" };
+  await expect(start(contextFor({ image }))).rejects.toMatchObject({
+    message: expect.stringContaining("Failed to pull"),
+  });
+  const driver = driverWith({ gc: { image_delay: "100ms" } });
+  const before = registry.requests.length;
+  const notes: string[] = [];
+  const two = await Promise.all(
+    ["a", "b"].map((taskName) => start(contextFor({ image, auth: [auth] }, { taskName }), driver, notes)),
+  );
+  expect(notes).toEqual(["Downloading image", "Downloading image"]);
+  expect(registry.requests.slice(before).filter((it) => it.startsWith("GET") && it.includes("manifests"))).toHaveLength(
+    1,
+  );
+  await Promise.all(two.map((handle) => handle.stop("SIGKILL", 0)));
+  for (const handle of two) handle.discard?.();
+  await until(() => expect(docker("images", "-q", image)).toBe(""));
+});
+
+test("docker: an image that is here is used while its registry cannot be reached", async () => {
+  const gone = await startRegistry(IMAGE, "", "");
+  gone.close();
+  const image = `${gone.address}/own/app:latest`;
+  docker("tag", IMAGE, image);
+  const notes: string[] = [];
+  await start(contextFor({ image, force_pull: true }), driverWith(), notes);
+  expect(notes).toEqual(["Downloading image", expect.stringContaining("using the local one")]);
+  docker("rmi", "-f", image);
+});
+
+test("docker: what cannot be started is told in words", async () => {
+  await expect(start(contextFor({ command: "nothing-there" }))).rejects.toMatchObject({
+    recoverable: false,
+    message: expect.stringContaining("executable file not found"),
+  });
+  const away = driverWith({ endpoint: `unix://${dir}/none.sock` });
+  await expect(start(contextFor({}), away)).rejects.toMatchObject({
+    recoverable: true,
+    message: expect.stringContaining("Failed to connect to docker daemon"),
+  });
+});
+
+async function outcome(process: ExecProcess): Promise<{ exitCode: number; stdout: string; stderr: string }> {
+  const told = { stdout: "", stderr: "" };
+  process.output((stream, data) => {
+    if (data !== undefined) told[stream] += Buffer.from(data).toString("utf8");
+  });
+  const { exitCode } = await process.exited;
+  return { exitCode, ...told };
+}

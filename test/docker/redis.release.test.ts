@@ -1,0 +1,35 @@
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, test } from "vitest";
+import { EXAMPLES, newFolder } from "../chaos/databases/example.ts";
+import { expectCaught, expectPassed } from "../chaos/databases/redis.ts";
+import { buildImages, findEngine } from "./engine.ts";
+import { buildRedisImage } from "./redis-image.ts";
+
+/** Not the example's name for it: the engine may have the real image. */
+const IMAGE = "steppe-test/redis:7";
+
+beforeAll(() => {
+  process.env.DOCKER_HOST = findEngine();
+  buildRedisImage(IMAGE);
+  if (process.env.STEPPE_IMAGE) return;
+  buildImages("dev", true);
+  process.env.STEPPE_IMAGE = "steppe:dev";
+});
+
+/** The arguments that run an edited copy of docker.hcl on `IMAGE`. */
+function scenario(edit = (text: string) => text): string[] {
+  const folder = newFolder();
+  cpSync(join(EXAMPLES, "redis"), folder, { recursive: true });
+  const file = join(folder, "docker.hcl");
+  writeFileSync(file, edit(readFileSync(file, "utf8").replaceAll("redis:7", IMAGE)));
+  return ["-var", `image=${IMAGE}`, file];
+}
+
+test("Redis as docker tasks: a partition causes lost writes and two primaries", { tags: ["slow"] }, () =>
+  expectCaught(...scenario()),
+);
+
+test("Redis as docker tasks: passes with no fault", { tags: ["slow"] }, () =>
+  expectPassed("-duration", "3s", ...scenario((text) => text.replace(/^step \{[^}]*\}/m, ""))),
+);

@@ -1,0 +1,261 @@
+// Singletons on real servers, node agents and task processes. The tasks write down when they ran, and are judged by that.
+import { readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { jetstreamManager } from "@nats-io/jetstream";
+import { Cluster, type ClusterOptions } from "@steppe/cluster";
+import { connectNats } from "@steppe/log/nats";
+import { silentLogger } from "@steppe/model";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import type { Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
+
+const SLOW = { tags: ["slow"], timeout: 240_000 };
+const WAIT = { timeout: 60_000, interval: 100 };
+const REGIONS = ["us", "eu", "ap"];
+const BEAT = 'echo "$NOMAD_REGION $STEPPE_EPOCH $NOMAD_ALLOC_ID $NOMAD_JOB_ID $VERSION" >> "$BEATS"';
+const LOOP = `while :; do ${BEAT}; sleep 0.1; done`;
+
+let cluster: Cluster;
+let id = "";
+
+async function start(options: ClusterOptions = {}) {
+  const config = ({ role }: { role: string }) => (role === "server" ? NO_READ_REPLICAS : {});
+  cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config, ...options });
+}
+
+const request = (region: string, method: string, path: string, body?: object) =>
+  cluster.region(region).requestDirect<Json>(method, `/v1/${path}`, body);
+
+async function api(region: string, method: string, path: string, body?: object): Promise<Json> {
+  const response = await request(region, method, path, body);
+  expect(response.status, response.text).toBe(200);
+  return response.body;
+}
+
+interface Parts {
+  script?: string;
+  version?: string;
+  regions?: string[];
+  meta?: Record<string, string>;
+  job?: object;
+}
+
+function jobOf({ script = LOOP, version = "1", regions = REGIONS, meta, job }: Parts = {}) {
+  const Job = mockTaskJob(id, {
+    driver: "raw_exec",
+    config: { command: "/bin/sh", args: ["-c", script] },
+    job: {
+      Meta: { steppe_singleton: "true", steppe_failover_after: "15s", ...meta },
+      Multiregion: { Regions: regions.map((Name) => ({ Name })) },
+      ...(job ?? { Update: { MaxParallel: 1, MinHealthyTime: 5e8, HealthyDeadline: 60e9 } }),
+    },
+  });
+  Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, {
+    Env: { VERSION: version, BEATS: beatsFile() },
+    KillTimeout: 20e9,
+  });
+  return { Job };
+}
+
+const beatsFile = () => join(cluster.folder, "beats");
+
+/** Consecutive beats of one allocation. Two tasks that overlap show as many short runs. */
+async function runs() {
+  const lines = (await readFile(beatsFile(), "utf8").catch(() => "")).split("\n").slice(0, -1);
+  return lines
+    .filter((line, at) => line !== lines[at - 1])
+    .map((line) => line.split(" "))
+    .map(([region, epoch, alloc, job, version]) => ({ region, epoch: Number(epoch), alloc, job, version }));
+}
+
+const untilRanIn = (...regions: string[]) =>
+  expect.poll(async () => (await runs()).map(({ region }) => region), WAIT).toEqual(regions);
+const statusIn = async (region: string) => (await api(region, "GET", `job/${id}/regions`)).Singleton;
+const untilStatus = (region: string, status: object) => expect.poll(() => statusIn(region), WAIT).toMatchObject(status);
+
+async function expectRisingEpochs() {
+  const epochs = (await runs()).map(({ epoch }) => epoch);
+  expect(epochs).toEqual([...new Set(epochs)].sort((a, b) => a - b));
+}
+
+async function undoAll() {
+  for (const fault of cluster.faults.toReversed()) await cluster.undo(fault.id);
+  await cluster.ready();
+}
+
+async function cleanUp() {
+  await undoAll();
+  await api("us", "DELETE", `job/${id}?purge=true&global=true`);
+  for (const { name } of cluster.regions) {
+    await api(name, "PUT", `operator/region/${name}/undrain`);
+    await expect.poll(() => cluster.liveAllocations(name), WAIT).toEqual([]);
+  }
+  await rm(beatsFile(), { force: true });
+}
+
+describe("three regions and a witness", SLOW, () => {
+  beforeAll(() => start({ regions: [...REGIONS, "sa"] }), 120_000);
+  afterAll(() => cluster?.close(), 30_000);
+  afterEach(cleanUp, 120_000);
+
+  test("it starts in the first region, and a handover or a drain stops it before it starts elsewhere", async () => {
+    id = "moved";
+    await api("ap", "PUT", "jobs", jobOf());
+    await untilRanIn("us");
+    await untilStatus("sa", { Status: "held", Holder: "us", Epoch: (await runs())[0]?.epoch });
+
+    await api("eu", "PUT", `job/${id}/handover`, { To: "ap" });
+    await untilRanIn("us", "ap");
+    await untilStatus("us", { Holder: "ap", Reason: expect.stringContaining("an operator") });
+    expect((await request("us", "PUT", `job/${id}/handover`, { To: "sa" })).text).toContain("not in its multiregion");
+
+    await api("ap", "PUT", "operator/region/ap/drain");
+    await untilRanIn("us", "ap", "us");
+    await expect.poll(async () => (await api("ap", "GET", "operator/region/ap")).Status, WAIT).toBe("drained");
+    await expect.poll(() => api("eu", "GET", `job/${id}/regions`), WAIT).toMatchObject({ Status: "healthy", Total: 1 });
+    await expectRisingEpochs();
+  });
+
+  test("a first version that crashes is not stable in any region", async () => {
+    id = "broken";
+    const { Job } = jobOf({ script: `${BEAT}; exit 1` });
+    Object.assign(Job.TaskGroups[0] ?? {}, { RestartPolicy: { Attempts: 0, Mode: "fail" } });
+    await api("eu", "PUT", "jobs", { Job });
+    const allocations = () => api("us", "GET", `job/${id}/allocations`);
+    await expect.poll(allocations, WAIT).toMatchObject([{ DeploymentStatus: { Healthy: false } }]);
+    for (const name of REGIONS) expect(await api(name, "GET", `job/${id}`), name).toMatchObject({ Stable: false });
+    expect(await api("us", "GET", `job/${id}/deployment`)).toMatchObject({ Status: "running" });
+  });
+
+  test("an update and a stop do not overlap, and a job that starts again begins in its first region", async () => {
+    id = "updated";
+    const script = `trap 'for i in 1 2 3 4 5; do ${BEAT}; sleep 0.2; done; exit' INT TERM; ${LOOP}`;
+    await api("us", "PUT", "jobs", jobOf({ script }));
+    await untilRanIn("us");
+    await api("us", "PUT", `job/${id}/handover`, {});
+    await untilRanIn("us", "eu");
+    await api("us", "PUT", "jobs", jobOf({ script, version: "2" }));
+    await untilRanIn("us", "eu", "eu");
+    for (const name of REGIONS)
+      await expect.poll(() => api(name, "GET", `job/${id}`), WAIT).toMatchObject({ Version: 1, Stable: true });
+
+    await api("ap", "DELETE", `job/${id}?global=true&purge=true`);
+    await expect.poll(() => cluster.liveAllocations("eu"), WAIT).toEqual([]);
+    await api("ap", "PUT", "jobs", jobOf({ script, version: "3" }));
+    await untilRanIn("us", "eu", "eu", "us");
+    expect((await runs()).map(({ version }) => version)).toEqual(["1", "1", "2", "3"]);
+  });
+
+  test("a partitioned holder that ignores signals is killed before the next starts, and nothing moves back", async () => {
+    id = "partitioned";
+    const parts = { script: `trap '' INT TERM; ${LOOP}`, regions: ["us", "eu"] };
+    await api("us", "PUT", "jobs", jobOf({ ...parts, meta: { steppe_failover_voters: "us,eu,sa" } }));
+    await untilRanIn("us");
+    await cluster.apply("cut us");
+    await untilStatus("eu", { Status: "unreachable", Holder: "us" });
+    await untilRanIn("us", "eu");
+    await untilStatus("sa", { Status: "held", Holder: "eu", Reason: 'the lease of region "us" expired' });
+
+    await undoAll();
+    await untilStatus("us", { Voters: Array(3).fill({ Status: "granted", Holder: "eu" }) });
+    await untilRanIn("us", "eu");
+    await expectRisingEpochs();
+  });
+
+  test("a lost voter disturbs nothing, and without a majority nothing runs until it is back", async () => {
+    id = "outvoted";
+    await api("us", "PUT", "jobs", jobOf());
+    await untilRanIn("us");
+    await cluster.apply("cut eu");
+    await untilStatus("eu", { Status: "unknown" });
+    await cluster.apply("cut ap");
+    await expect.poll(() => cluster.liveAllocations("us"), WAIT).toEqual([]);
+    await untilStatus("us", { Status: "unknown", Reason: "only 1 of 3 voters respond" });
+    await untilRanIn("us");
+
+    await undoAll();
+    await expect.poll(async () => (await runs()).length, WAIT).toBe(2);
+    await expectRisingEpochs();
+  });
+
+  test("a periodic singleton launches each time once, and reports those of an outage", async () => {
+    id = "periodic";
+    const job = { Type: "batch", Periodic: { Enabled: true, SpecType: "cron", Spec: "*/3 * * * * * *" } };
+    await api("eu", "PUT", "jobs", jobOf({ script: BEAT, job }));
+    await expect.poll(async () => (await runs()).length, WAIT).toBeGreaterThan(1);
+    expect((await request("eu", "PUT", `job/${id}/periodic/force`)).text).toContain('granted to region "us"');
+    await cluster.apply("cut us");
+    await expect
+      .poll(async () => (await runs()).filter(({ region }) => region === "eu").length, WAIT)
+      .toBeGreaterThan(1);
+    await undoAll();
+
+    const times = (await runs()).map(({ job }) => Number(job?.split("-").at(-1)));
+    expect(times).toEqual([...new Set(times)]);
+    const { Missed } = await statusIn("eu");
+    const isMissed = (time: number) =>
+      Missed.some(({ From, To }: Json) => From <= time * 1e9 + 1e6 && time * 1e9 - 1e6 <= To);
+    for (let time = Math.min(...times); time < Math.max(...times); time += 3)
+      expect(times.includes(time) || isMissed(time), `${time} in ${JSON.stringify(Missed)}`).toBe(true);
+  });
+
+  test("a launch that a node drain stops is reported as missed", async () => {
+    id = "drained";
+    const Periodic = { Enabled: true, SpecType: "cron", Spec: "0 0 1 1 *" };
+    await api("us", "PUT", "jobs", jobOf({ job: { Type: "batch", Periodic } }));
+    await untilStatus("us", { Status: "held" });
+    await api("us", "PUT", `job/${id}/periodic/force`);
+    await untilRanIn("us");
+    const [{ NodeID }] = await api("us", "GET", `allocations?prefix=${(await runs())[0]?.alloc}`);
+    await api("us", "PUT", `node/${NodeID}/drain`, { DrainSpec: { Deadline: -1 } });
+    await untilStatus("us", { Missed: [{ Reason: "it was stopped before its end: its node was drained" }] });
+    await expect.poll(async () => (await api("us", "GET", `node/${NodeID}`)).Drain, WAIT).toBe(false);
+    await api("us", "PUT", `node/${NodeID}/eligibility`, { Eligibility: "eligible" });
+  });
+
+  test("the voters, and whether it is a singleton, change only while it is stopped", async () => {
+    id = "changed";
+    const meta = { steppe_failover_voters: "us,eu,sa" };
+    await api("us", "PUT", "jobs", jobOf());
+    await untilRanIn("us");
+    const replaced = jobOf({ regions: ["eu", "us"], meta });
+    expect((await request("us", "PUT", "jobs", replaced)).text).toContain("can change only after a global stop");
+    const ordinary = jobOf({ meta: { steppe_singleton: "false" } });
+    expect((await request("eu", "PUT", "jobs", ordinary)).text).toContain("stop it with -global first");
+
+    await api("us", "DELETE", `job/${id}?global=true`);
+    await untilStatus("us", { Status: "free", Reason: "the job is stopped" });
+    await api("us", "PUT", "jobs", replaced);
+    await untilRanIn("us", "eu");
+    await untilStatus("ap", { Voters: ["eu", "sa", "us"].map((Region) => ({ Region, Status: "granted" })) });
+    await expectRisingEpochs();
+  });
+});
+
+describe("a replicated region", SLOW, () => {
+  beforeAll(() => start({ regions: [{ name: "us", servers: 3, natsNodes: 3 }, "eu", "ap"] }), 180_000);
+  afterAll(() => cluster?.close(), 30_000);
+
+  test("the lease outlasts an election in the holder's region while another voter is lost", async () => {
+    id = "elected";
+    await api("us", "PUT", "jobs", jobOf());
+    await untilRanIn("us");
+    await cluster.apply("crash ap");
+    const { nats } = cluster.region("us");
+    const connection = await connectNats({
+      servers: nats.map(({ rpc }) => `nats://${rpc}`),
+      name: "test",
+      logger: silentLogger,
+    });
+    const stream = await (await jetstreamManager(connection)).streams
+      .info("STEPPE_us")
+      .finally(() => connection.close());
+    const leaders = [nats.find(({ name }) => name === stream.cluster?.leader)?.id, await cluster.region("us").leader()];
+    for (const leader of leaders) await cluster.apply(`pause ${leader}`);
+    const beats = async () => (await readFile(beatsFile(), "utf8")).split("\n").length;
+    // Ten a second at most, so this is longer than a lease.
+    await expect.poll(beats, WAIT).toBeGreaterThan((await beats()) + 200);
+    await untilRanIn("us");
+  });
+});

@@ -1,0 +1,103 @@
+// The package's files, laid out away from the checkout and its dependencies. The release tests pack and install them.
+import { execFile, fork } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify, stripVTControlCharacters } from "node:util";
+import { steppeCommand } from "@steppe/cluster/internal";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { writePackageTypes } from "../../scripts/lib/package-types.ts";
+import { ROOT } from "./machine.ts";
+
+const run = promisify(execFile);
+const project = mkdtempSync(join(tmpdir(), "steppe build-"));
+const installed = join(project, "node_modules/steppe");
+const dist = join(installed, "dist");
+
+beforeAll(async () => {
+  cpSync(dirname((await steppeCommand()).at(-1) as string), dist, { recursive: true });
+  for (const name of ["package.json", "bin"]) cpSync(join(ROOT, name), join(installed, name), { recursive: true });
+});
+
+afterAll(() => rmSync(project, { recursive: true }));
+
+test("the types and the library page's examples compile without skipLibCheck, vitest and testcontainers", async () => {
+  writePackageTypes(join(dist, "types"));
+  cpSync(join(import.meta.dirname, "use-library.js"), join(project, "use-library.mjs"));
+  mkdirSync(join(project, "node_modules/@types"));
+  symlinkSync(join(ROOT, "node_modules/@types/node"), join(project, "node_modules/@types/node"));
+  const snippets = [...readFileSync(join(ROOT, "docs/testing/library.md"), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
+    .map(([, code = ""]) => code)
+    .filter((code) => !/from "(vitest|testcontainers)"/.test(code));
+  const [whole = "", ...parts] = snippets;
+  const page = ['import { until } from "steppe/testing";', whole, ...parts.map((code) => `{\n${code}}`)];
+  writeFileSync(join(project, "page.mts"), page.join("\n"));
+  const flags = "--noEmit --strict --checkJs --module nodenext --target es2022 --types node".split(" ");
+  const args = [...flags, "use-library.mjs", "page.mts"];
+
+  const { stdout } = await run(join(ROOT, "node_modules/.bin/tsc"), args, { cwd: project }).catch((error) => error);
+
+  expect(stdout).toBe("");
+  expect(parts.length).toBeGreaterThan(1);
+});
+
+test("the vitest fixture closes each cluster, and keeps and names only a failed test's logs", {
+  tags: ["slow"],
+}, async () => {
+  symlinkSync(join(ROOT, "node_modules/vitest"), join(project, "node_modules/vitest"));
+  cpSync(join(import.meta.dirname, "vitest-fixture.ts"), join(project, "fixture.test.ts"));
+  const env = { ...process.env, TMPDIR: mkdtempSync(join(tmpdir(), "steppe-fixture-")) };
+  onTestFinished(() => rmSync(env.TMPDIR, { recursive: true }));
+
+  const vitest = join(ROOT, "node_modules/.bin/vitest");
+  const { stderr } = await run(vitest, ["run", "--reporter=json", "--outputFile=out.json", "--reporter=default"], {
+    cwd: project,
+    env,
+  }).catch((error) => error);
+
+  const [{ assertionResults }] = JSON.parse(readFileSync(join(project, "out.json"), "utf8")).testResults;
+  expect(assertionResults, stderr).toMatchObject(
+    ["passed", "failed", "failed", "failed", "passed"].map((status) => ({ status })),
+  );
+  const [logs = "", ...others] = globSync(join(project, "logs/*")).sort();
+  expect(others).toHaveLength(1);
+  expect(stripVTControlCharacters(stderr)).toMatch(/timed out.*\njob wait is not healthy yet:\n.*cannot start yet/s);
+  expect(stripVTControlCharacters(stderr)).toContain(
+    `to have a length of 2 but got 1\nThe cluster's logs are in ${logs}\n`,
+  );
+  expect(globSync("**/*.log", { cwd: logs })).toEqual(
+    expect.arrayContaining(["us-server-1.log", expect.stringContaining("greet.stdout")]),
+  );
+});
+
+test("the singleton watchdog starts and confirms its orders", async () => {
+  const watchdog = fork(join(dist, "watchdog-process.js"), { execArgv: [] });
+  onTestFinished(() => void watchdog.kill("SIGKILL"));
+
+  watchdog.send({ serial: 7, signalAtMs: 0, killAtMs: 0, tasks: [] });
+
+  expect((await Promise.race([once(watchdog, "message"), once(watchdog, "exit")]))[0]).toBe(7);
+});
+
+test("the command does not load Yarn's hooks, and keeps Node's other options", async () => {
+  const hooks =
+    '--require "/no such/.pnp.cjs" --require /none/.pnp.cjs --experimental-loader file:///none/.pnp.loader.mjs';
+  const NODE_OPTIONS = `${hooks} --import=data:text/javascript,console.log(42)`;
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, XDG_CACHE_HOME: project, NODE_OPTIONS };
+
+  expect((await run(join(installed, "bin/steppe"), ["version"], { env })).stdout).toMatch(/^42\nSteppe v/);
+});
+
+test("the command runs directly and through a package manager's link, and passes on its exit code", async () => {
+  const { bin } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
+  symlinkSync(join(installed, bin.steppe), join(project, "link"));
+  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, XDG_CACHE_HOME: project };
+
+  for (const command of [join(installed, "bin/steppe"), join(project, "link")]) {
+    await expect(run(command, ["no such", "command"], { env })).rejects.toMatchObject({
+      code: 127,
+      stderr: expect.stringContaining('unknown command "no such command"'),
+    });
+  }
+});

@@ -1,0 +1,71 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
+// A real `consul`, found on PATH: the contract, and the services of jobs on a real agent.
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { type Agent, startAgent } from "../support/steppe.ts";
+import { jobFile, QUICK_UPDATE } from "../nomad-parity/job-file.ts";
+import { consulContract } from "./consul-contract.ts";
+import { AGENT_TOKEN, type LoopbackServer, serve } from "./loopback.ts";
+import { type RealProgram, startConsul } from "./real-programs.ts";
+
+let consul: RealProgram;
+let disguise: LoopbackServer;
+let agent: Agent;
+
+beforeAll(async () => {
+  const tokens = `tokens { master = "${AGENT_TOKEN}", agent = "${AGENT_TOKEN}" }`;
+  consul = await startConsul(`acl { enabled = true, default_policy = "deny", ${tokens} }`);
+  // Services are placed only beside Consul 1.8, as in Nomad, and the one that can be installed is 1.7.3.
+  disguise = await serve(async (request, response) => {
+    const headers = { "X-Consul-Token": String(request.headers["x-consul-token"]) };
+    const { method = "GET", url } = request;
+    const answer = await fetch(consul.address + url, { method, headers, body: (await text(request)) || null });
+    response.writeHead(answer.status).end((await answer.text()).replaceAll('"1.7.3"', '"1.8.0"'));
+  });
+  agent = await startAgent("-dev", "-consul-address", disguise.address, "-consul-token", AGENT_TOKEN);
+});
+afterAll(async () => {
+  await agent?.process.stop();
+  disguise?.[Symbol.dispose]();
+  await consul?.process.kill();
+});
+
+consulContract(() => ({ address: consul.address, setKey: (key, value) => consul.api("PUT", `kv/${key}`, value) }));
+
+/** Runs a job with one service, and returns its allocation once its health has been judged. */
+async function judged(id: string, service: string): Promise<Json> {
+  const job = QUICK_UPDATE.replace("29s", "8s");
+  const JobHCL = jobFile({ id, job, task: `env { TIER = "web" }\nservice {\nname = "${id}"\n${service}\n}` });
+  const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });
+  expect(await call("PUT", `${agent.http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
+  const isJudged = ([first]: Json[]) => typeof first?.DeploymentStatus?.Healthy === "boolean";
+  return (await watchUntil(`${agent.http}/v1/job/${id}/allocations`, isJudged, 60_000)).body[0];
+}
+
+const check = (fields: string) => `check {\ninterval = "1s"\ntimeout = "1s"\n${fields}\n}`;
+
+test.concurrent("Consul has a service with its task's variables, tagged addresses and HTTP check", async () => {
+  using site = await serve(
+    (request, response) => void response.writeHead(request.url === "/" ? 302 : 200, { Location: "/up" }).end(),
+  );
+  const place = `address = "127.0.0.1"\nport = ${new URL(site.address).port}`;
+  const more = 'tags = ["${TIER}"]\ntagged_addresses { wan = "192.0.2.1" }';
+  const { DeploymentStatus } = await judged("site", `${place}\n${more}\n${check('type = "http"\npath = "/"')}`);
+  expect(DeploymentStatus.Healthy).toBe(true);
+  const [{ Service }] = await consul.api("GET", "health/service/site?passing");
+  expect(Service).toMatchObject({ Tags: ["web"], TaggedAddresses: { wan: { Address: "192.0.2.1" } } });
+});
+
+test.concurrent("an allocation whose service Consul refuses is not healthy, and its task says why", async () => {
+  const { DeploymentStatus, TaskStates } = await judged("refused", 'meta = { "a.b" = "c" }');
+  expect(DeploymentStatus.Healthy).toBe(false);
+  expect(TaskStates.main.Events.map((it: Json) => it.DisplayMessage).join()).toMatch(/Consul.*a\.b/);
+});
+
+test.concurrent("a script check that exits with 1 is a warning", async () => {
+  await judged("warned", check('type = "script"\ncommand = "/bin/false"'));
+  await eventually("Consul has the result", 10_000, async () => {
+    expect(await consul.api("GET", "health/checks/warned")).toMatchObject([{ Status: "warning" }]);
+  });
+});

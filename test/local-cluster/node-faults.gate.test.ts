@@ -1,0 +1,141 @@
+// What the users of a web service see when its node fails.
+import { execFileSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { Cluster, until } from "@steppe/cluster/testing";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { call } from "../support/api.ts";
+import { expectAll, HTTPD, type Instance, PATIENCE, serve, serving, visit } from "../support/web-service.ts";
+
+const NODE = "us/client-1";
+const SMALL = { regions: ["us"], servers: 1, natsNodes: 0 } as const;
+const DAEMON = HTTPD.replace(" -f", "");
+const SCRIPTS = {
+  plain: `exec ${HTTPD}`,
+  forked: `env -i ${HTTPD} 9>&- & wait`,
+  "own-session": `env -i setsid ${HTTPD} 9>&- & wait`,
+  "daemon-without-environment": `env -i ${DAEMON}; sleep 1000`,
+  "daemon-without-files": `${DAEMON} 9>&-; sleep 1000`,
+};
+
+describe("servers that fork and daemonize", () => {
+  let cluster: Cluster;
+  let instances: Instance[];
+  const tasks = async () => (await cluster.region("us").clients[0]?.tasks()) ?? [];
+  const states = async () => (await tasks()).map(({ state }) => state);
+
+  beforeAll(async () => {
+    const patient = { server: { heartbeat_grace: "1h" } };
+    cluster = await Cluster.start({ ...SMALL, config: ({ role }) => (role === "server" ? patient : {}) });
+    const { http } = cluster.region("us");
+    instances = await Promise.all(Object.entries(SCRIPTS).map(([id, script]) => serve(http, id, { script })));
+  }, PATIENCE.timeoutMs);
+  afterAll(() => cluster.close());
+
+  test.each(["kill", "stop", "pause"])("answer on after %s", async (verb) => {
+    const before = await tasks();
+    await cluster.apply(`${verb} ${NODE}`);
+    await expectAll(instances, "answers");
+    await cluster.apply(`${verb === "pause" ? "resume" : "restart"} ${NODE}`);
+    expect(await tasks()).toEqual(before);
+  });
+
+  test("make a freeze fail if its signals do not reach them", async () => {
+    // The agent is a child of this process, and gets its signal another way.
+    const lost = vi.spyOn(process, "kill").mockReturnValue(true);
+    const frozen = cluster.freeze(NODE).finally(() => lost.mockRestore());
+
+    await expect(frozen).rejects.toThrow(
+      /^freeze us\/client-1 did not take effect: still running: .*the task \S+ \(PID/,
+    );
+    expect(await states()).toEqual(instances.map(() => "running"));
+    await cluster.resume(NODE);
+  });
+
+  test("hang in a freeze, and answer after resume", async () => {
+    await cluster.freeze(NODE);
+    await expectAll(instances, "hangs");
+    expect(await states()).toEqual(instances.map(() => "frozen"));
+    await cluster.resume(NODE);
+    await expectAll(instances, "answers");
+    expect(await states()).toEqual(instances.map(() => "running"));
+  });
+
+  test("are refused after the crash of a node whose agent was dead, and return in the same allocations", async () => {
+    await cluster.kill(NODE);
+    await cluster.crash(NODE);
+    await expectAll(instances, "ECONNREFUSED");
+    expect(await tasks()).toEqual([]);
+    await cluster.restart(NODE);
+    const { http } = cluster.region("us");
+    expect(await Promise.all(Object.keys(SCRIPTS).map((id) => serving(http, id)))).toEqual(instances);
+  });
+
+  test("end with the cluster, even when frozen", async () => {
+    await cluster.freeze(NODE);
+    await cluster.close();
+    await expectAll(instances, "ECONNREFUSED");
+  });
+});
+
+test.for([
+  ["iptables", "/nonexistent"],
+  ["CNI", "/usr/lib/cni"],
+])(
+  "a crashed exec task leaves no namespace, rule, control group or mount (bridge by %s)",
+  { tags: ["system"] },
+  async ([, cni_path]) => {
+    const onLoopback = { client: { network_interface: "lo", cni_path } };
+    await using cluster = await Cluster.start({
+      ...SMALL,
+      config: ({ role }) => (role === "client" ? onLoopback : {}),
+    });
+    const { http } = cluster.region("us");
+    const web = await serve(http, "web", { driver: "exec", mode: "bridge" });
+    const traces = () => {
+      const parents = ["/run/netns", "/sys/fs/cgroup/steppe", "/sys/fs/cgroup/memory/steppe"].filter(existsSync);
+      const tables =
+        readFileSync("/proc/self/mounts", "utf8") + execFileSync("/usr/sbin/iptables", ["-w", "-t", "nat", "-S"]);
+      const all = [...parents.flatMap((it) => readdirSync(it)), ...tables.split("\n")];
+      return all.filter((line) => line.includes(web.allocation));
+    };
+    expect(traces().join()).toMatch(/steppe-.*\.task.*secrets.*DNAT/);
+
+    await cluster.freeze(NODE);
+    await expectAll([web], "hangs");
+    await cluster.crash(NODE);
+    await expectAll([web], "ECONNREFUSED");
+    expect(traces()).toEqual([]);
+
+    await cluster.restart(NODE);
+    await serving(http, "web");
+    await cluster.close();
+    expect(traces()).toEqual([]);
+  },
+);
+
+test("one copy runs after a long freeze, a wiped node, and wiped servers", {
+  tags: ["slow"],
+  timeout: 300_000,
+}, async () => {
+  await using cluster = await Cluster.start(SMALL);
+  const { http } = cluster.region("us");
+  const ends = (instance: Instance) =>
+    until("it ends", async () => (await visit(instance)) === "ECONNREFUSED", PATIENCE);
+  // The old index has to stay ahead of the wiped servers'.
+  for (let n = 0; n < 300; n++) await call("PUT", `${http}/v1/var/filler`, { Items: { n: String(n) } });
+  const first = await serve(http, "web");
+
+  await cluster.freeze(NODE);
+  await until("it is lost", async () => (await call("GET", `${http}/v1/service/web`)).body.length === 0, PATIENCE);
+  await cluster.resume(NODE);
+  await ends(first);
+  const second = await serving(http, "web");
+
+  for (const verb of ["crash", "wipe", "restart"]) await cluster.apply(`${verb} ${NODE}`);
+  const third = await serving(http, "web");
+  expect(third.allocation).not.toBe(second.allocation);
+
+  for (const verb of ["crash", "wipe", "restart"]) await cluster.apply(`${verb} us/server-1`);
+  await serve(http, "other");
+  await expectAll([third], "answers");
+});

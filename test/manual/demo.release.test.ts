@@ -1,0 +1,20 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { run } from "../cli/session.ts";
+
+const ROOT = join(import.meta.dirname, "../..");
+
+function storyOf(output: string): string[] {
+  const lines = [...output.matchAll(/^ +\d+\.\d\d s +(.*)$/gm)].map(([, line = ""]) => line);
+  return lines.map((line) => line.replace(/http:\S+/, "<url>").replace(/\b(\d+) of \1\b/, "all"));
+}
+
+test("steppe demo ends as the README shows, with every request answered", { tags: ["slow"] }, async () => {
+  const shown = storyOf(readFileSync(join(ROOT, "README.md"), "utf8"));
+
+  const output = await run("bin/steppe demo", { cwd: ROOT, env: process.env });
+
+  expect(storyOf(output).slice(-shown.length), output).toEqual(shown);
+  expect(output).not.toContain("[exit");
+});

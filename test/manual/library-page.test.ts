@@ -1,0 +1,38 @@
+// docs/reference/library.md is generated from the declarations of `steppe/testing`.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import * as library from "../../packages/library/src/index.ts";
+import { resolveImport } from "../../tools/docs/declarations.ts";
+import { libraryPage } from "../../tools/docs/library-page.ts";
+
+const ROOT = join(import.meta.dirname, "../..");
+const page = readFileSync(join(ROOT, "docs/reference/library.md"), "utf8");
+
+/** By other means than the generator, so that one of its omissions shows. */
+function namesExportedBy(file: string): string[] {
+  const source = readFileSync(file, "utf8");
+  const named = [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+    ([, list = ""]) => list.match(/\w+/g) ?? [],
+  );
+  const passedOn = [...source.matchAll(/^export (?:type )?\* from "(.*)"/gm)].map(([, path = ""]) =>
+    resolveImport(file, path),
+  );
+  const aliases = [...source.matchAll(/^export type (\w+)/gm)].map(([, name = ""]) => name);
+  return [...aliases, ...named.filter((name) => name !== "type"), ...passedOn.flatMap(namesExportedBy)];
+}
+
+test("docs/reference/library.md is current (npm run docs writes it)", () => {
+  // The formatter lays out the code blocks anew, which also adds separators.
+  const entries = (text: string) =>
+    text.replaceAll(/```ts\n.*?```/gs, (code) => code.replaceAll(/[\s,;|]/g, "")).split("\n### ");
+
+  expect(entries(page)).toEqual(entries(libraryPage()));
+});
+
+test("docs/reference/library.md has an entry for every export of steppe/testing", () => {
+  const names = namesExportedBy(join(ROOT, "packages/library/src/index.ts"));
+
+  expect(names).toEqual(expect.arrayContaining(Object.keys(library)));
+  expect(names.filter((name) => !page.includes(`\n### ${name}\n`))).toEqual([]);
+});

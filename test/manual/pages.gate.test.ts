@@ -1,0 +1,26 @@
+// The pages that users start with: each command in them is run, and prints what the page says. See ../guides/page.ts.
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { onTestFinished, test } from "vitest";
+import { follow, readPage } from "./page.ts";
+import { ROOT, Terminal } from "./terminal.ts";
+import { startAgent } from "../support/steppe.ts";
+
+/** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
+const PORT = 14_646;
+
+test("docs/start/getting-started.md", { timeout: 240_000 }, async () => {
+  const terminal = await Terminal.open({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
+  // The page's ports may be taken on the machine of whoever runs this.
+  const typed = (command: string) => command.replace("cluster up", `cluster up -http-port ${PORT}`);
+  await follow(readPage("docs/start/getting-started.md"), terminal, { typed });
+});
+
+test("docs/reference/api.md", async () => {
+  const agent = await startAgent("-dev");
+  onTestFinished(() => agent.process.stop());
+  const typed = (command: string) => command.replace("localhost:4646", new URL(agent.http).host);
+  const terminal = await Terminal.open();
+  cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
+  await follow(readPage("docs/reference/api.md"), terminal, { typed });
+}, 90_000);

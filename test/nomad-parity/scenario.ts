@@ -1,0 +1,42 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Json } from "../support/api.ts";
+import { Session } from "./session.ts";
+import type { System } from "./systems.ts";
+
+export type Scenario = (session: Session) => Promise<void>;
+
+/** By name. A name is also a namespace, so it has only letters, digits and dashes. */
+export type Scenarios = Readonly<Record<string, Scenario>>;
+
+/** Every file in `scenarios/` exports its `scenarios`. */
+export async function loadScenarios(): Promise<[name: string, scenario: Scenario][]> {
+  const folder = join(import.meta.dirname, "scenarios");
+  const files: { scenarios: Scenarios }[] = await Promise.all(
+    readdirSync(folder).map((it) => import(join(folder, it))),
+  );
+  return files.flatMap(({ scenarios }) => Object.entries(scenarios));
+}
+
+/** Returns what the scenario observed, by label. */
+export async function play(name: string, scenario: Scenario, system: System): Promise<Record<string, unknown>> {
+  const session = new Session(system, name);
+  try {
+    await session.api("PUT", `/v1/namespace/${name}`, { Name: name });
+    await scenario(session);
+    await stopJobs(session);
+  } catch (cause) {
+    // The first error is the one to report.
+    await stopJobs(session).catch(() => {});
+    throw new Error(`on ${system.name}: ${cause}`, { cause });
+  }
+  return Object.fromEntries(session.observed);
+}
+
+async function stopJobs(session: Session): Promise<void> {
+  for (const { ID, Status } of await session.api("GET", "/v1/jobs")) {
+    if (Status !== "dead") await session.api("DELETE", `/v1/job/${encodeURIComponent(ID)}?global=true`);
+  }
+  const isLive = ({ ClientStatus }: Json) => ClientStatus === "pending" || ClientStatus === "running";
+  await session.until("/v1/allocations", (all) => !all.some(isLive));
+}

@@ -1,0 +1,132 @@
+// What a scenario can do on one system, and the record of what it observed there.
+import { execFile } from "node:child_process";
+import { until } from "@steppe/cluster";
+import { type Answer, call, type Json, watchUntil } from "../support/api.ts";
+import { normalize } from "./compare.ts";
+import { type JobParts, jobFile, NO_RETRY, STDOUT } from "./job-file.ts";
+import { ENVIRONMENT, NOMAD, type RegionName, type System } from "./systems.ts";
+
+/** For one command or one wait: a fault that makes something hang must not cost minutes. */
+const STEP_MS = 45_000;
+
+export interface CommandOptions {
+  readonly stdin?: string;
+  /** Whose server is asked. Default "east". */
+  readonly via?: RegionName;
+  /** Run `steppe` on Steppe. By default both systems get Nomad's command. */
+  readonly ownCommand?: boolean;
+}
+
+export interface CommandResult {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export class Session {
+  readonly observed: Map<string, unknown> = new Map();
+  /** The scenario's own, so that it meets no job or variable of another. */
+  readonly namespace: string;
+  readonly system: System;
+
+  constructor(system: System, namespace: string) {
+    this.system = system;
+    this.namespace = namespace;
+  }
+
+  /** Records a value that must be the same on both systems. */
+  observe(label: string, value: unknown): void {
+    if (this.observed.has(label)) throw new Error(`"${label}" is observed twice: give each its own label`);
+    this.observed.set(label, normalize(value, this.system.folder));
+  }
+
+  /** Runs a command, whatever its exit code. As text, the arguments are split at spaces. */
+  attempt(args: string | readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+    const [program = "", ...first] = options.ownCommand ? this.system.command : [NOMAD];
+    const words = typeof args === "string" ? args.split(" ").filter(Boolean) : args;
+    const env = {
+      ...ENVIRONMENT,
+      NOMAD_ADDR: this.system.http[options.via ?? "east"],
+      NOMAD_NAMESPACE: this.namespace,
+    };
+    const settings = { env, timeout: STEP_MS, killSignal: "SIGKILL" } as const;
+    return new Promise((resolve, reject) => {
+      const child = execFile(program, [...first, ...words], settings, (error, stdout, stderr) => {
+        const code = error === null ? 0 : error.code;
+        if (typeof code === "number") resolve({ code, stdout, stderr });
+        else reject(new Error(`"${args}" did not finish in ${STEP_MS} ms:\n${stdout}${stderr}`, { cause: error }));
+      });
+      // A command may exit without reading its input.
+      child.stdin?.on("error", () => {}).end(options.stdin);
+    });
+  }
+
+  /** Runs a command that must exit with 0, and returns its output. */
+  async command(args: string | readonly string[], options: CommandOptions = {}): Promise<string> {
+    const { code, stdout, stderr } = await this.attempt(args, options);
+    if (code !== 0) throw new Error(`"${args}" exited with ${code}:\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  url(path: string): string {
+    return `${this.system.http.east}${path}${path.includes("?") ? "&" : "?"}namespace=${this.namespace}`;
+  }
+
+  /** Sends a request, whatever its status. */
+  request(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer<Json>> {
+    return call(method, this.url(path), body, { headers });
+  }
+
+  /** Sends a request that must succeed, and returns its body. */
+  async api(method: string, path: string, body?: unknown): Promise<Json> {
+    const answer = await this.request(method, path, body);
+    if (answer.status >= 300) throw new Error(`${method} ${path} answered ${answer.status}: ${answer.text}`);
+    return answer.body;
+  }
+
+  /** Registers a job file without waiting for its allocations. Cheaper than `job run`. */
+  async register(JobHCL: string): Promise<Json> {
+    return await this.api("PUT", "/v1/jobs", { Job: await this.api("PUT", "/v1/jobs/parse", { JobHCL }) });
+  }
+
+  /** Waits by blocking queries, and returns the body for which `done` holds. */
+  async until(path: string, done: (body: Json) => boolean): Promise<Json> {
+    return (await watchUntil(this.url(path), done, STEP_MS)).body;
+  }
+
+  /** Waits until the scenario's allocations have exactly these statuses, and returns them, oldest first. */
+  async allocations(counts: Readonly<Record<string, number>>): Promise<Json[]> {
+    const wanted = Object.entries(counts).flatMap(([status, count]) => Array<string>(count).fill(status));
+    const statuses = (all: Json[]) => all.map((it) => it.ClientStatus).sort();
+    const all: Json[] = await this.until("/v1/allocations", (it) => statuses(it).join() === wanted.sort().join());
+    return all.sort((a, b) => a.CreateIndex - b.CreateIndex);
+  }
+
+  /** Runs a batch job, and returns the output of its task "main". That task's script gets a last line added. */
+  async output(parts: JobParts): Promise<string> {
+    const { id = "app", script = "true" } = parts;
+    await this.register(jobFile({ group: NO_RETRY, ...parts, type: "batch", script: `${script}\necho end of output` }));
+    const { ID, ClientStatus, TaskStates } = await this.ended(id);
+    if (ClientStatus === "failed")
+      throw new Error(TaskStates.main.Events.map((it: Json) => it.DisplayMessage).join("\n"));
+    return (await this.file(ID, STDOUT, "end of output\n")).replace(/end of output\n$/, "");
+  }
+
+  /** Waits until a job's first allocation is complete or has failed. */
+  async ended(job: string): Promise<Json> {
+    const hasEnded = ({ ClientStatus }: Json) => ClientStatus === "complete" || ClientStatus === "failed";
+    return (await this.until(`/v1/job/${job}/allocations`, (all) => all.some(hasEnded))).find(hasEnded);
+  }
+
+  /** Reads a file of an allocation once it contains `marker`: output may arrive after the task has ended. */
+  async file(allocationId: string, path: string, marker = "\n"): Promise<string> {
+    return await until(
+      `${path} contains ${JSON.stringify(marker)}`,
+      async () => {
+        const text: string = await this.api("GET", `/v1/client/fs/cat/${allocationId}?path=${path}`);
+        return text.includes(marker) && text;
+      },
+      { timeoutMs: STEP_MS, pauseMs: 100 },
+    );
+  }
+}

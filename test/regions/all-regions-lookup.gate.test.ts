@@ -1,0 +1,190 @@
+// The members of a service find each other across regions, and are not restarted when one of the regions is lost.
+import { readFileSync } from "node:fs";
+import { request } from "node:http";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { Cluster } from "@steppe/cluster";
+import { expect, test } from "vitest";
+import { call, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { startSteppe } from "../support/steppe.ts";
+
+const REGIONS = ["us", "eu", "ap"];
+const SLOW = { tags: ["slow"], timeout: 300_000 };
+const LONG = { timeout: 90_000 };
+
+function ask(cluster: Cluster, region: string, path: string, body?: object, token = cluster.token ?? "") {
+  const url = `${cluster.region(region).http}/v1/${path}`;
+  return call(body ? "PUT" : "GET", url, body, { headers: { "X-Nomad-Token": token } });
+}
+
+async function register(cluster: Cluster, region: string, Job: object): Promise<void> {
+  expect((await ask(cluster, region, "jobs", { Job })).status).toBe(200);
+}
+
+function peer(tag: string): object {
+  return mockTaskJob(tag, { group: { Services: [{ Name: "peer", Provider: "nomad", Tags: [tag] }] } });
+}
+
+/** Returns once each server of us has the instance in its read replica. */
+async function startPeerInEu(cluster: Cluster): Promise<void> {
+  await register(cluster, "eu", peer("a"));
+  const headers = { "X-Nomad-Token": cluster.token ?? "" };
+  for (const { http } of cluster.region("us").servers) {
+    const copied = () => call("GET", `${http}/v1/service/peer?region=eu&max_stale=1m`, undefined, { headers });
+    await expect.poll(copied).toMatchObject({ body: [{}], headers: { "steppe-copied-regions": "eu" } });
+  }
+}
+
+/** Starts a task in us that restarts at once when its list of peers changes. Returns a function that reads its state. */
+async function startReader(cluster: Cluster) {
+  const job: Json = mockTaskJob("reader", { driver: "raw_exec", config: { command: "/bin/sleep", args: ["3600"] } });
+  const EmbeddedTmpl = '{{ range nomadService "peer|all" }}{{ .Region }}:{{ index .Tags 0 }} {{ end }}';
+  const template = { EmbeddedTmpl, DestPath: "local/out", Splay: 1, Wait: { Min: 1e6, Max: 1e7 } };
+  job.TaskGroups[0].Tasks[0].Templates = [template];
+  await register(cluster, "us", job);
+  return async () => {
+    const [allocation] = (await ask(cluster, "us", "job/reader/allocations")).body;
+    const { text } = await ask(cluster, "us", `client/fs/cat/${allocation?.ID}?path=task/local/out`);
+    const { State, Restarts } = allocation?.TaskStates?.task ?? {};
+    return `${text}${State}, ${Restarts} restarts`;
+  };
+}
+
+test("a template and the CLI keep a lost region's instances (2 regions, access control)", async () => {
+  await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, natsNodes: 0, acl: true });
+  await startPeerInEu(cluster);
+  const reader = await startReader(cluster);
+  await expect.poll(reader).toBe("eu:a running, 0 restarts");
+
+  await cluster.crash("eu");
+  const env = { NOMAD_ADDR: cluster.region("us").http, NOMAD_TOKEN: cluster.token };
+  const command = await startSteppe(["service", "info", "-all", "peer"], env);
+  await command.ended;
+  const printed = command.lines.map(({ msg }) => msg).join("\n");
+  expect(printed).toMatch(/Region +Job ID.*\neu +a /);
+  expect(printed).toContain("Region eu is served from a read replica");
+
+  // This change is the only one that restarts the task.
+  await register(cluster, "us", peer("b"));
+  await expect.poll(reader).toBe("eu:a us:b running, 1 restarts");
+});
+
+test(
+  "a task keeps them through restarts of its servers and node agent, until the region is removed",
+  SLOW,
+  async () => {
+    await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 2, acl: true });
+    await startPeerInEu(cluster);
+    await cluster.crash("eu");
+    const reader = await startReader(cluster);
+    await expect.poll(reader).toBe("eu:a running, 0 restarts");
+
+    for (const process of ["server-1", "server-2", "client-1"]) await cluster.restart(`us/${process}`);
+    expect((await ask(cluster, "us", "service/peer?all")).headers["steppe-missing-regions"]).toBe("eu");
+    await register(cluster, "us", peer("b"));
+    await expect.poll(reader).toBe("eu:a us:b running, 1 restarts");
+
+    const url = `${cluster.region("us").http}/v1/operator/region/eu`;
+    const remove = () => call("DELETE", url, undefined, { headers: { "X-Nomad-Token": cluster.token ?? "" } });
+    await expect.poll(remove).toMatchObject({ status: 200 });
+    await expect.poll(reader).toBe("us:b running, 2 restarts");
+  },
+);
+
+/** Resolves with whether the region's member acknowledged the write. */
+async function put(cluster: Cluster, region: string, key: string): Promise<boolean> {
+  return (await etcd(cluster, region, "put", { key: btoa(key) }))?.header !== undefined;
+}
+
+/** Undefined if the member does not respond. */
+async function etcd(cluster: Cluster, region: string, method: string, body: object): Promise<Json> {
+  try {
+    const [{ Address, Port }] = (await ask(cluster, region, "service/etcd")).body;
+    const socket = await cluster.connect(Address, Port);
+    const options = { method: "POST", path: `/v3/kv/${method}`, createConnection: () => socket };
+    return await new Promise((resolve, reject) => {
+      request(options, (response) => resolve(json(response)))
+        .on("error", reject)
+        .end(JSON.stringify(body));
+    });
+  } catch {
+    return undefined;
+  }
+}
+
+async function untilWritable(cluster: Cluster, regions: readonly string[], key: string): Promise<void> {
+  for (const region of regions) await expect.poll(() => put(cluster, region, `${key}/${region}`), LONG).toBe(true);
+}
+
+async function startEtcd(cluster: Cluster): Promise<void> {
+  const JobHCL = readFileSync(join(import.meta.dirname, "../../examples/etcd/etcd.nomad.hcl"), "utf8");
+  const { body: Job } = await ask(cluster, "us", "jobs/parse", { JobHCL, Canonicalize: true });
+  expect((await ask(cluster, "us", "jobs", { Job })).body.Warnings).toBe("");
+  await untilWritable(cluster, REGIONS, "before");
+}
+
+async function lastKnownRegions(cluster: Cluster, region: string): Promise<unknown> {
+  return (await ask(cluster, region, "service/etcd-peer?all")).headers["steppe-copied-regions"];
+}
+
+/** Compares times, because the servers may hear of the restarts that formed the cluster only after it accepts writes. */
+async function expectNoStartSince(cluster: Cluster, regions: readonly string[], sinceMs: number): Promise<void> {
+  for (const region of regions) {
+    const tasks = (await ask(cluster, region, "job/etcd/allocations")).body.map((it: Json) => it.TaskStates.etcd);
+    expect(tasks, region).toMatchObject([{ State: "running" }]);
+    const starts = tasks[0].Events.filter(({ Type }: Json) => Type === "Started");
+    expect(starts.at(-1).Time / 1e6, region).toBeLessThanOrEqual(sinceMs);
+  }
+}
+
+/** Writes through us and ap for longer than a template's default `wait` and `splay`, after which it would restart them. */
+async function keepWriting(cluster: Cluster): Promise<void> {
+  for (const endMs = performance.now() + 15_000; performance.now() < endMs; ) {
+    for (const region of ["us", "ap"]) expect(await put(cluster, region, "steady"), region).toBe(true);
+  }
+}
+
+async function expectKeysInEu(cluster: Cluster, ...keys: string[]): Promise<void> {
+  for (const key of keys)
+    expect(await etcd(cluster, "eu", "range", { key: btoa(key) }), key).toMatchObject({ count: "1" });
+}
+
+test("the etcd example: crash eu and its return restart no other member", SLOW, async () => {
+  await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0 });
+  await startEtcd(cluster);
+  const formedMs = Date.now();
+
+  await cluster.crash("eu");
+  await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
+  await untilWritable(cluster, ["us", "ap"], "during");
+  await keepWriting(cluster);
+
+  await cluster.restart("eu");
+  await untilWritable(cluster, REGIONS, "after");
+  await keepWriting(cluster);
+  await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
+  await expectNoStartSince(cluster, ["us", "ap"], formedMs);
+});
+
+test("the etcd example: under partition eu, only eu's member rejects writes, and none restarts", SLOW, async () => {
+  await using cluster = await Cluster.start({ regions: REGIONS, servers: 1, natsNodes: 0, network: true });
+  await startEtcd(cluster);
+  const formedMs = Date.now();
+
+  await cluster.partition("eu");
+  expect(await etcd(cluster, "eu", "put", { key: btoa("minority") })).toMatchObject({
+    error: expect.stringMatching(/^etcdserver: request timed out/),
+  });
+  await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
+  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBe("ap, us");
+  await untilWritable(cluster, ["us", "ap"], "during");
+  await keepWriting(cluster);
+
+  await cluster.heal();
+  await untilWritable(cluster, REGIONS, "after");
+  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBeUndefined();
+  await keepWriting(cluster);
+  await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
+  await expectNoStartSince(cluster, REGIONS, formedMs);
+});

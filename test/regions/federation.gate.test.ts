@@ -1,0 +1,106 @@
+// All regions asked at once, over a real link that is cut and mended.
+import { Cluster, type Region } from "@steppe/cluster";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { call, eventually, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { variableWriter } from "../support/writers.ts";
+
+let cluster: Cluster;
+let us: Region;
+let eu: Region;
+
+const http = (region: Region) => region.servers[0]?.http ?? "";
+const register = (region: Region, id: string) =>
+  call("PUT", `${http(region)}/v1/job/${id}`, { Job: mockTaskJob(id) }).then(({ status }) => expect(status).toBe(200));
+
+beforeAll(async () => {
+  cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
+  [us, eu] = ["us", "eu"].map((name) => cluster.region(name)) as [Region, Region];
+  await eventually("us knows eu", 15_000, async () => {
+    expect((await call("GET", `${http(us)}/v1/regions`)).body).toEqual(["eu", "us"]);
+  });
+}, 60_000);
+
+afterAll(async () => cluster?.close(), 30_000);
+
+test("region=*: rows of both with their region; one that is cut off is named, and a blocking query tells of its return", async () => {
+  await register(us, "web");
+  await register(eu, "web");
+  const jobs = `${http(us)}/v1/jobs?region=*`;
+  const both = await call("GET", jobs);
+  expect(both.body.map(({ Region, ID }: Json) => `${ID}@${Region}`)).toEqual(["web@eu", "web@us"]);
+  expect(both.headers["steppe-missing-regions"]).toBeUndefined();
+  const metrics = await call("GET", `${http(us)}/v1/metrics?region=*&format=prometheus`);
+  expect(metrics.text).toContain('steppe_region_answered{region="eu"} 1\n');
+  expect(metrics.text).toContain('nomad_runtime_sys_bytes{region="us"');
+
+  const waiting = call("GET", `${jobs}&index=${both.index}&wait=30s`);
+  cluster.cut("eu");
+  const without = await waiting;
+  expect(without.body.map(({ Region }: Json) => Region)).toEqual(["us"]);
+  expect(without.headers["steppe-missing-regions"]).toBe("eu");
+  const back = call("GET", `${jobs}&index=${without.index}&wait=30s`);
+  cluster.heal();
+  const again = await back;
+  expect([again.body, again.index]).toEqual([both.body, both.index]);
+}, 60_000);
+
+test("a copy answers for a region that is cut off: it is told to be one, with its age, and has the rest soon after the link's return", async () => {
+  const stale = `${http(us)}/v1/jobs?region=eu&stale`;
+  const young = `${stale}&max_stale=3s`;
+  await eventually("us has a copy of eu", 15_000, async () => {
+    expect((await call("GET", young)).headers["steppe-copied-regions"]).toBe("eu");
+  });
+  await register(eu, "before");
+  const seen = (await call("GET", `${http(eu)}/v1/jobs`)).index;
+  await eventually("the copy follows", 30_000, async () => expect((await call("GET", young)).index).toBe(seen));
+
+  cluster.cut("eu");
+  await register(eu, "during");
+  const direct = await call("GET", `${http(us)}/v1/jobs?region=eu`);
+  expect([direct.status, direct.body]).toEqual([500, "No path to region"]);
+  const copy = await call("GET", stale);
+  expect(copy.body.map(({ ID }: Json) => ID)).toEqual(["before", "web"]);
+  expect(copy.headers["steppe-copied-regions"]).toBe("eu");
+  expect(copy.index).toBe(seen);
+  const ageMs = Number(copy.headers["x-nomad-lastcontact"]);
+  expect(ageMs).toBeGreaterThan(0);
+  expect((await call("GET", `${stale}&max_stale=1ms`)).status).toBe(500);
+  const all = await call("GET", `${http(us)}/v1/jobs?region=*&stale`);
+  expect(all.body.map(({ Region, ID }: Json) => `${ID}@${Region}`)).toEqual(["before@eu", "web@eu", "web@us"]);
+
+  cluster.heal();
+  await eventually("the copy has what was written meanwhile", 30_000, async () => {
+    const { body } = await call("GET", `${stale}&max_stale=1h`);
+    expect(body.map(({ ID }: Json) => ID)).toEqual(["before", "during", "web"]);
+  });
+}, 60_000);
+
+test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", {
+  tags: ["slow"],
+}, async () => {
+  const copied = () => call("GET", `${http(us)}/v1/vars?region=eu&max_stale=1h`);
+  const original = () => call("GET", `${http(eu)}/v1/vars`);
+  const writer = variableWriter([http(eu)], 20);
+  onTestFinished(() => writer.stop());
+  const indexes: number[] = [];
+  const look = async () => {
+    const { index, headers } = await copied();
+    indexes.push(index);
+    return { index, ageMs: Number(headers["x-nomad-lastcontact"]) };
+  };
+  await eventually("the copy has writes", 10_000, async () => expect((await copied()).body.length).toBeGreaterThan(5));
+  cluster.cut("eu");
+  const [cutAt, atCut] = [performance.now(), (await original()).index];
+  await expect.poll(async () => (await look()).ageMs, { timeout: 90_000, interval: 250 }).toBeGreaterThan(60_000);
+  expect(performance.now() - cutAt).toBeGreaterThan(55_000);
+  expect(Math.max(...indexes)).toBeLessThanOrEqual(atCut);
+
+  const atHeal = (await original()).index;
+  cluster.heal();
+  await expect.poll(async () => (await look()).index, { timeout: 30_000 }).toBeGreaterThanOrEqual(atHeal);
+  await writer.stop(30_000);
+  await expect.poll(async () => (await copied()).body, { timeout: 30_000 }).toEqual((await original()).body);
+  expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
+  expect(writer.failedAttempts).toEqual([]);
+});

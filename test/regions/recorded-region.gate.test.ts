@@ -1,0 +1,97 @@
+// The read-replica process starts only when it is needed.
+import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
+import { expect, test } from "vitest";
+import { call, type Json } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { type Machine, Machines } from "../support/machines.ts";
+
+const WAIT_MS = 30_000;
+
+const logs = (machine: Machine, text: string) => machine.process.line(({ msg }) => msg === text, WAIT_MS);
+const hasProcess = ({ dataDir }: Machine) =>
+  execFileSync("ps", ["-axww", "-o", "command"], { encoding: "utf8" })
+    .split("\n")
+    .some((line) => line.includes("copies-process") && line.endsWith(dataDir));
+
+/** Two joined regions of one server. eu has the job "web". */
+async function startRegions(machines: Machines): Promise<[us: Machine, eu: Machine]> {
+  const [us, eu] = [await machines.add("us"), await machines.add("eu")];
+  for (const machine of [us, eu]) machine.configure(machine.name, 1, []);
+  await Promise.all([us.start(), eu.start()]);
+  await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
+  await call("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
+  await logs(us, "read replica recorded");
+  return [us, eu];
+}
+
+test("a small region dies before anybody has read its replica: the first stale read starts the process, and is served", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  await eu.crash();
+  const crashedMs = performance.now();
+  await logs(us, "read replica paused until its region responds");
+  expect(hasProcess(us)).toBe(false);
+  const askedMs = performance.now();
+  const { body, headers } = await call("GET", `${us.http}/v1/jobs?region=eu&stale`);
+  expect(body.map(({ ID }: Json) => ID)).toEqual(["web"]);
+  expect(headers["steppe-copied-regions"]).toBe("eu");
+  expect(Number(headers["x-nomad-lastcontact"])).toBeGreaterThan(askedMs - crashedMs);
+  expect(hasProcess(us)).toBe(true);
+}, 90_000);
+
+test("a region outgrows its recording: the process takes over without a read, and has all writes", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  const job = { Meta: { filling: "x".repeat(500_000) } };
+  for (let n = 0; n < 5; n++)
+    await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob(`large-${n}`, { count: 0, job }) });
+  await logs(us, "read replica ready");
+  expect(hasProcess(us)).toBe(true);
+  const copied = async () => (await call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`)).body;
+  await expect.poll(copied, { timeout: WAIT_MS }).toHaveLength(6);
+}, 90_000);
+
+test("a server that had to replay its journal records other regions again", { tags: ["slow"] }, async () => {
+  await using machines = new Machines();
+  const [three, eu] = [await machines.three("us"), await machines.add("eu")];
+  const [us] = three;
+  eu.configure("eu", 1, []);
+  await Promise.all([...three, eu].map((it) => it.start()));
+  await call("PUT", `${us.http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
+  await us.crash();
+  await us.start();
+  await call("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
+  expect(await logs(us, "replaying the journal")).toMatchObject({ from: 1 });
+  expect(await logs(us, "read replica recorded")).toMatchObject({ region: "eu" });
+});
+
+test("a region starts again without its data: its replica follows the new log, which is shorter", {
+  tags: ["slow"],
+}, async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  const replicaHas = (ID: string) =>
+    expect
+      .poll(() => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=2s`), { timeout: WAIT_MS })
+      .toMatchObject({ headers: { "steppe-copied-regions": "eu" }, body: [{ ID }] });
+  for (let n = 0; n < 200; n++) await call("PUT", `${eu.http}/v1/var/filling`, { Items: { n: String(n) } });
+  await replicaHas("web");
+  await eu.crash();
+  rmSync(eu.dataDir, { recursive: true });
+  await eu.start();
+  await call("PUT", `${eu.http}/v1/jobs`, { Job: mockTaskJob("new", { count: 0 }) });
+  await replicaHas("new");
+});
+
+test("a region that is removed: its replica is dropped", async () => {
+  await using machines = new Machines();
+  const [us, eu] = await startRegions(machines);
+  await eu.crash();
+  const readReplica = () => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`);
+  await expect.poll(readReplica, { timeout: WAIT_MS }).toMatchObject({ body: [{ ID: "web" }] });
+  const remove = () => call("DELETE", `${us.http}/v1/operator/region/eu`);
+  await expect.poll(remove, { timeout: WAIT_MS }).toMatchObject({ status: 200 });
+  expect(await logs(us, "read replica dropped")).toMatchObject({ region: "eu" });
+  expect(await readReplica()).toMatchObject({ status: 500 });
+}, 90_000);

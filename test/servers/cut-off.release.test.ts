@@ -1,0 +1,57 @@
+// A server that is cut from NATS while its HTTP and gRPC ports still answer: the fault that looks like health.
+import { Cluster } from "@steppe/cluster";
+import { expect, test } from "vitest";
+import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
+
+/** Without moving, a node agent would be missed after 3 s of the lease and these 5 s. */
+const FAST_HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "5s" };
+const CUT_MS = 12_000;
+
+test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", {
+  tags: ["slow"],
+  timeout: 120_000,
+}, async () => {
+  await using cluster = await Cluster.start({
+    // Its node agent knows no other server yet, so it is with the first.
+    regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
+    config: ({ role }) => (role === "server" ? { ...NO_READ_REPLICAS, server: FAST_HEARTBEATS } : {}),
+  });
+  const [first] = cluster.region("us").servers;
+  const second = await cluster.add("us", "server");
+  const eu = await cluster.addRegion({ name: "eu", servers: 1, clients: 0 });
+  await eventually("eu knows us", 20_000, async () => {
+    const { status, text } = await call("GET", `${eu.servers[0]?.http}/v1/jobs?region=us`);
+    if (status !== 200) throw new Error(text);
+  });
+  await call("PUT", `${second.http}/v1/job/steady`, { Job: mockTaskJob("steady") });
+  const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
+  await watchUntil<Json[]>(`${second.http}/v1/job/steady/allocations`, running, 20_000);
+
+  cluster.cut("us/server-1", { from: "us/nats-1" });
+  const cutAt = performance.now();
+  const forwarded: number[] = [];
+  for (let n = 0; n < 5 || performance.now() - cutAt < CUT_MS; n++) {
+    const url = `${eu.servers[0]?.http}/v1/job/job-${n}?region=us`;
+    forwarded.push((await call("PUT", url, { Job: mockTaskJob(`job-${n}`, { count: 0 }) })).status);
+  }
+
+  // At most the one that reached the first server before that had noticed the cut.
+  expect(forwarded.filter((status) => status !== 200).length).toBeLessThanOrEqual(1);
+  expect(forwarded.at(-1)).toBe(200);
+  const nodes = await call<Json[]>("GET", `${second.http}/v1/nodes`);
+  expect(nodes.body.map((node) => node.Status)).toEqual(["ready"]);
+  const { body } = await call<Json[]>("GET", `${second.http}/v1/job/steady/allocations`);
+  expect(body.map((it) => it.ClientStatus)).toEqual(["running"]);
+
+  const refused = await call("GET", `${first?.http}/v1/jobs`);
+  expect([refused.status, refused.text]).toEqual([503, "No cluster leader"]);
+  expect((await call("GET", `${first?.http}/v1/jobs?stale`)).status).toBe(200);
+
+  cluster.heal();
+  await eventually("the first takes requests again", 20_000, async () => {
+    const { status, text } = await call("GET", `${first?.http}/v1/job/job-${forwarded.length - 1}?consistent`);
+    if (status !== 200) throw new Error(text);
+  });
+});

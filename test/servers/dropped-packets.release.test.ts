@@ -1,0 +1,84 @@
+// Steppe's own replicated region under real packet drops. Unlike `cut`, whose proxy resets connections when it is undone,
+// these leave each connection waiting for TCP's next retransmission, which comes later the longer the partition lasted.
+/** @module-tag slow */
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Cluster, request, until } from "@steppe/cluster/testing";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { eventually, type Json } from "../support/api.ts";
+
+/** Retransmissions come after about 26 s and 53 s, so a connection that only waits is 23 s late. */
+const PARTITION_MS = 30_000;
+/** A NATS election takes up to 9 s. */
+const RECOVERY_MS = 15_000;
+const MACHINES = [1, 2, 3];
+let cluster: Cluster;
+let writing: { stop(): Promise<unknown> };
+
+beforeAll(async () => {
+  cluster = await Cluster.start({
+    regions: [
+      { name: "us", servers: 3, natsNodes: 3 },
+      { name: "eu", natsNodes: 0, clients: 0 },
+    ],
+    network: true,
+  });
+  writing = cluster.ledger.startWriting();
+});
+
+afterAll(() => cluster?.close());
+
+// A server accepts writes before its NATS node has caught up. To cut off another node then would leave one current replica.
+beforeEach(async () => {
+  await cluster.heal();
+  await eventually("the log's followers are current", 60_000, async () => {
+    expect((await streamInfo()).cluster.replicas).toMatchObject([{ current: true }, { current: true }]);
+  });
+});
+
+/** NATS is only reachable through a tunnel, which its client library cannot use. */
+async function streamInfo(): Promise<Json> {
+  const { hostname, port } = new URL(`nats://${cluster.region("us").nats[0]?.rpc}`);
+  const socket = await cluster.connect(hostname, Number(port));
+  using _ = { [Symbol.dispose]: () => void socket.destroy() };
+  socket.write("CONNECT {}\r\nSUB reply 1\r\nPUB $JS.API.STREAM.INFO.STEPPE_us reply 0\r\n\r\n");
+  for await (const line of createInterface({ input: socket, signal: AbortSignal.timeout(2_000) }))
+    if (line.startsWith("{")) return JSON.parse(line);
+  throw new Error("the log has no leader");
+}
+
+async function acceptsWrites(server: string, query = ""): Promise<boolean> {
+  const url = `${cluster.process(server).http}/v1/var/probe${query}`;
+  return (await request("PUT", url, { Items: { a: "b" } }, { timeoutMs: 1_000 })).status === 200;
+}
+
+const recovers = (server: string, query?: string) =>
+  until(`${server} accepts writes${query ?? ""}`, () => acceptsWrites(server, query), { timeoutMs: RECOVERY_MS });
+
+test.each(MACHINES)("with NATS node and server %d partitioned, the other two go on", async (lost) => {
+  await cluster.partition(`us/nats-${lost}`);
+  await cluster.partition(`us/server-${lost}`);
+
+  await Promise.all(MACHINES.filter((n) => n !== lost).map((n) => recovers(`us/server-${n}`)));
+  await expect(acceptsWrites(`us/server-${lost}`).catch(() => false)).resolves.toBe(false);
+  await cluster.heal();
+  await recovers(`us/server-${lost}`);
+});
+
+test("after all packets were dropped for 30 s, writes, forwarding and scheduling resume without waiting for TCP", async () => {
+  for (const { id } of cluster.region("us").processes) await cluster.partition(id);
+  await sleep(PARTITION_MS);
+  await cluster.heal();
+
+  const node = () => cluster.region("us").request<{ Status: string }[]>("GET", "/v1/nodes");
+  await Promise.all([
+    ...MACHINES.map((n) => recovers(`us/server-${n}`)),
+    recovers("us/server-1", "?region=eu"),
+    recovers("eu/server-1", "?region=us"),
+    until("the node is ready", async () => (await node()).body[0]?.Status === "ready", { timeoutMs: RECOVERY_MS }),
+  ]);
+  await writing.stop();
+  const summary = await cluster.ledger.check();
+  expect(summary).toMatchObject({ lost: 0, doubled: 0, unchecked: 0 });
+  expect(summary.acknowledged).toBeGreaterThan(0);
+});

@@ -1,0 +1,45 @@
+// A job of several megabytes is larger than a record of the log. Catches: pieces that a reader, a start or a snapshot loses.
+/** @module-tag slow */
+import { Cluster } from "@steppe/cluster";
+import { expect, test } from "vitest";
+import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { mockTaskJob } from "../support/jobs.ts";
+
+const TEXT = Buffer.alloc(4_500_000, "a line of a configuration file\n").toString();
+
+test.each([
+  ["JetStream", 1],
+  ["embedded log", 0],
+] as const)(
+  "job of 4.5 MB on the %s, every server has it whole, also one that was killed, and it runs",
+  async (_, natsNodes) => {
+    await using cluster = await Cluster.start({ regions: ["us"], natsNodes });
+    const region = cluster.region("us");
+    const first = region.servers[0]?.http ?? "";
+    const job = { ...mockTaskJob("large"), Meta: { text: TEXT } };
+    const writes = Array.from({ length: 20 }, (_, n) =>
+      call("PUT", `${first}/v1/job/small-${n}`, { Job: mockTaskJob(`small-${n}`, { count: 0 }) }),
+    );
+    const { status, text } = await call("PUT", `${first}/v1/job/large`, { Job: job });
+    expect(status, text).toBe(200);
+    await Promise.all(writes);
+    for (const { http } of region.servers) {
+      const { body } = await call<Json>("GET", `${http}/v1/job/large`);
+      expect(body.Meta.text === TEXT).toBe(true);
+    }
+
+    const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
+    await watchUntil<Json[]>(`${first}/v1/job/large/allocations`, running, 20_000);
+
+    const killed = region.servers[0];
+    if (killed === undefined) throw new Error("no server");
+    await killed.kill();
+    await killed.start();
+    await eventually("it serves again", 20_000, async () => {
+      const { status, text, body } = await call<Json>("GET", `${killed.http}/v1/job/large?consistent`);
+      if (status !== 200) throw new Error(text);
+      expect(body.Meta.text === TEXT).toBe(true);
+    });
+  },
+  120_000,
+);
