@@ -24,9 +24,9 @@ const chosen = process.env.STEPPE_CONFORMANCE_ADDR ? isForPeer : () => true;
 
 beforeAll(async () => {
   subject = await openSubject();
-}, 60_000);
+});
 
-afterAll(async () => subject.close(run), 60_000);
+afterAll(async () => subject.close(run));
 
 describe.each(tables)("$subject", ({ rows: all }) => {
   test.each(all.filter(chosen))("$name", async (row) => {

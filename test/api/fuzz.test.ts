@@ -57,14 +57,10 @@ async function check(request: FuzzRequest): Promise<void> {
 }
 
 describe(`every route at random, seed ${SEED}`, () => {
-  test.each(Array.from({ length: SLICES }, (_, slice) => slice))(
-    "slice %i",
-    async (slice) => {
-      const made = fc.sample(requests(pathsOf(ROUTES)), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
-      for (const request of made) await check(request);
-    },
-    120_000,
-  );
+  test.each(Array.from({ length: SLICES }, (_, slice) => slice))("slice %i", async (slice) => {
+    const made = fc.sample(requests(pathsOf(ROUTES)), { seed: SEED + slice, numRuns: REQUESTS_PER_SLICE });
+    for (const request of made) await check(request);
+  });
 
   test("a snapshot of what was written, loads with the same digests", () => {
     const { state } = region.replica;

@@ -1,9 +1,8 @@
 // Whom the tables are run against: a dev agent of ours, or whoever STEPPE_CONFORMANCE_ADDR names.
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
-import { startAgent } from "../support/steppe.ts";
 
-const START_TIMEOUT_MS = 40_000;
-const TASKS_END_MS = 20_000;
+import { eventually } from "@steppe/runtime/internal";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { startAgent } from "../support/steppe.ts";
 
 export interface Subject {
   /** `http://host:port`. */
@@ -41,7 +40,7 @@ export async function openSubject(): Promise<Subject> {
 
 /** A fresh agent has no node for a moment. */
 function variablesOf(address: string): Promise<Record<string, string>> {
-  return eventually("the agent has a ready node", START_TIMEOUT_MS, async () => {
+  return eventually("the agent has a ready node", async () => {
     const { body: self } = await call("GET", `${address}/v1/agent/self`);
     const { body: nodes } = await call<Json[]>("GET", `${address}/v1/nodes`);
     const node = nodes.find((it) => it.Status === "ready");
@@ -58,5 +57,5 @@ async function endJobs(address: string, prefix: string): Promise<void> {
   }
   const over = (list: Json[]) =>
     list.every((it) => !it.JobID.startsWith(prefix) || !["running", "pending"].includes(it.ClientStatus));
-  await watchUntil<Json[]>(`${address}/v1/allocations?namespace=*`, over, TASKS_END_MS);
+  await watchUntil<Json[]>(`${address}/v1/allocations?namespace=*`, over);
 }

@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ClusterStatus } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { steppeIn } from "../support/chaos-command.ts";
 
-const PATIENT = { timeout: 60_000 };
 const root = mkdtempSync(join(tmpdir(), "steppe-chaos-killed-"));
 afterAll(() => removeTreeSync(root));
 
@@ -20,7 +20,7 @@ async function killRun(cwd: string, scenario: string, beforeKill?: () => Promise
     [run, output] = [child, stderr];
   });
   try {
-    await expect.poll(() => existsSync(join(cwd, "applied")) || output, PATIENT).toBe(true);
+    await eventually(() => expect(existsSync(join(cwd, "applied")) || output).toBe(true));
     await beforeKill?.();
   } finally {
     run?.kill("SIGKILL");
@@ -55,11 +55,11 @@ test("a running cluster undoes the faults of the run, and no others, before the 
 
   // Until the daemon has seen the connection close, the lock is refused.
   const lock = async () => (await fetch(`${controlUrl}/v1/chaos-lock`, { method: "POST" })).status;
-  await expect.poll(lock, PATIENT).toBe(200);
+  await eventually(async () => expect(await lock()).toBe(200));
   const status = (await (await fetch(`${controlUrl}/v1/cluster?leaders=false`)).json()) as ClusterStatus;
   expect(status.faults).toMatchObject([{ operation: { kind: "pause" } }]);
   expect(status.regions[0]?.parts.filter(({ state }) => state !== "running")).toMatchObject([{ id: "us/client-1" }]);
-  await expect.poll(() => readFileSync(join(cwd, "undone"), "utf8"), PATIENT).toBe("us\n");
+  await eventually(() => expect(readFileSync(join(cwd, "undone"), "utf8")).toBe("us\n"));
 });
 
 test("a temporary cluster is removed, and a command in progress is ended and undone", async () => {
@@ -80,6 +80,6 @@ test("a temporary cluster is removed, and a command in progress is ended and und
     },
   );
 
-  await expect.poll(() => ["applied", "cluster"].filter((it) => existsSync(join(cwd, it))), PATIENT).toEqual([]);
-  await expect.poll(() => pids.filter(isAlive), PATIENT).toEqual([]);
+  await eventually(() => expect(["applied", "cluster"].filter((it) => existsSync(join(cwd, it)))).toEqual([]));
+  await eventually(() => expect(pids.filter(isAlive)).toEqual([]));
 });

@@ -12,7 +12,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 const SMALL = ["-regions", "us,eu", "-nats-nodes", "0"];
 const CRASH_EU = ["-fault", "crash eu", "-duration", "1s"];
 const QUICK = ["-max-outage", "500ms", "-max-job-recovery", "unlimited"];
-const SLOW = { tags: ["slow"], timeout: 300_000 };
+const SLOW = { tags: ["slow"] };
 
 const root = mkdtempSync(join(tmpdir(), "steppe-chaos-test-"));
 afterAll(() => removeTreeSync(root));

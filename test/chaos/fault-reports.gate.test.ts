@@ -1,6 +1,7 @@
 // Reports on real faults, in order on one cluster. sentences.test.ts has a case for and against every sentence.
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, type FaultReport, observe, reportOn, until } from "@steppe/cluster";
+import { Cluster, type FaultReport, observe, reportOn } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseOperation } from "../../packages/cluster/src/faults/read-operation.ts";
 import { demoJob } from "../support/jobs.ts";

@@ -3,18 +3,17 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startSteppe } from "../support/steppe.ts";
-
-const WAIT_MS = 60_000;
 
 let cluster: Cluster;
 let folder: string;
 
 const at = (region: string, path: string) => `${cluster.region(region).http}/v1/${path}`;
-const untilView = (path: string, holds: (view: Json) => boolean) => watchUntil(at("us", path), holds, WAIT_MS);
+const untilView = (path: string, holds: (view: Json) => boolean) => watchUntil(at("us", path), holds);
 const inRegions = (...names: string[]) => ({ Multiregion: { Regions: names.map((Name) => ({ Name })) } });
 
 function service(id: string, job: Record<string, unknown> = {}): object {
@@ -33,16 +32,16 @@ async function steppe(line: string, ...more: string[]): Promise<string> {
   return process.lines.map(({ msg }) => msg).join("\n");
 }
 
-describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
+describe("three regions", () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "steppe-job-regions-"));
     cluster = await Cluster.start({ regions: ["us", "eu", { name: "ap", clients: 0 }], servers: 1, clients: 1 });
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await cluster?.close();
     rmSync(folder, { recursive: true });
-  }, 30_000);
+  });
 
   test("job run says which region it waits for, and any region shows the job", async () => {
     const Multiregion = { ...inRegions("eu", "us").Multiregion, Strategy: { MaxParallel: 1 } };
@@ -95,7 +94,7 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     await call("PUT", at("us", "namespace/shop"), { Name: "shop" });
     await call("PUT", at("us", "jobs"), { Job: service("cart", { ...inRegions("us", "eu"), Namespace: "shop" }) });
     const isRefused = (it: Json) => it.Regions[1].Undelivered?.[0].Status === "refused";
-    await watchUntil(at("ap", "job/cart/regions?namespace=shop"), isRefused, WAIT_MS);
+    await watchUntil(at("ap", "job/cart/regions?namespace=shop"), isRefused);
     expect(await steppe("status -namespace shop cart")).toMatch(/eu: registration from us is refused: .*shop/);
   });
 
@@ -103,7 +102,7 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     const Meta = { steppe_failover_after: "2s" };
     await call("PUT", at("us", "jobs"), { Job: service("moving", { ...inRegions("us", "eu"), Meta }) });
     await untilView("job/moving/regions", (it) => it.Status === "healthy");
-    await eventually("us has a copy of eu", WAIT_MS, async () => {
+    await eventually("us has a copy of eu", async () => {
       const { headers } = await call("GET", at("us", "job/moving?region=eu&max_stale=1h"));
       expect(headers["steppe-copied-regions"]).toBe("eu");
     });
@@ -132,6 +131,6 @@ describe("three regions", { tags: ["slow"], timeout: 150_000 }, () => {
     expect(await steppe("status web")).toContain("eu: purge from us is undelivered");
     cluster.heal();
     await untilView("jobs/regions", (jobs) => jobs.every(({ ID }: Json) => ID !== "web"));
-    await watchUntil(at("eu", "job/local"), (it) => it.Stop, WAIT_MS);
+    await watchUntil(at("eu", "job/local"), (it) => it.Stop);
   });
 });

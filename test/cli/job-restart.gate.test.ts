@@ -25,7 +25,7 @@ async function runService(id: string): Promise<Json[]> {
 async function untilRunning(id: string, count: number): Promise<Json[]> {
   const runs = (it: Json) => it.DesiredStatus === "run" && it.TaskStates?.task.State === "running";
   const url = `${agent.http}/v1/job/${id}/allocations`;
-  return (await watchUntil<Json[]>(url, (all) => all.filter(runs).length === count, 60_000)).body;
+  return (await watchUntil<Json[]>(url, (all) => all.filter(runs).length === count)).body;
 }
 
 async function restart(...args: readonly string[]): Promise<{ code: number | null; output: string }> {

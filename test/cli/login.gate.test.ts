@@ -76,4 +76,4 @@ test("steppe login, of a method that asks in a browser: waits for it, and prints
     fetch(url).then((page) => page.text(), printed.reject);
   });
   expect(await printed.promise).toMatch(/^Successfully logged in via OIDC and sso\n[\s\S]*\nName += OIDC-sso\n/);
-}, 60_000);
+});

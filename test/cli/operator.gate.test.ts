@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { jobFile } from "../nomad-parity/job-file.ts";
 import { call, type Json } from "../support/api.ts";
 import { runJob } from "../support/job-runs.ts";
 import { type Agent, runSteppe, startAgent, startSteppe } from "../support/steppe.ts";
-import { jobFile } from "../nomad-parity/job-file.ts";
 
 let folder: string;
 let agent: Agent;
@@ -137,7 +137,7 @@ test("operator api sends standard input, and fails with the status", async () =>
 test("var lock excludes a second holder, keeps the items, and passes on the exit code", async () => {
   await steppe("var put guarded a=b");
   const holder = await startSteppe(["var", "lock", "guarded", "echo held; exec sleep 600"], { NOMAD_ADDR: agent.http });
-  await holder.line(({ msg }) => msg === "held", 30_000);
+  await holder.line(({ msg }) => msg === "held");
   expect(await steppe("var lock -early-return guarded echo second")).toBe("");
   await holder.stop();
   expect(await attempt("var lock guarded exit 7")).toEqual({ code: 7, output: "" });

@@ -1,7 +1,8 @@
 // `steppe region` and the plan of a job with failover, with access control. The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { simulateNodes } from "../support/simulate-nodes.ts";
 import { startSteppe } from "../support/steppe.ts";
@@ -22,7 +23,7 @@ const put = (path: string, body: object = {}, token = MANAGEMENT) => call("PUT",
 const plan = async (job: object, token = MANAGEMENT) => (await put("job/web/plan", job, token)).body;
 
 function until(path: string, expected: object, token = MANAGEMENT): Promise<void> {
-  return eventually(path, WAIT_MS, async () => expect(await get(path, token)).toMatchObject(expected));
+  return eventually(path, async () => expect(await get(path, token)).toMatchObject(expected));
 }
 
 function web(counts: Record<string, number> = { us: 2, eu: 2, ap: 2 }, Strategy?: object): object {
@@ -56,7 +57,7 @@ async function eventsUpTo(type: string, query: string, token: string): Promise<s
   return text;
 }
 
-describe("three regions with access control", { tags: ["slow"], timeout: 120_000 }, () => {
+describe("three regions with access control", () => {
   beforeAll(async () => {
     const acl = { enabled: true, replication_token: MANAGEMENT };
     const config = () => ({ acl, server: { authoritative_region: "us" } });
@@ -71,9 +72,9 @@ describe("three regions with access control", { tags: ["slow"], timeout: 120_000
       await until(`job/web?region=${name}`, { status: 404 }, developer);
       await until(`operator/region/${name}`, { body: { Status: "reachable", Problem: "" } });
     }
-  }, 150_000);
+  });
 
-  afterAll(() => cluster?.close(), 30_000);
+  afterAll(() => cluster?.close());
 
   test.each([undefined, { MaxParallel: 1 }])("a plan tries each loss, with the strategy %j", async (strategy) => {
     const { Failover, Warnings } = await plan(web({ us: 4, eu: 3, ap: 2 }, strategy), developer);

@@ -6,7 +6,7 @@ import { test } from "vitest";
 import { votersAreReady } from "../support/voters.ts";
 import { pathWithSteppe, replay } from "./session.ts";
 
-test("a singleton is run, shown and handed over from any region", { tags: ["slow"], timeout: 300_000 }, async () => {
+test("a singleton is run, shown and handed over from any region", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu", "ap"], natsNodes: 0 });
   const cwd = join(cluster.folder, "session");
   cpSync(join(import.meta.dirname, "files"), cwd, { recursive: true });

@@ -25,7 +25,7 @@ beforeAll(async () => {
   env = { ...process.env, PATH: await pathWithSteppe(folder), NOMAD_ADDR: address };
   const NOMAD_TOKEN = readFileSync(join(folder, "first-secret"), "utf8").trim();
   accessEnv = { ...env, NOMAD_ADDR: accessAddress, NOMAD_TOKEN };
-}, 90_000);
+});
 
 afterAll(async () => {
   await Promise.all(agents.map((it) => it.process.stop()));

@@ -66,7 +66,7 @@ test("the seed document's job, its constraints set to this machine's own values:
   }
   const url = `${agent.http}/v1/job/${job.ID}`;
   expect((await call("PUT", url, { Job: job })).status).toBe(200);
-  const { body } = await watchUntil(`${url}/allocations`, allRunning(group.Count), 60_000);
+  const { body } = await watchUntil(`${url}/allocations`, allRunning(group.Count));
   for (const { TaskStates } of body) expect(Object.keys(TaskStates).sort()).toEqual(["binstore", "storagelocker"]);
   expect(containers()).toHaveLength(2 * group.Count);
 });
@@ -75,7 +75,7 @@ test("a container with a whole core runs on the one that its allocation has, and
   const job: Json = sleeping("pinned", 1);
   job.TaskGroups[0].Tasks[0].Resources = { Cores: 1, MemoryMB: 20 };
   await call("PUT", `${agent.http}/v1/jobs`, { Job: job });
-  const { body } = await watchUntil(`${agent.http}/v1/job/pinned/allocations`, allRunning(1), 30_000);
+  const { body } = await watchUntil(`${agent.http}/v1/job/pinned/allocations`, allRunning(1));
   const { AllocatedResources } = (await call("GET", `${agent.http}/v1/allocation/${body[0].ID}`)).body;
   const [core] = AllocatedResources.Tasks.task.Cpu.ReservedCores;
   const look = "grep Cpus_allowed_list /proc/self/status; echo $NOMAD_CPU_CORES";
@@ -91,11 +91,7 @@ test("a container that mounts its allocation's directory cannot lead the agent o
   await call("PUT", `${agent.http}/v1/jobs`, {
     Job: mockTaskJob("up", { type: "batch", driver: "docker", config, group }),
   });
-  const { body } = await watchUntil(
-    `${agent.http}/v1/job/up/allocations`,
-    ([it]) => it?.ClientStatus === "failed",
-    60_000,
-  );
+  const { body } = await watchUntil(`${agent.http}/v1/job/up/allocations`, ([it]) => it?.ClientStatus === "failed");
   const logs = await call("GET", `${agent.http}/v1/client/fs/logs/${body[0].ID}?task=task&type=stdout&plain=true`);
   expect([logs.text, host.state()]).toEqual(["ran\nran\n", untouched]);
 });

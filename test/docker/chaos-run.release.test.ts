@@ -22,20 +22,20 @@ beforeAll(() => {
   process.env.STEPPE_IMAGE = "steppe:dev";
 });
 
-test("in containers that the run starts, a service only in eu fails `crash eu`", { tags: ["slow"] }, async () => {
+test("in containers that the run starts, a service only in eu fails `crash eu`", async () => {
   const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, ...SMALL, ...ONLY_IN_EU, "-max-outage", "1s"]);
   expect(code, stderr).toBe(3);
   expect(stdout).toContain("still down at the end");
 });
 
-test("in containers that are up, a service in us and eu survives `crash eu`", { tags: ["slow"] }, async () => {
+test("in containers that are up, a service in us and eu survives `crash eu`", async () => {
   onTestFinished(async () => void (await steppeIn(cwd, ["cluster", "down"])));
   expect(await steppeIn(cwd, ["cluster", "up", ...SMALL])).toMatchObject({ code: 0 });
   const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, "-max-outage", "1m"]);
   expect(code, `${stderr}${stdout}`).toBe(0);
 });
 
-test("in containers, a command reaches a task under a partition through the proxy", { tags: ["slow"] }, async () => {
+test("in containers, a command reaches a task under a partition through the proxy", async () => {
   const address = String.raw`curl -fsS "$NOMAD_ADDR_EU/v1/service/shop?stale" | sed -E 's/.*"Address":"([^"]+)".*"Port":([0-9]+).*/\1:\2/'`;
   const probe = ["-probe", `curl -fsS -p -x "$STEPPE_PROXY" "http://$(${address})/"`];
   const faults = ["-fault", "partition job:shop", "-duration", "3s", "-report", "out"];
@@ -52,9 +52,7 @@ test("in containers, a command reaches a task under a partition through the prox
   expect(stdout).toMatch(/partition job:shop at .* hit shop.web\[0\] \(web\) on eu\/client-1/);
 });
 
-test("in containers, clients and probes are on their side of a partition, and are removed", {
-  tags: ["slow"],
-}, async () => {
+test("in containers, clients and probes are on their side of a partition, and are removed", async () => {
   await using cluster = await ContainerCluster.start({ regions: ["us", "eu"], natsNodes: 0, workers: 0, acl: true });
   await expectClientsOnTheirSide(cluster);
   expect(execFileSync("docker", ["ps", "--quiet", "--filter=name=steppe-client-"], { encoding: "utf8" })).toBe("");

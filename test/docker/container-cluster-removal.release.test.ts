@@ -1,12 +1,12 @@
 // However a container cluster ends, it leaves nothing, or says what it left.
-/** @module-tag slow */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readState, takeDown } from "@steppe/cluster";
 import { isRunning } from "@steppe/cluster/internal";
-import { ContainerCluster, until } from "@steppe/cluster/testing";
+import { ContainerCluster } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { startCaller } from "../support/caller.ts";
 import { runSteppe } from "../support/steppe.ts";
@@ -39,7 +39,7 @@ test("a test process that is killed leaves nothing", async () => {
   });
   const [folder, project] = JSON.parse(stdout);
 
-  await until("the folder is gone", () => !existsSync(folder), { timeoutMs: 120_000 });
+  await until("the folder is gone", () => !existsSync(folder));
   expect(leftOf(project)).toBe("");
 });
 
@@ -61,7 +61,7 @@ test.each(["is killed", "is killed together with the daemon", "has deleted the d
     await caller.kill();
     if (how.endsWith("daemon")) process.kill(daemon.pid, "SIGKILL");
 
-    await until("the cluster is gone", () => !isRunning(daemon) && !existsSync(folder), { timeoutMs: 120_000 });
+    await until("the cluster is gone", () => !isRunning(daemon) && !existsSync(folder));
     expect(leftOf(project)).toBe("");
   },
 );

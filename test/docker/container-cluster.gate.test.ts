@@ -4,13 +4,13 @@ import { subscribe } from "node:diagnostics_channel";
 import { existsSync, readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { ContainerCluster, request, until } from "@steppe/cluster/testing";
+import { ContainerCluster, request } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { buildImages, findEngine } from "./engine.ts";
 
-const PATIENT = { timeoutMs: 120_000, pauseMs: 200 };
 const DAY_MS = 86_400_000;
 const PORT = 8080;
 const TELLS_TIME = `require("net").createServer((socket) => socket.end(String(Date.now()))).listen(${PORT})`;
@@ -34,7 +34,7 @@ const isWritten = (name: string, timeoutMs?: number) =>
     ({ status }) => status === 200,
     () => false,
   );
-const takesWrites = (name: string) => until("the region takes writes", () => isWritten(name), PATIENT);
+const takesWrites = (name: string) => until("the region takes writes", () => isWritten(name));
 
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
@@ -49,7 +49,7 @@ beforeAll(async () => {
   const task = { Name: "time", Driver: "raw_exec", Config: { command: "node", args: ["-e", TELLS_TIME] } };
   const group = { Name: "time", Tasks: [task], RestartPolicy: { Attempts: 10, Delay: 1e8 } };
   expect(await ask("PUT", "/v1/jobs", { Job: { ID: "time", TaskGroups: [group] } })).toMatchObject({ status: 200 });
-  await until("the task answers", taskTime, PATIENT);
+  await until("the task answers", taskTime);
 });
 
 afterAll(() => cluster?.close());
@@ -109,7 +109,7 @@ test("a region takes no writes while the disk of its NATS is full", async () => 
   const fault = await cluster.apply("fill-disk north/nats-1");
   expect(await isWritten("full", 500)).toBe(false);
   const { logFile } = cluster.part("north/nats-1");
-  await until("NATS notices", () => readFileSync(logFile, "utf8").includes("no space left"), PATIENT);
+  await until("NATS notices", () => readFileSync(logFile, "utf8").includes("no space left"));
   await cluster.undo(fault?.id ?? 0);
   await takesWrites("freed");
 });
@@ -123,7 +123,7 @@ test("freeze and crash reach the task, which comes back at its address", async (
   await cluster.crash("north/client-1");
   expect(await node().tasks()).toEqual([]);
   await cluster.restart("north/client-1");
-  await until("the task answers again", taskTime, PATIENT);
+  await until("the task answers again", taskTime);
 });
 
 test("a container that was stopped from outside is seen as stopped, and its log has each start once", async () => {
@@ -146,12 +146,8 @@ test("after kill -9 of all containers the job runs again, and a new one is sched
   await cluster.restart("north");
   await takesWrites("restarted");
   expect(await ask("PUT", "/v1/jobs", { Job: mockTaskJob("new") })).toMatchObject({ status: 200 });
-  await until(
-    "it runs",
-    async () => (await ask("GET", "/v1/job/new/allocations")).body[0].ClientStatus === "running",
-    PATIENT,
-  );
-  await until("the task answers again", taskTime, PATIENT);
+  await until("it runs", async () => (await ask("GET", "/v1/job/new/allocations")).body[0].ClientStatus === "running");
+  await until("the task answers again", taskTime);
 });
 
 test("a part moves from its image to this installation's code", async () => {

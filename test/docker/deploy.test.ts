@@ -5,8 +5,9 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { devConfig, startAgent } from "@steppe/agent";
 import { silentLogger } from "@steppe/model";
+import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { dashboardPanels } from "./large/dashboard.ts";
 
 const DEPLOY = join(dirname(fileURLToPath(import.meta.url)), "../../deploy");
@@ -17,7 +18,7 @@ async function metricNames(): Promise<Set<string>> {
   const { config } = devConfig({ ports: { http: 0, rpc: 0 }, logLevel: "silent" });
   const agent = await startAgent(config, silentLogger, () => undefined);
   try {
-    return await eventually("the lease is held, and the broker's figures told", 30_000, async () => {
+    return await eventually("the lease is held, and the broker's figures told", async () => {
       const { text } = await call("GET", `http://${agent.http}/v1/metrics?format=prometheus`);
       const names = new Set(text.match(/^(?:nomad|steppe)_\w+/gm));
       if (!names.has("nomad_nomad_broker_total_ready")) throw new Error([...names].join(" "));

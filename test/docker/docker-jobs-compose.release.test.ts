@@ -5,10 +5,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { until } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { call } from "../support/api.ts";
-import { checksPass, expectAll, PATIENCE, serve } from "../support/web-service.ts";
+import { checksPass, expectAll, serve } from "../support/web-service.ts";
 import { composeCommand } from "./compose.ts";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
 import { ask, expectReach, onlyAddress, publishedPeer, runPeer } from "./peers.ts";
@@ -16,9 +16,7 @@ import { importSmallImage } from "./small-image.ts";
 
 const run = promisify(execFile);
 
-test("with containers.yaml docker jobs answer the host and other regions, and `down` removes them", {
-  tags: ["slow"],
-}, async () => {
+test("with containers.yaml docker jobs answer the host and other regions, and `down` removes them", async () => {
   process.env.DOCKER_HOST = findEngine();
   if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", true);
   const image = "steppe-test/compose-web:1";
@@ -45,20 +43,20 @@ test("with containers.yaml docker jobs answer the host and other regions, and `d
     if (task.result?.state === "fail") console.error((await compose("logs", "--no-color", "--tail=40")).stdout);
     await compose("down", "-v");
     rmSync(folder, { recursive: true });
-  }, PATIENCE.timeoutMs);
+  });
 
   // The agents also look up servers that are not started. Offline, each such lookup hangs for 10 s.
   await compose("up", "-d", "us-nats-1", "us-server-1", "us-worker-1", "us-client-2");
   await compose("up", "-d", "eu-nats-1", "eu-server-1", "eu-worker-1", "eu-client-1");
   const api = `http://${address}:4646`;
-  await until("the node is there", async () => (await call("GET", `${api}/v1/nodes`)).body[0]?.ID, PATIENCE);
+  await until("the node is there", async () => (await call("GET", `${api}/v1/nodes`)).body[0]?.ID);
   const instances = await Promise.all([serve(api, "web", { image }), serve(api, "bridged", { image, mode: "bridge" })]);
   for (const instance of instances) {
     expect(instance.url).toContain("//127.0.0.1:");
     await checksPass(api, instance);
   }
 
-  await until("eu has a node", async () => (await call("GET", `${api}/v1/nodes?region=eu`)).body[0]?.ID, PATIENCE);
+  await until("eu has a node", async () => (await call("GET", `${api}/v1/nodes?region=eu`)).body[0]?.ID);
   await runPeer(api, "us", "peer");
   await runPeer(api, "eu", "process", { driver: "raw_exec" });
   await runPeer(api, "eu", "plain", { addressMode: "driver" });
@@ -76,7 +74,7 @@ test("with containers.yaml docker jobs answer the host and other regions, and `d
 
   await compose("up", "-d", "--no-deps", "us-client-1");
   const isAdopted = async () => (await call("GET", `${api}/v1/node/${earlierNode}`)).status === 200;
-  await until("the node of an earlier release is back", isAdopted, PATIENCE);
+  await until("the node of an earlier release is back", isAdopted);
 
   await compose("down", "-v");
   await expectAll(instances, "ECONNREFUSED");

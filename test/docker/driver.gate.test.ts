@@ -14,6 +14,7 @@ import {
   type TaskHandle,
 } from "@steppe/client/internal";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { HostFolder } from "../support/host-folder.ts";
 import { findEngine } from "./engine.ts";
@@ -77,7 +78,7 @@ async function start(context: TaskContext, driver = driverWith(), notes: string[
 const sh = (script: string, fields?: Partial<TaskContext>) =>
   start(contextFor({ command: "sh", args: ["-c", script] }, fields));
 const output = (stream = "stdout") => readFileSync(join(dir, `alloc/logs/t.${stream}.0`), "utf8");
-const until = (check: () => void) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
+const until = (check: () => void) => eventually(check);
 
 test("docker: output, environment, directories and exit code", async () => {
   const handle = await sh("echo $A; echo err >&2; echo x >/local/f; touch /alloc/logs/no; exit 7", { env: { A: "1" } });

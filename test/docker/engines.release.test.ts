@@ -1,19 +1,19 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // The same jobs on real Docker and real Podman, with an image that both pull from a real registry.
-/** @module-tag slow */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createStepClock, Engine, pullImage } from "@steppe/client/internal";
 import { freePort } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { type JobParts, jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { logOf, portOf, runJob, stopJob } from "../support/job-runs.ts";
 import { Process } from "../support/process.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
-import { type JobParts, jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";
 import { findEngine } from "./engine.ts";
 import { startPodman } from "./podman.ts";
 import { startRegistry as startSlowRegistry } from "./registry.ts";
@@ -41,7 +41,7 @@ async function startRegistry(): Promise<string> {
     JSON.stringify({ version: "0.1", storage, http: { addr }, auth: { htpasswd: { realm: "test", path } } }),
   );
   registry = new Process("registry", "docker-registry", ["serve", file]);
-  await registry.line(({ msg }) => msg.includes("listening on"), 30_000);
+  await registry.line(({ msg }) => msg.includes("listening on"));
   return addr;
 }
 
@@ -62,11 +62,7 @@ beforeAll(async () => {
   podman = startPodman(folder, socket);
   writeFileSync(join(folder, "agent.hcl"), `plugin "nomad-driver-podman" {\nconfig { socket_path = "${socket}" }\n}`);
   agent = await start();
-  await watchUntil(
-    `${agent.http}/v1/nodes`,
-    ([it]: Json) => it?.Drivers.podman?.Healthy && it.Drivers.docker.Healthy,
-    60_000,
-  );
+  await watchUntil(`${agent.http}/v1/nodes`, ([it]: Json) => it?.Drivers.podman?.Healthy && it.Drivers.docker.Healthy);
 });
 afterAll(async () => {
   for (const { ID } of (await call("GET", `${agent.http}/v1/jobs`)).body) await stopJob(agent.http, ID);
@@ -88,7 +84,7 @@ describe.each(["docker", "podman"])("%s", (driver) => {
     return jobFile({ id: `${driver}-${name}`, driver, config: all, group: `${NO_RETRY}\n${group}`, ...parts });
   }
   const answers = (url: string, page: string) =>
-    eventually(`${url} answers`, 30_000, async () => expect((await call("GET", url)).text).toBe(page));
+    eventually(`${url} answers`, async () => expect((await call("GET", url)).text).toBe(page));
 
   test("a wrong password fails the task with the registry's reason", async () => {
     await expect(runJob(agent.http, job("denied", "true", {}, "wrong"))).rejects.toThrow(
@@ -122,17 +118,13 @@ describe.each(["docker", "podman"])("%s", (driver) => {
     };
     const allocation = await runJob(agent.http, job("web", "trap exit TERM; httpd -f -h /local & wait", parts));
     await answers(`http://127.0.0.1:${portOf(allocation)}/`, "up");
-    const { body } = await watchUntil(
-      `${agent.http}/v1/service/${driver}-web`,
-      (all: Json[]) => all.length > 0,
-      30_000,
-    );
+    const { body } = await watchUntil(`${agent.http}/v1/service/${driver}-web`, (all: Json[]) => all.length > 0);
     expect(body[0].Address).not.toBe("127.0.0.1");
     await answers(`http://${body[0].Address}:${body[0].Port}/`, "up");
 
     await agent.process.kill();
     agent = await start();
-    await eventually("the task is reattached", 30_000, async () => {
+    await eventually("the task is reattached", async () => {
       const args = ["alloc", "exec", "-address", agent.http, "-i=false", allocation.ID, "cat", "/local/index.html"];
       expect(await runSteppe(args)).toEqual({ code: 0, output: "up" });
     });
@@ -175,7 +167,7 @@ test("podman: a layer may take longer than Docker's limit on silence, and the ev
     (message) => told.push(message),
     new AbortController().signal,
   );
-  await eventually("Podman asks for the layer", 30_000, async () =>
+  await eventually("Podman asks for the layer", async () =>
     expect(slow.requests.filter((it) => it.includes("/blobs/")).length).toBeGreaterThan(1),
   );
   for (let second = 0; second < 300; second += 1) await clock.advance(1000);

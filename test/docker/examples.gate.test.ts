@@ -17,7 +17,7 @@ afterAll(() => expect(before).toEqual(expect.arrayContaining(engineContents())))
 await import("../../examples/testing/container.test.ts");
 await import("../../examples/testing/joined-container.test.ts");
 
-describe("examples/testing/image", { tags: ["slow"] }, async () => {
+describe("examples/testing/image", async () => {
   beforeAll(() => {
     importSmallImage("shop-base:dev");
     const context = join(ROOT, "examples/testing/image");

@@ -1,12 +1,12 @@
 // A singleton's container that ignores SIGTERM, on real Docker and real Podman, under an agent that fails.
-/** @module-tag slow */
 import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SingletonNode, STUBBORN_SCRIPT } from "@steppe/client/internal";
 import { Resources } from "@steppe/proto";
+import { eventually, until } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Process } from "../support/process.ts";
 import { findEngine } from "./engine.ts";
 import { startPodman } from "./podman.ts";
@@ -29,7 +29,7 @@ beforeAll(async () => {
   podman = startPodman(folder, socket_path);
   importSmallImage(IMAGE);
   docker("save", "-o", join(folder, "image.tar"), IMAGE);
-  await vi.waitUntil(() => existsSync(join(folder, "podman.sock")), { timeout: 30_000 });
+  await until("Podman's socket", () => existsSync(join(folder, "podman.sock")));
   docker("-H", socket_path, "load", "-i", join(folder, "image.tar"));
 });
 afterAll(async () => {
@@ -53,16 +53,16 @@ async function running(Driver: "docker" | "podman", KillSignal = "SIGTERM"): Pro
     if (ids.length > 0) docker(...engine, "rm", "-f", ...ids);
   });
   node.startAgent();
-  await expect.poll(() => [node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
+  await eventually(() => expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]));
   expect(node.taskProcesses()).not.toEqual([]);
   return node;
 }
 
 /** Call it when renewals have just ended. */
-const untilKilled = (node: SingletonNode) => expect.poll(() => node.taskProcesses(), { timeout: TTL_MS }).toEqual([]);
+const untilKilled = (node: SingletonNode) => eventually(() => expect(node.taskProcesses()).toEqual([]));
 
 async function expectReplaced(node: SingletonNode): Promise<void> {
-  await expect.poll(() => [node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]);
+  await eventually(() => expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
   expect(node.log).toEqual([STARTED, "TERM"]);
 }
 
@@ -88,9 +88,9 @@ describe.each(["docker", "podman"] as const)("a singleton's container of %s", (d
     await node.signalAgent("SIGKILL");
     const oldLeaseEndsMs = performance.now() + TTL_MS;
     node.startAgent();
-    await expect.poll(() => node.watchdogs().map((pid) => pid === first)).toEqual([false]);
-    await expect.poll(() => performance.now()).toBeGreaterThan(oldLeaseEndsMs);
-    await expect.poll(() => node.update).toBeDefined();
+    await eventually(() => expect(node.watchdogs().map((pid) => pid === first)).toEqual([false]));
+    await eventually(() => expect(performance.now()).toBeGreaterThan(oldLeaseEndsMs));
+    await eventually(() => expect(node.update).toBeDefined());
     expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
     await node.signalAgent("SIGKILL");
     await untilKilled(node);
@@ -108,5 +108,5 @@ test("a singleton's container is killed in time with the agent dead and the engi
   } finally {
     process.kill(podman.pid, "SIGCONT");
   }
-  await expect.poll(() => node.watchdogs()).toEqual([]);
+  await eventually(() => expect(node.watchdogs()).toEqual([]));
 });

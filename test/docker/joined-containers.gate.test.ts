@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ClusterStatus, request, startClientContainer } from "@steppe/cluster";
-import { until } from "@steppe/cluster/testing";
+import { eventually, until } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { Json } from "../support/api.ts";
@@ -91,7 +91,7 @@ test.each(["crash", "freeze"])("a chaos run fails under `%s eu`", async (kind) =
   const { code, stdout, stderr } = await steppeIn(cwd, ["chaos", "run", "-probe", urls.app ?? "", ...fault]);
 
   expect(code, `${stderr}${stdout}`).toBe(3);
-  await expect.poll(async () => (await fetch(urls.app ?? "")).status).toBe(200);
+  await eventually(async () => expect((await fetch(urls.app ?? "")).status).toBe(200));
 });
 
 test("containers come back with their data and ports when the last fault on their machine ends", async () => {
@@ -115,7 +115,7 @@ test("containers come back with their data and ports when the last fault on thei
   const { stdout } = await steppeIn(cwd, ["cluster", "restart", "eu/client-1"]);
 
   expect(stdout).toContain("The joined container temporary is running again.");
-  await expect.poll(() => Promise.all(["db", "temporary"].map(startsOf))).toEqual([starts + 1, 2]);
+  await eventually(async () => expect(await Promise.all(["db", "temporary"].map(startsOf))).toEqual([starts + 1, 2]));
 });
 
 test("a fault that leaves a container running is rejected", async () => {
@@ -142,7 +142,7 @@ test("a partition names the containers at its ends, and notices a second network
 
   docker("network", "connect", "back-door", "db");
   const leak = "app still reaches db over another network that they share";
-  await expect.poll(async () => (await status()).warnings.join()).toContain(leak);
+  await eventually(async () => expect((await status()).warnings.join()).toContain(leak));
   await apply("heal");
 
   await expect(apply("partition eu")).rejects.toThrow(leak);
@@ -154,10 +154,10 @@ test("a new daemon takes over crashed containers and their ports, and `down` bri
   const { id } = await apply("crash eu");
   const { pid } = daemon();
   process.kill(pid, "SIGKILL");
-  await expect.poll(async () => daemon().pid !== pid && (await status()).faults, { timeout: 120_000 }).toHaveLength(1);
+  await eventually(async () => expect(daemon().pid !== pid && (await status()).faults).toHaveLength(1));
   expect(stateOf("db")).toBe("exited");
   await apply(`undo ${id}`);
-  await expect.poll(() => startsOf("temporary")).toBe(3);
+  await eventually(async () => expect(await startsOf("temporary")).toBe(3));
 
   await apply("freeze us");
   await apply("crash eu");

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runChaos } from "@steppe/chaos";
 import { ContainerCluster } from "@steppe/cluster/testing";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { steppeIn } from "../support/chaos-command.ts";
 import { chaosArguments, dependentService } from "../support/dependent-service.ts";
@@ -60,9 +61,11 @@ test("a task on the host's network is reported as unaffected", { tags: ["slow"] 
     .request("PUT", "/v1/jobs", { Job: { ID: "outsider", TaskGroups: [{ Name: "g", Tasks: [task] }] } });
   await cluster.partition("eu");
 
-  await expect
-    .poll(() => cluster.refresh().then(() => cluster.warnings.join()))
-    .toMatch(/do not affect the task outsider-.*network_mode/);
+  await eventually(async () =>
+    expect(await cluster.refresh().then(() => cluster.warnings.join())).toMatch(
+      /do not affect the task outsider-.*network_mode/,
+    ),
+  );
 
   await cluster.heal();
   const { error } = await runChaos(cluster, { steps: ["partition eu"], durationMs: 100 });
@@ -75,7 +78,7 @@ test("a partition outlasts the restart of a node, and the death of the emulator"
 
   docker("kill", emulator());
   await cluster.restart("us/client-1");
-  await expect.poll(() => outcomes(us, eu, SILENCE_MS)).toEqual(["timeout"]);
+  await eventually(async () => expect(await outcomes(us, eu, SILENCE_MS)).toEqual(["timeout"]));
   expect(cluster.warnings.join()).toContain("emulator's container was stopped externally");
 
   await cluster.heal();

@@ -1,9 +1,10 @@
 // Faults of a node reach its docker tasks, and no other node's on the same engine.
 import { execFileSync } from "node:child_process";
-import { Cluster, ContainerCluster, until } from "@steppe/cluster/testing";
+import { Cluster, ContainerCluster } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { beforeAll, expect, test } from "vitest";
 import { call } from "../support/api.ts";
-import { checksPass, expectAll, HTTPD, type Instance, PATIENCE, serve, serving, webJob } from "../support/web-service.ts";
+import { checksPass, expectAll, HTTPD, type Instance, serve, serving, webJob } from "../support/web-service.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { onlyAddress } from "./peers.ts";
 import { importSmallImage } from "./small-image.ts";
@@ -86,9 +87,9 @@ test("in containers, docker jobs answer the host and each other, and follow thei
     expect(instance.url).toContain("//127.0.0.1:");
     await checksPass(http, instance);
   }
-  await until("the process is seen too", async () => (await clients[0]?.tasks())?.length === 3, PATIENCE);
+  await until("the process is seen too", async () => (await clients[0]?.tasks())?.length === 3);
   const refusal = async () => (await call("GET", `${http}/v1/job/refused/allocations`)).text;
-  await until("it says why", async () => (await refusal()).includes("only containers can join"), PATIENCE);
+  await until("it says why", async () => (await refusal()).includes("only containers can join"));
 
   await freezeAndCrash(cluster, [back, front]);
   expect([await serving(http, "back"), await serving(http, "front")]).toEqual([back, front]);

@@ -1,9 +1,9 @@
 // A task that answers by TCP and UDP, and makes requests for the test from where it runs.
-import { until } from "@steppe/cluster/testing";
+
+import { until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { PATIENCE } from "../support/web-service.ts";
 
 const PROGRAM = `
 const { env } = process;
@@ -87,7 +87,7 @@ export function publishedPeer(api: string, region: string, id: string): Promise<
     expect((await call("GET", `http://${address}/`)).text).toBe(`${region}/${id}`);
     return address;
   };
-  return until(`${region}/${id} answers the host`, attempt, PATIENCE);
+  return until(`${region}/${id} answers the host`, attempt);
 }
 
 /** What the peer at that address gets. */
@@ -102,5 +102,5 @@ export async function expectReach(peer: string, name: string, learn: () => Promi
     expect([await ask(peer, "tcp", address), await ask(peer, "udp", address)], address).toEqual([name, name]);
     return true;
   };
-  await until(`${name} is reached`, attempt, PATIENCE);
+  await until(`${name} is reached`, attempt);
 }

@@ -26,10 +26,7 @@ function scenario(edit = (text: string) => text): string[] {
   return ["-var", `image=${IMAGE}`, file];
 }
 
-test("Redis as docker tasks: a partition causes lost writes and two primaries", { tags: ["slow"] }, () =>
-  expectCaught(...scenario()),
-);
+test("Redis as docker tasks: a partition causes lost writes and two primaries", () => expectCaught(...scenario()));
 
-test("Redis as docker tasks: passes with no fault", { tags: ["slow"] }, () =>
-  expectPassed("-duration", "3s", ...scenario((text) => text.replace(/^step \{[^}]*\}/m, ""))),
-);
+test("Redis as docker tasks: passes with no fault", () =>
+  expectPassed("-duration", "3s", ...scenario((text) => text.replace(/^step \{[^}]*\}/m, ""))));

@@ -23,7 +23,7 @@ test.each([
   const flags = ["-dev", "-log-json", "-http-port", "0", "-rpc-port", "0"];
   const agent = new Process("steppe", "unshare", [...namespaces, ...(await steppeCommand()), "agent", ...flags]);
   onTestFinished(() => agent.stop());
-  const api = `http://${(await agent.line(({ msg }) => msg === "agent started", 60_000)).http}/v1`;
+  const api = `http://${(await agent.line(({ msg }) => msg === "agent started")).http}/v1`;
   const args = ["-c", "grep -c '^steppe-secrets /secrets tmpfs' /proc/mounts; cat /secrets/t; true"];
   const config = { image: IMAGE, network_mode: "none", command: "sh", args };
   const Job: Json = mockTaskJob("secrets", { type: "batch", driver: "docker", config });
@@ -33,11 +33,7 @@ test.each([
   });
   await call("PUT", `${api}/jobs`, { Job });
 
-  const { body } = await watchUntil(
-    `${api}/job/secrets/allocations`,
-    ([it]) => it?.ClientStatus === "complete",
-    60_000,
-  );
+  const { body } = await watchUntil(`${api}/job/secrets/allocations`, ([it]) => it?.ClientStatus === "complete");
   const logs = await call("GET", `${api}/client/fs/logs/${body[0].ID}?task=task&type=stdout&plain=true`);
   expect(logs.text).toBe(`${mounts}\nrendered\n`);
 });

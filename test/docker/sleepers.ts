@@ -1,6 +1,6 @@
 // Containers that do nothing, run by a real agent, for tests and benchmarks.
 import { execFileSync } from "node:child_process";
-import { until } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
@@ -32,20 +32,18 @@ export function sleeping(id: string, count: number): object {
 /** Resolves with the allocations once all run. */
 export async function runSleepers(http: string, id: string, count: number): Promise<Json[]> {
   await call("PUT", `${http}/v1/jobs`, { Job: sleeping(id, count) });
-  return (await watchUntil(`${http}/v1/job/${id}/allocations`, allRunning(count), 300_000)).body;
+  return (await watchUntil(`${http}/v1/job/${id}/allocations`, allRunning(count))).body;
 }
 
 /** Only an agent that has reattached a task knows its resource usage. */
 export async function reattached(http: string, allocations: readonly Json[]): Promise<void> {
   const hasUsage = async ({ ID }: Json) =>
     (await call("GET", `${http}/v1/client/allocation/${ID}/stats`)).status === 200;
-  await until("all tasks are reattached", async () => (await Promise.all(allocations.map(hasUsage))).every(Boolean), {
-    timeoutMs: 60_000,
-  });
+  await until("all tasks are reattached", async () => (await Promise.all(allocations.map(hasUsage))).every(Boolean));
 }
 
 export async function purgeJobs(http: string): Promise<void> {
   for (const { ID } of (await call("GET", `${http}/v1/jobs`)).body)
     await call("DELETE", `${http}/v1/job/${ID}?purge=true`);
-  await until("the containers are gone", () => containers().length === 0, { timeoutMs: 60_000 });
+  await until("the containers are gone", () => containers().length === 0);
 }

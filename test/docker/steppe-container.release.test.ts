@@ -1,5 +1,4 @@
 // `SteppeContainer` and the containers that join it. The gate runs only examples/testing/joined-container.test.ts.
-/** @module-tag slow */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,6 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { runChaos, type StartedSteppeContainer, SteppeContainer, until } from "steppe/testing";
 import { AbstractStartedContainer, GenericContainer, Wait } from "testcontainers";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
@@ -191,7 +191,7 @@ test("after SIGKILL the watchdog removes the cluster, and leaves the joined cont
     process.stdout.write(joined.getName().slice(1), () => process.kill(process.pid, "SIGKILL"));`);
   onTestFinished(() => void docker("rm", "--force", name));
 
-  await expect.poll(leftovers, { timeout: 120_000, interval: 500 }).toEqual([name]);
+  await eventually(() => expect(leftovers()).toEqual([name]));
   expect(docker("inspect", "--format={{json .Config.Labels}}", name)).toContain("org.testcontainers.session-id");
 });
 
@@ -209,5 +209,5 @@ test("a joined container crashes with its region, and comes back at its mapped p
   await expect(visit()).rejects.toThrow();
 
   await steppe.getCluster().restart("us");
-  await expect.poll(async () => (await visit()).status).toBe(200);
+  await eventually(async () => expect((await visit()).status).toBe(200));
 });

@@ -5,7 +5,7 @@ import { call } from "../support/api.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { ask, expectReach, onlyAddress, publishedPeer, runPeer } from "./peers.ts";
 
-test("docker tasks reach another region by TCP and UDP, also on one static port", { tags: ["slow"] }, async () => {
+test("docker tasks reach another region by TCP and UDP, also on one static port", async () => {
   process.env.DOCKER_HOST = findEngine();
   if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", false);
   const small = { servers: 1, workers: 0, natsNodes: 0 } as const;

@@ -2,13 +2,12 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type ClusterOptions } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
-const SLOW = { tags: ["slow"], timeout: 240_000 };
-const WAIT = { timeout: 60_000, interval: 200 };
 const REGIONS = ["us", "eu", "ap"];
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "3s" };
 /** A broken task runs for a second, as one does that cannot reach its database. That is under `min_healthy_time`. */
@@ -25,7 +24,7 @@ async function start(options: ClusterOptions = {}) {
   cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config, ...options });
   // Rejected until the region has raised its log version.
   for (const { name } of cluster.regions)
-    await eventually(`${name} is ready`, WAIT.timeout, () => api(name, "PUT", `operator/region/${name}/undrain`));
+    await eventually(`${name} is ready`, () => api(name, "PUT", `operator/region/${name}/undrain`));
 }
 
 async function api(region: string, method: string, path: string, body?: object): Promise<Json> {
@@ -83,14 +82,14 @@ const versions = async (region: string) => (await placed(region)).map(({ JobVers
 /** Until the operating system shows so many tasks in each of these regions. */
 function untilLive(wanted: Record<string, number>) {
   const countIn = async (name: string) => [name, (await cluster.liveAllocations(name)).length];
-  return expect
-    .poll(async () => Object.fromEntries(await Promise.all(Object.keys(wanted).map(countIn))), WAIT)
-    .toEqual(wanted);
+  return eventually(async () =>
+    expect(Object.fromEntries(await Promise.all(Object.keys(wanted).map(countIn)))).toEqual(wanted),
+  );
 }
 
 function untilDeployment(region: string, JobVersion: number, Status: string, text = "") {
   const expected = { JobVersion, Status, StatusDescription: expect.stringContaining(text) };
-  return expect.poll(() => api(region, "GET", "job/web/deployment"), WAIT).toMatchObject(expected);
+  return eventually(async () => expect(await api(region, "GET", "job/web/deployment")).toMatchObject(expected));
 }
 
 async function deploy(web: Web = {}): Promise<void> {
@@ -101,21 +100,21 @@ async function deploy(web: Web = {}): Promise<void> {
 /** Until the region's first allocation has restarted so often. Each restart takes over 1.5 s, so this outlasts timers. */
 function untilRestarts(region: string, count: number) {
   const restarts = async () => Math.max(...(await placed(region)).map((it) => it.TaskStates?.task.Restarts ?? 0));
-  return expect.poll(restarts, WAIT).toBeGreaterThanOrEqual(count);
+  return eventually(async () => expect(await restarts()).toBeGreaterThanOrEqual(count));
 }
 
 const regionStatus = async (name: string, from = "us") => (await api(from, "GET", `operator/region/${name}`)).Status;
 
-describe("three regions", SLOW, () => {
-  beforeAll(() => start(), 120_000);
-  afterAll(() => cluster?.close(), 30_000);
+describe("three regions", () => {
+  beforeAll(() => start());
+  afterAll(() => cluster?.close());
   afterEach(async () => {
     for (const { id } of cluster.faults.toReversed()) await cluster.undo(id);
     await cluster.ready();
     for (const name of REGIONS) await api(name, "DELETE", "job/web?purge=true&global=true");
     await untilLive({ us: 0, eu: 0, ap: 0 });
     for (const name of REGIONS) await mendIn(name);
-  }, 120_000);
+  });
 
   const withStandby = { counts: { us: 2, eu: 2 }, meta: { steppe_failover_standby: "us" } };
 
@@ -128,7 +127,7 @@ describe("three regions", SLOW, () => {
     expect([await placedIds("eu"), await regionStatus("eu")]).toEqual([original, "draining"]);
 
     await mendIn("us");
-    await expect.poll(() => regionStatus("eu"), WAIT).toBe("drained");
+    await eventually(async () => expect(await regionStatus("eu")).toBe("drained"));
     await untilLive({ eu: 0 });
     await breakIn("us");
     await untilLive({ eu: 2 });
@@ -157,7 +156,7 @@ describe("three regions", SLOW, () => {
     for (const name of ["us", "ap"]) await api(name, "PUT", "job/web/revert", { JobID: "web", JobVersion: 0 });
     const undelivered = async () =>
       (await api("us", "GET", "job/web/regions")).Regions.flatMap((it: Json) => it.Undelivered ?? []);
-    await expect.poll(undelivered, WAIT).toEqual([]);
+    await eventually(async () => expect(await undelivered()).toEqual([]));
 
     await cluster.restart("eu");
     await untilLive({ us: 2, eu: 2, ap: 2 });
@@ -173,7 +172,7 @@ describe("three regions", SLOW, () => {
     await untilDeployment("ap", 1, "successful", 'region "eu" has no nodes, and was skipped');
 
     await cluster.restart("eu/client-1");
-    await expect.poll(() => Promise.all(REGIONS.map(versions)), WAIT).toEqual(["11", "11", "11"]);
+    await eventually(async () => expect(await Promise.all(REGIONS.map(versions))).toEqual(["11", "11", "11"]));
   });
 
   test("a taker whose share cannot start passes it on", async () => {
@@ -195,7 +194,7 @@ describe("three regions", SLOW, () => {
     await cluster.heal();
     const total = async () =>
       (await cluster.liveAllocations("us")).length + (await cluster.liveAllocations("ap")).length;
-    await expect.poll(total, WAIT).toBe(10);
+    await eventually(async () => expect(await total()).toBe(10));
   });
 
   test("a job that is started while a scaled region is down runs that region's scaled count", async () => {
@@ -230,12 +229,12 @@ describe("three regions", SLOW, () => {
       await deploy({ meta });
       await breakIn("ap");
       await untilLive({ us: 3, eu: 3 });
-      await expect
-        .poll(() => api("us", "GET", "job/web/regions"), WAIT)
-        .toMatchObject({
+      await eventually(async () =>
+        expect(await api("us", "GET", "job/web/regions")).toMatchObject({
           Healthy: 6,
           Regions: [{ Covers: [{ Region: "ap", Reason: "unhealthy" }] }, {}, { Healthy: 0 }],
-        });
+        }),
+      );
 
       await breakIn("eu");
       await untilLive({ us: 6 });
@@ -291,7 +290,7 @@ describe("three regions", SLOW, () => {
   });
 });
 
-test("a job that opts in moves only what does not fit after a region's large node is lost", SLOW, async () => {
+test("a job that opts in moves only what does not fit after a region's large node is lost", async () => {
   await start({ regions: ["us", { name: "eu", clients: 2 }, "ap"] });
   await using _ = cluster;
   await deploy({ meta: { steppe_failover_unhealthy: "true" }, counts: { us: 1, eu: 4, ap: 1 } });
@@ -301,7 +300,7 @@ test("a job that opts in moves only what does not fit after a region's large nod
   await untilLive({ us: 1, eu: 4, ap: 1 });
 });
 
-test("of two regions, a drained one takes over when the other is failed", SLOW, async () => {
+test("of two regions, a drained one takes over when the other is failed", async () => {
   await start({ regions: ["us", "eu"] });
   await using _ = cluster;
   await deploy({ counts: { us: 2, eu: 2 } });
@@ -312,7 +311,7 @@ test("of two regions, a drained one takes over when the other is failed", SLOW, 
   await untilLive({ us: 4 });
 });
 
-test("an authoritative region that returns empty, and rejects the replication token, is lost", SLOW, async () => {
+test("an authoritative region that returns empty, and rejects the replication token, is lost", async () => {
   await start({ acl: true });
   await using _ = cluster;
   await deploy({ meta: { steppe_failover_after: "15s" } });

@@ -3,14 +3,13 @@ import { Cluster } from "@steppe/cluster";
 import { silentLogger } from "@steppe/model";
 import { createGrpcServer } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { Process } from "../support/process.ts";
 import { CURRENT } from "../upgrade/releases.ts";
 import { Site } from "../upgrade/site.ts";
-
-const WAIT_MS = 60_000;
 
 function service(id: string, counts: Record<string, number>, more: { Meta?: object; config?: Json } = {}) {
   const { Meta = {}, config = { run_for: "1h" } } = more;
@@ -22,12 +21,12 @@ function service(id: string, counts: Record<string, number>, more: { Meta?: obje
   });
 }
 
-describe("three regions of one server", { tags: ["slow"], timeout: 180_000 }, () => {
+describe("three regions of one server", () => {
   let cluster: Cluster;
   const at = (region: string, path: string) => `${cluster.region(region).http}/v1/${path}`;
   const get = async (region: string, path: string) => (await call<Json>("GET", at(region, path))).body;
   const until = (region: string, path: string, holds: (body: Json) => boolean) =>
-    watchUntil<Json>(at(region, path), holds, WAIT_MS);
+    watchUntil<Json>(at(region, path), holds);
   const regionsOf = (instances: Json[]) => instances.map(({ Region }) => Region).join();
   const eusRow = (job: Json) => job.Regions.find(({ Region }: Json) => Region === "eu");
 
@@ -46,9 +45,9 @@ describe("three regions of one server", { tags: ["slow"], timeout: 180_000 }, ()
     ];
     for (const Job of jobs) expect((await call("PUT", at("us", "jobs"), { Job })).status).toBe(200);
     await until("us", "jobs/regions", (all) => all.every(({ Status }: Json) => Status === "healthy"));
-  }, 120_000);
+  });
 
-  afterAll(() => cluster?.close(), 30_000);
+  afterAll(() => cluster?.close());
 
   test("a task that exits before min_healthy_time is never healthy, also without a deployment", async () => {
     const Job: Json = service("crashing", { eu: 1 }, { config: { run_for: "1s", exit_code: 1 } });
@@ -106,10 +105,7 @@ describe("three regions of one server", { tags: ["slow"], timeout: 180_000 }, ()
   });
 });
 
-test("a rolling restart changes no health and no lookup (3 servers)", {
-  tags: ["slow"],
-  timeout: 240_000,
-}, async () => {
+test("a rolling restart changes no health and no lookup (3 servers)", async () => {
   // Heartbeats are so rare that a server must learn of them from the others.
   const server = { min_heartbeat_ttl: "10m" };
   await using cluster = await Cluster.start({
@@ -119,9 +115,9 @@ test("a rolling restart changes no health and no lookup (3 servers)", {
   const { http, servers } = cluster.region("us");
   await call("PUT", `${http}/v1/jobs`, { Job: service("web", { us: 2 }) });
   const isDone = ({ Status, Regions: [us] }: Json) => Status === "healthy" && us.Job.DeploymentStatus === "successful";
-  await watchUntil(`${http}/v1/job/web/regions`, isDone, WAIT_MS);
+  await watchUntil(`${http}/v1/job/web/regions`, isDone);
   const read = async (address: string | undefined) => {
-    const first = (path: string) => watchUntil(`${address}/v1/${path}`, () => true, WAIT_MS);
+    const first = (path: string) => watchUntil(`${address}/v1/${path}`, () => true);
     const responses = [await first("job/web/regions"), await first("service/web?passing")];
     return responses.map(({ body, index }) => ({ body, index }));
   };
@@ -135,7 +131,7 @@ test("a rolling restart changes no health and no lookup (3 servers)", {
   }
 });
 
-test("an outage of the log takes no instance out of lookups", { tags: ["slow"], timeout: 180_000 }, async () => {
+test("an outage of the log takes no instance out of lookups", async () => {
   const server = { min_heartbeat_ttl: "2s", heartbeat_grace: "8s" };
   await using cluster = await Cluster.start({
     regions: [{ name: "us", servers: 1, natsNodes: 1 }],
@@ -143,7 +139,7 @@ test("an outage of the log takes no instance out of lookups", { tags: ["slow"], 
   });
   const at = (path: string) => `${cluster.region("us").http}/v1/${path}`;
   const untilHealthy = (count: number) =>
-    watchUntil<Json>(at("job/web/regions?stale"), ({ Healthy }) => Healthy === count, WAIT_MS);
+    watchUntil<Json>(at("job/web/regions?stale"), ({ Healthy }) => Healthy === count);
   await call("PUT", at("jobs"), { Job: service("web", { us: 2 }) });
   await untilHealthy(2);
   const { body, index } = await call("GET", at("service/web?nearest&stale"));
@@ -156,7 +152,7 @@ test("an outage of the log takes no instance out of lookups", { tags: ["slow"], 
   expect(await call("GET", at("service/web?nearest&stale"))).toMatchObject({ body, index });
 });
 
-test("a crashed region whose address returns errors is not healthy", { tags: ["slow"], timeout: 180_000 }, async () => {
+test("a crashed region whose address returns errors is not healthy", async () => {
   await using site = new Site();
   await using cleanup = new AsyncDisposableStack();
   const start = async (region: string, join: string[]) => {
@@ -168,10 +164,10 @@ test("a crashed region whose address returns errors is not healthy", { tags: ["s
   const us = await start("us", []);
   const eu = await start("eu", [site.rpc("us")]);
   const at = (path: string) => `${site.http("us")}/v1/${path}`;
-  await watchUntil<string[]>(at("regions"), (names) => names.length === 2, WAIT_MS);
+  await watchUntil<string[]>(at("regions"), (names) => names.length === 2);
   await call("PUT", at("jobs"), { Job: service("web", { us: 2, eu: 2 }) });
-  await watchUntil<Json>(at("job/web/regions"), ({ Status }) => Status === "healthy", WAIT_MS);
-  await eventually("the read replica has eu's instances", WAIT_MS, async () => {
+  await watchUntil<Json>(at("job/web/regions"), ({ Status }) => Status === "healthy");
+  await eventually("the read replica has eu's instances", async () => {
     const { body, headers } = await call("GET", at("job/web/deployment?region=eu&max_stale=1h"));
     expect([body.Status, headers["steppe-copied-regions"]]).toEqual(["successful", "eu"]);
   });
@@ -188,6 +184,6 @@ test("a crashed region whose address returns errors is not healthy", { tags: ["s
     expect([Status === "healthy", row.Running, row.Healthy]).toEqual([false, 0, 0]);
     return row.Contact === "unreadable";
   };
-  const { body } = await watchUntil<Json>(at("job/web/regions"), hasFailed, WAIT_MS);
+  const { body } = await watchUntil<Json>(at("job/web/regions"), hasFailed);
   expect(body).toMatchObject({ Status: "unknown", Regions: [{ Healthy: 2 }, { LastRunning: 2 }] });
 });

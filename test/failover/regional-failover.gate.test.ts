@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { describeResult, runChaos } from "@steppe/chaos";
 import { Cluster, Controls } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { EXAMPLES } from "../support/chaos-command.ts";
@@ -39,7 +40,7 @@ async function untilLive(cluster: Cluster, wanted: readonly number[]): Promise<n
     );
     return live;
   };
-  await expect.poll(count, { timeout: 60_000 }).toEqual(wanted);
+  await eventually(async () => expect(await count()).toEqual(wanted));
   return fewest;
 }
 
@@ -72,7 +73,7 @@ test("crash, takeover, failback and drain make no job version and restart no all
   }
 });
 
-test("a crash is reported, and taken over (3 regions of 3 servers)", { tags: ["slow"], timeout: 240_000 }, async () => {
+test("a crash is reported, and taken over (3 regions of 3 servers)", { tags: ["slow"] }, async () => {
   await using cluster = await Cluster.start({ regions: REGIONS, servers: 3 });
   await runWeb(cluster, "5s");
   const original = await tasksOutsideEu(cluster);
@@ -86,7 +87,7 @@ test("a crash is reported, and taken over (3 regions of 3 servers)", { tags: ["s
   await expect(cluster.apply("drain eu")).rejects.toThrow("cannot drain eu: none of its servers can accept writes");
 });
 
-test("the example of failover, failback and a drain passes", { tags: ["slow"], timeout: 240_000 }, async () => {
+test("the example of failover, failback and a drain passes", { tags: ["slow"] }, async () => {
   await using cluster = await Cluster.start({ regions: REGIONS });
   const result = await runChaos(cluster, join(EXAMPLES, "failover.hcl"));
   expect(result.verdict, describeResult(result)).toBe("passed");

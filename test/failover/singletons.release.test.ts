@@ -5,13 +5,12 @@ import { jetstreamManager } from "@nats-io/jetstream";
 import { Cluster, type ClusterOptions } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
-const SLOW = { tags: ["slow"], timeout: 240_000 };
-const WAIT = { timeout: 60_000, interval: 100 };
 const REGIONS = ["us", "eu", "ap"];
 const BEAT = 'echo "$NOMAD_REGION $STEPPE_EPOCH $NOMAD_ALLOC_ID $NOMAD_JOB_ID $VERSION" >> "$BEATS"';
 const LOOP = `while :; do ${BEAT}; sleep 0.1; done`;
@@ -70,9 +69,10 @@ async function runs() {
 }
 
 const untilRanIn = (...regions: string[]) =>
-  expect.poll(async () => (await runs()).map(({ region }) => region), WAIT).toEqual(regions);
+  eventually(async () => expect((await runs()).map(({ region }) => region)).toEqual(regions));
 const statusIn = async (region: string) => (await api(region, "GET", `job/${id}/regions`)).Singleton;
-const untilStatus = (region: string, status: object) => expect.poll(() => statusIn(region), WAIT).toMatchObject(status);
+const untilStatus = (region: string, status: object) =>
+  eventually(async () => expect(await statusIn(region)).toMatchObject(status));
 
 async function expectRisingEpochs() {
   const epochs = (await runs()).map(({ epoch }) => epoch);
@@ -89,15 +89,15 @@ async function cleanUp() {
   await api("us", "DELETE", `job/${id}?purge=true&global=true`);
   for (const { name } of cluster.regions) {
     await api(name, "PUT", `operator/region/${name}/undrain`);
-    await expect.poll(() => cluster.liveAllocations(name), WAIT).toEqual([]);
+    await eventually(async () => expect(await cluster.liveAllocations(name)).toEqual([]));
   }
   await rm(beatsFile(), { force: true });
 }
 
-describe("three regions and a witness", SLOW, () => {
-  beforeAll(() => start({ regions: [...REGIONS, "sa"] }), 120_000);
-  afterAll(() => cluster?.close(), 30_000);
-  afterEach(cleanUp, 120_000);
+describe("three regions and a witness", () => {
+  beforeAll(() => start({ regions: [...REGIONS, "sa"] }));
+  afterAll(() => cluster?.close());
+  afterEach(cleanUp);
 
   test("it starts in the first region, and a handover or a drain stops it before it starts elsewhere", async () => {
     id = "moved";
@@ -112,8 +112,10 @@ describe("three regions and a witness", SLOW, () => {
 
     await api("ap", "PUT", "operator/region/ap/drain");
     await untilRanIn("us", "ap", "us");
-    await expect.poll(async () => (await api("ap", "GET", "operator/region/ap")).Status, WAIT).toBe("drained");
-    await expect.poll(() => api("eu", "GET", `job/${id}/regions`), WAIT).toMatchObject({ Status: "healthy", Total: 1 });
+    await eventually(async () => expect((await api("ap", "GET", "operator/region/ap")).Status).toBe("drained"));
+    await eventually(async () =>
+      expect(await api("eu", "GET", `job/${id}/regions`)).toMatchObject({ Status: "healthy", Total: 1 }),
+    );
     await expectRisingEpochs();
   });
 
@@ -123,7 +125,7 @@ describe("three regions and a witness", SLOW, () => {
     Object.assign(Job.TaskGroups[0] ?? {}, { RestartPolicy: { Attempts: 0, Mode: "fail" } });
     await api("eu", "PUT", "jobs", { Job });
     const allocations = () => api("us", "GET", `job/${id}/allocations`);
-    await expect.poll(allocations, WAIT).toMatchObject([{ DeploymentStatus: { Healthy: false } }]);
+    await eventually(async () => expect(await allocations()).toMatchObject([{ DeploymentStatus: { Healthy: false } }]));
     for (const name of REGIONS) expect(await api(name, "GET", `job/${id}`), name).toMatchObject({ Stable: false });
     expect(await api("us", "GET", `job/${id}/deployment`)).toMatchObject({ Status: "running" });
   });
@@ -138,10 +140,12 @@ describe("three regions and a witness", SLOW, () => {
     await api("us", "PUT", "jobs", jobOf({ script, version: "2" }));
     await untilRanIn("us", "eu", "eu");
     for (const name of REGIONS)
-      await expect.poll(() => api(name, "GET", `job/${id}`), WAIT).toMatchObject({ Version: 1, Stable: true });
+      await eventually(async () =>
+        expect(await api(name, "GET", `job/${id}`)).toMatchObject({ Version: 1, Stable: true }),
+      );
 
     await api("ap", "DELETE", `job/${id}?global=true&purge=true`);
-    await expect.poll(() => cluster.liveAllocations("eu"), WAIT).toEqual([]);
+    await eventually(async () => expect(await cluster.liveAllocations("eu")).toEqual([]));
     await api("ap", "PUT", "jobs", jobOf({ script, version: "3" }));
     await untilRanIn("us", "eu", "eu", "us");
     expect((await runs()).map(({ version }) => version)).toEqual(["1", "1", "2", "3"]);
@@ -170,12 +174,12 @@ describe("three regions and a witness", SLOW, () => {
     await cluster.apply("cut eu");
     await untilStatus("eu", { Status: "unknown" });
     await cluster.apply("cut ap");
-    await expect.poll(() => cluster.liveAllocations("us"), WAIT).toEqual([]);
+    await eventually(async () => expect(await cluster.liveAllocations("us")).toEqual([]));
     await untilStatus("us", { Status: "unknown", Reason: "only 1 of 3 voters respond" });
     await untilRanIn("us");
 
     await undoAll();
-    await expect.poll(async () => (await runs()).length, WAIT).toBe(2);
+    await eventually(async () => expect((await runs()).length).toBe(2));
     await expectRisingEpochs();
   });
 
@@ -183,12 +187,12 @@ describe("three regions and a witness", SLOW, () => {
     id = "periodic";
     const job = { Type: "batch", Periodic: { Enabled: true, SpecType: "cron", Spec: "*/3 * * * * * *" } };
     await api("eu", "PUT", "jobs", jobOf({ script: BEAT, job }));
-    await expect.poll(async () => (await runs()).length, WAIT).toBeGreaterThan(1);
+    await eventually(async () => expect((await runs()).length).toBeGreaterThan(1));
     expect((await request("eu", "PUT", `job/${id}/periodic/force`)).text).toContain('granted to region "us"');
     await cluster.apply("cut us");
-    await expect
-      .poll(async () => (await runs()).filter(({ region }) => region === "eu").length, WAIT)
-      .toBeGreaterThan(1);
+    await eventually(async () =>
+      expect((await runs()).filter(({ region }) => region === "eu").length).toBeGreaterThan(1),
+    );
     await undoAll();
 
     const times = (await runs()).map(({ job }) => Number(job?.split("-").at(-1)));
@@ -210,7 +214,7 @@ describe("three regions and a witness", SLOW, () => {
     const [{ NodeID }] = await api("us", "GET", `allocations?prefix=${(await runs())[0]?.alloc}`);
     await api("us", "PUT", `node/${NodeID}/drain`, { DrainSpec: { Deadline: -1 } });
     await untilStatus("us", { Missed: [{ Reason: "it was stopped before its end: its node was drained" }] });
-    await expect.poll(async () => (await api("us", "GET", `node/${NodeID}`)).Drain, WAIT).toBe(false);
+    await eventually(async () => expect((await api("us", "GET", `node/${NodeID}`)).Drain).toBe(false));
     await api("us", "PUT", `node/${NodeID}/eligibility`, { Eligibility: "eligible" });
   });
 
@@ -233,9 +237,9 @@ describe("three regions and a witness", SLOW, () => {
   });
 });
 
-describe("a replicated region", SLOW, () => {
-  beforeAll(() => start({ regions: [{ name: "us", servers: 3, natsNodes: 3 }, "eu", "ap"] }), 180_000);
-  afterAll(() => cluster?.close(), 30_000);
+describe("a replicated region", () => {
+  beforeAll(() => start({ regions: [{ name: "us", servers: 3, natsNodes: 3 }, "eu", "ap"] }));
+  afterAll(() => cluster?.close());
 
   test("the lease outlasts an election in the holder's region while another voter is lost", async () => {
     id = "elected";
@@ -255,7 +259,8 @@ describe("a replicated region", SLOW, () => {
     for (const leader of leaders) await cluster.apply(`pause ${leader}`);
     const beats = async () => (await readFile(beatsFile(), "utf8")).split("\n").length;
     // Ten a second at most, so this is longer than a lease.
-    await expect.poll(beats, WAIT).toBeGreaterThan((await beats()) + 200);
+    const enough = (await beats()) + 200;
+    await eventually(async () => expect(await beats()).toBeGreaterThan(enough));
     await untilRanIn("us");
   });
 });

@@ -3,6 +3,7 @@ import { mkdtempDisposableSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { steppeIn, TRAEFIK_SCENARIO } from "../support/chaos-command.ts";
@@ -53,10 +54,10 @@ test("lookups and templates follow checks to the nearest region and back (3 regi
     const [allocation] = (await ask("GET", "job/reader/allocations")).body;
     return (await ask("GET", `client/fs/cat/${allocation?.ID}?path=task/local/out`)).text;
   };
-  await expect.poll(rendered).toBe("us,us,us,ap");
+  await eventually(async () => expect(await rendered()).toBe("us,us,us,ap"));
 
   writeFileSync(join(folder.path, "us"), "");
-  await expect.poll(rendered).toBe("us,,eu,ap");
+  await eventually(async () => expect(await rendered()).toBe("us,,eu,ap"));
   expect(await nearest()).toMatchObject([{ Region: "eu" }]);
   const command = await startSteppe(["service", "info", "-nearest", "shop"], {
     NOMAD_ADDR: http,
@@ -72,13 +73,13 @@ test("lookups and templates follow checks to the nearest region and back (3 regi
   expect((await ask("GET", "service/shop?nearest", undefined, "")).status).toBe(403);
 
   await cluster.crash("eu");
-  await expect.poll(rendered).toBe("us,,ap,ap");
+  await eventually(async () => expect(await rendered()).toBe("us,,ap,ap"));
 
   rmSync(join(folder.path, "us"));
-  await expect.poll(rendered).toBe("us,us,us,ap");
+  await eventually(async () => expect(await rendered()).toBe("us,us,us,ap"));
 });
 
-test("the Traefik example loses no request", { tags: ["slow"], timeout: 300_000 }, async () => {
+test("the Traefik example loses no request", { tags: ["slow"] }, async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "steppe-traefik-"));
   const { code, stdout, stderr } = await steppeIn(folder.path, ["chaos", "run", TRAEFIK_SCENARIO, "-report", "out"]);
   expect(code, stdout + stderr).toBe(0);

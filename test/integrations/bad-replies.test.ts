@@ -26,6 +26,7 @@ import {
   watchNeighbours,
 } from "@steppe/client/internal";
 import { Node, Vault } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { BAD_REPLIES, type BadReply, REDIRECT_TARGET, reply, withWrongTypes } from "./bad-replies.ts";
 import { GOOD_REPLIES } from "./good-replies.ts";
@@ -61,7 +62,7 @@ beforeAll(async () => {
   region = await openHttpRegion({ acl: true, keyring: true });
   const { SecretID } = (await region.call("PUT", "/v1/acl/bootstrap")).json;
   put = (path, body) => region.call("PUT", path, body, { "X-Nomad-Token": SecretID });
-  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+  await eventually(() => expect(region.replica.view.rootKeys.active).toBeDefined());
 });
 afterAll(() => region.close());
 

@@ -1,6 +1,7 @@
 // What the node agent relies on in Consul. The stand-in and a real Consul both run these tests.
 import { ConsulRegistry, createStepClock, silent, watchNeighbours } from "@steppe/client/internal";
 import { Node } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { consulAt } from "./loopback.ts";
 
@@ -57,17 +58,16 @@ export function consulContract(consul: () => ConsulUnderTest): void {
     const tagged = async (tag: string) =>
       (await api().service("web", { tag, dc: "", near: "" }).fetch(0, signal)).value;
     const status = async () => (await tagged(""))[0]?.Checks.find(({ CheckID }) => CheckID === "script")?.Status;
-    const patience = { timeout: 30_000 };
 
     registry.offer("alloc", [service]);
     registry.start();
-    await expect.poll(status, patience).toBe("critical");
+    await eventually(async () => expect(await status()).toBe("critical"));
     expect(await tagged("v1")).toMatchObject([{ Service: { ID: "web-1", Service: "web", Port: 80, Meta } }]);
     expect(await tagged("v2")).toEqual([]);
     expect((await api().services({}).fetch(0, signal)).value).toMatchObject({ web: ["v1"] });
     registry.report("script", "passing", "");
-    await expect.poll(status, patience).toBe("passing");
+    await eventually(async () => expect(await status()).toBe("passing"));
     registry.offer("alloc", []);
-    await expect.poll(() => tagged(""), patience).toEqual([]);
+    await eventually(async () => expect(await tagged("")).toEqual([]));
   });
 }

@@ -1,10 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // A real `consul`, found on PATH: the contract, and the services of jobs on a real agent.
 import { text } from "node:stream/consumers";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
-import { type Agent, startAgent } from "../support/steppe.ts";
 import { jobFile, QUICK_UPDATE } from "../nomad-parity/job-file.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { type Agent, startAgent } from "../support/steppe.ts";
 import { consulContract } from "./consul-contract.ts";
 import { AGENT_TOKEN, type LoopbackServer, serve } from "./loopback.ts";
 import { type RealProgram, startConsul } from "./real-programs.ts";
@@ -40,7 +41,7 @@ async function judged(id: string, service: string): Promise<Json> {
   const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });
   expect(await call("PUT", `${agent.http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
   const isJudged = ([first]: Json[]) => typeof first?.DeploymentStatus?.Healthy === "boolean";
-  return (await watchUntil(`${agent.http}/v1/job/${id}/allocations`, isJudged, 60_000)).body[0];
+  return (await watchUntil(`${agent.http}/v1/job/${id}/allocations`, isJudged)).body[0];
 }
 
 const check = (fields: string) => `check {\ninterval = "1s"\ntimeout = "1s"\n${fields}\n}`;
@@ -65,7 +66,7 @@ test.concurrent("an allocation whose service Consul refuses is not healthy, and 
 
 test.concurrent("a script check that exits with 1 is a warning", async () => {
   await judged("warned", check('type = "script"\ncommand = "/bin/false"'));
-  await eventually("Consul has the result", 10_000, async () => {
+  await eventually("Consul has the result", async () => {
     expect(await consul.api("GET", "health/checks/warned")).toMatchObject([{ Status: "warning" }]);
   });
 });

@@ -1,7 +1,8 @@
 // Which JWTs log in. Steppe and Nomad both run these tests. Every time is at least 25 s from changing its verdict.
 import { createAuthority } from "@steppe/certificates";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { HEADERS } from "./bad-replies.ts";
 import { serve } from "./loopback.ts";
 import { logInByJwt, logInByOidc, PUBLIC_KEY, type Put, providerReplies, type Times } from "./provider.ts";
@@ -50,7 +51,7 @@ const OIDC_LOGINS: readonly (readonly [times: Times, isAccepted: boolean])[] = [
 
 /** Bootstraps the ACLs of a new server, and waits for its keyring. */
 export async function manage(http: string): Promise<Put> {
-  await eventually("the server has keys", 60_000, async () => {
+  await eventually("the server has keys", async () => {
     expect((await call("GET", `${http}/.well-known/jwks.json`)).body.keys).toHaveLength(1);
   });
   const headers = { "X-Nomad-Token": (await call("PUT", `${http}/v1/acl/bootstrap`)).body.SecretID };

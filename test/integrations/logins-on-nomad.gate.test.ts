@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { afterAll, beforeAll } from "vitest";
-import type { Process } from "../support/process.ts";
 import { nomadAgent } from "../nomad-parity/systems.ts";
+import type { Process } from "../support/process.ts";
 import { loginContract, manage } from "./login-contract.ts";
 import type { Put } from "./provider.ts";
 

@@ -10,11 +10,11 @@ import { dirname, join } from "node:path";
 import { createAuthority, openAuthority } from "@steppe/certificates";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { jobFile, NO_RETRY } from "../nomad-parity/job-file.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { logOf, runJob } from "../support/job-runs.ts";
 import type { Process } from "../support/process.ts";
 import { startSteppe } from "../support/steppe.ts";
-import { jobFile, NO_RETRY } from "../nomad-parity/job-file.ts";
 import { manage } from "./login-contract.ts";
 import { logInByJwt, type Put, providerReplies } from "./provider.ts";
 
@@ -79,7 +79,7 @@ async function start(): Promise<void> {
   const env = { HTTPS_PROXY: proxy, https_proxy: proxy, SSL_CERT_FILE: join(folder, "ca.pem") };
   const flags = ["-dev", "-acl-enabled", "-log-json", "-http-port=0", "-rpc-port=0"];
   agent = await startSteppe(["agent", ...flags, "-config", config, "-data-dir", join(folder, "data")], env);
-  http = `http://${(await agent.line(({ msg }) => msg === "agent started", 60_000)).http}`;
+  http = `http://${(await agent.line(({ msg }) => msg === "agent started")).http}`;
 }
 
 beforeAll(async () => {
@@ -127,7 +127,7 @@ test("a volume's plugin creates it, restores it when the agent starts, and delet
   const { ID, HostPath } = created.body.Volume;
   await agent.stop();
   await start();
-  await watchUntil(`${http}/v1/volumes?type=host`, ([it]: Json[]) => it?.State === "ready", 30_000);
+  await watchUntil(`${http}/v1/volumes?type=host`, ([it]: Json[]) => it?.State === "ready");
   expect(await call("DELETE", `${http}/v1/volume/host/${ID}`)).toMatchObject({ status: 200 });
   expect(existsSync(HostPath)).toBe(false);
   const calls = readFileSync(join(folder, "data/host_volume_plugins.calls"), "utf8").trim().split(/ *\n/);

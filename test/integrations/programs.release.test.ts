@@ -1,18 +1,18 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // Programs that people really run, each under an isolating driver, and each answering a request.
-/** @module-tag slow */
 import { execFileSync } from "node:child_process";
 import { chmodSync, createReadStream, mkdtempSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";
+import { call } from "../support/api.ts";
 import { logOf, portOf, runJob, stopJob } from "../support/job-runs.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
-import { jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";
 import { serve } from "./loopback.ts";
 import { mountAuthority, type RealProgram, startVault, trustRegion, vaultBlock } from "./real-programs.ts";
 
@@ -40,7 +40,7 @@ let agent: Agent;
 
 const start = () => startAgent("-dev", "-data-dir", join(folder, "data"), "-config", join(folder, "agent.hcl"));
 
-describe("real programs", { tags: ["system"] }, () => {
+describe("real programs", () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "steppe-programs-"));
     chmodSync(folder, 0o755);
@@ -70,9 +70,9 @@ describe("real programs", { tags: ["system"] }, () => {
           reject,
         );
       });
-    await eventually("nginx answers", 30_000, async () => expect(await page()).toBe("hello"));
+    await eventually("nginx answers", async () => expect(await page()).toBe("hello"));
     await greet("bonjour");
-    await eventually("nginx has reloaded", 30_000, async () => expect(await page()).toBe("bonjour"));
+    await eventually("nginx has reloaded", async () => expect(await page()).toBe("bonjour"));
   });
 
   test("Redis keeps its data on a dynamic host volume, over a stop of the job and a restart of the agent", async () => {
@@ -108,7 +108,7 @@ describe("real programs", { tags: ["system"] }, () => {
       "memory = 256",
     );
     const url = `http://127.0.0.1:${portOf(await runJob(agent.http, file))}/`;
-    await eventually("H2 answers", 60_000, async () => expect((await call("GET", url)).text).toContain("H2 Console"));
+    await eventually("H2 answers", async () => expect((await call("GET", url)).text).toContain("H2 Console"));
   });
 
   test("an exec task in a bridge network has the group's DNS servers, and knows its address", async () => {

@@ -1,6 +1,7 @@
 // A real Vault and a real Consul, found on PATH, in their development modes on loopback.
 import { freePort } from "@steppe/log/internal";
-import { call, eventually, type Json } from "../support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call, type Json } from "../support/api.ts";
 import { Process } from "../support/process.ts";
 import { AGENT_TOKEN } from "./loopback.ts";
 
@@ -15,7 +16,7 @@ export async function startVault(home: string): Promise<RealProgram> {
   const host = `127.0.0.1:${await freePort()}`;
   const flags = ["-dev", "-dev-no-store-token", `-dev-root-token-id=${AGENT_TOKEN}`, `-dev-listen-address=${host}`];
   const process = new Process("vault", "vault", ["server", ...flags], { env: { HOME: home } });
-  await process.line(({ msg }) => msg.includes("Root Token:"), 60_000);
+  await process.line(({ msg }) => msg.includes("Root Token:"));
   return programAt(`http://${host}`, process, "X-Vault-Token");
 }
 
@@ -32,9 +33,9 @@ export async function startConsul(more = ""): Promise<RealProgram> {
   const process = new Process("consul", "consul", ["agent", "-dev", "-hcl", config], {
     env: { CHECKPOINT_DISABLE: "1" },
   });
-  await process.line(({ msg }) => msg.includes("Consul agent running"), 60_000);
+  await process.line(({ msg }) => msg.includes("Consul agent running"));
   const consul = programAt(`http://127.0.0.1:${http}`, process, "X-Consul-Token");
-  await eventually("Consul takes writes", 30_000, () => consul.api("PUT", "kv/ready", ""));
+  await eventually("Consul takes writes", () => consul.api("PUT", "kv/ready", ""));
   return consul;
 }
 
@@ -45,7 +46,7 @@ export async function trustRegion(vault: RealProgram, http: string): Promise<voi
   await vault.api("PUT", "sys/policies/acl/tasks", { policy });
   await vault.api("PUT", "sys/auth/jwt-nomad", { type: "jwt" });
   const config = { jwks_url: `${http}/.well-known/jwks.json`, default_role: "tasks" };
-  await eventually("Vault has the region's keys", 30_000, () => vault.api("PUT", "auth/jwt-nomad/config", config));
+  await eventually("Vault has the region's keys", () => vault.api("PUT", "auth/jwt-nomad/config", config));
   await vault.api("PUT", "auth/jwt-nomad/role/tasks", TASK_ROLE);
 }
 

@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { startAgent } from "../support/steppe.ts";
 import { PUBLIC_KEY, signJwt } from "./provider.ts";
 import { type RealProgram, startVault } from "./real-programs.ts";
@@ -29,7 +30,7 @@ beforeAll(async () => {
   await write("sys/auth/jwt-nomad", { type: "jwt" });
   await write("auth/jwt-nomad/config", { jwt_validation_pubkeys: [PUBLIC_KEY] });
   await write("auth/jwt-nomad/role/web", { ...ROLE, bound_audiences: ["steppe"], token_ttl: "1h" });
-  await eventually("the new engine takes writes", 30_000, () => putSecret("shop", { password: "hunter2" }));
+  await eventually("the new engine takes writes", () => putSecret("shop", { password: "hunter2" }));
   jwt = await signJwt("test");
 });
 afterAll(async () => {
@@ -49,7 +50,7 @@ test("a task logs in with its identity, reads a secret, and gets a new token whe
   const { process: agent, http } = await startAgent("-dev", "-config", config);
   onTestFinished(() => agent.stop());
   await write("sys/auth/tasks", { type: "jwt" });
-  await eventually("Vault has the region's keys", 30_000, () =>
+  await eventually("Vault has the region's keys", () =>
     write("auth/tasks/config", { jwks_url: `${http}/.well-known/jwks.json` }),
   );
   const bounds = { bound_audiences: identity.aud, bound_claims: { nomad_job_id: "shop" } };
@@ -71,6 +72,6 @@ test("a task logs in with its identity, reads a secret, and gets a new token whe
   const Job = { ID: "shop", Type: "batch", TaskGroups: [group] };
   expect(await call("PUT", `${http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
   const hasEnded = ([first]: Json[]): boolean => ["complete", "failed"].includes(first?.ClientStatus);
-  const { body, text } = await watchUntil(`${http}/v1/job/shop/allocations`, hasEnded, 45_000);
+  const { body, text } = await watchUntil(`${http}/v1/job/shop/allocations`, hasEnded);
   expect(body[0].ClientStatus, text).toBe("complete");
 });

@@ -2,7 +2,8 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type ClusterStatus, readState, request, until } from "@steppe/cluster";
+import { type ClusterStatus, readState, request } from "@steppe/cluster";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { startCaller } from "../support/caller.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -10,7 +11,6 @@ import { runSteppe } from "../support/steppe.ts";
 
 const SMALL = ["-regions", "us", "-nats-nodes", "0", "-http-port", "0"];
 const SLOW = { tags: ["slow"] };
-const PATIENT = { timeoutMs: 60_000 };
 let dir: string;
 let folder: string;
 
@@ -48,12 +48,12 @@ async function upWithTask(...flags: readonly string[]): Promise<ClusterStatus & 
   const status: ClusterStatus & { controlUrl: string } = JSON.parse(output);
   const Job = mockTaskJob("web", { driver: "raw_exec", config: { command: "/bin/sleep", args: ["601"] } });
   await request("PUT", `${status.regions[0]?.parts[0]?.http}/v1/jobs`, { Job });
-  await until("the task runs", () => processes().includes("/bin/sleep 601 "), PATIENT);
+  await until("the task runs", () => processes().includes("/bin/sleep 601 "));
   return status;
 }
 
 async function expectNothingLeft(): Promise<void> {
-  await expect.poll(() => [processes(), existsSync(folder)], { timeout: 60_000 }).toEqual([[], false]);
+  await eventually(() => expect([processes(), existsSync(folder)]).toEqual([[], false]));
 }
 
 async function daemonPid(): Promise<number> {
@@ -83,7 +83,7 @@ test("a PID of no running process is refused before anything is created", async 
   expect(existsSync(folder)).toBe(false);
 });
 
-test("a cluster with -network ends with it too", { tags: ["slow", "system"] }, async () => {
+test("a cluster with -network ends with it too", { tags: ["slow"] }, async () => {
   const caller = startCaller();
   await upWithTask("-network", ...caller.flags);
   expect(processes().join()).toContain("hub-process");
@@ -97,7 +97,7 @@ test("a process that ends during the start cancels it", SLOW, async () => {
   const up = steppe("up", ...SMALL, ...caller.flags);
   const record = () => JSON.parse(readFileSync(join(folder, "us/server-1/process.json"), "utf8"));
   // Paused, so that the cluster cannot become ready first.
-  process.kill((await until("the server starts", record, { ...PATIENT, pauseMs: 5 })).identity.pid, "SIGSTOP");
+  process.kill((await until("the server starts", record)).identity.pid, "SIGSTOP");
   await caller.kill();
 
   expect(await up).toMatchObject({ code: 1, output: expect.stringContaining("the start was cancelled") });

@@ -1,7 +1,8 @@
 // The ledger's verdicts on real regions. The tests share one cluster, and each counts only its own writes.
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { Cluster, type LedgerSummary, observe, type Region, request, until } from "@steppe/cluster";
+import { Cluster, type LedgerSummary, observe, type Region, request } from "@steppe/cluster";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { Ledger } from "../../packages/cluster/src/ledger/ledger.ts";
 import type { Json } from "../support/api.ts";
@@ -83,7 +84,7 @@ test("a dispatch that its client gave up on, and retried, is doubled if both ran
   const retry = request("PUT", url, {});
   await cluster.resume("us");
   await retry;
-  await expect.poll(async () => (await children()) - (await check()).doubled).toBe(before + 1);
+  await eventually(async () => expect((await children()) - (await check()).doubled).toBe(before + 1));
 });
 
 test("a write is confirmed, unchecked after a crash, and lost after a wipe; a queued one arrives", async () => {
@@ -100,9 +101,13 @@ test("a write is confirmed, unchecked after a crash, and lost after a wipe; a qu
   await cluster.wipe("eu");
   await restart("eu");
   await register(eu, "shop");
-  await expect
-    .poll(check)
-    .toMatchObject({ confirmed: 2, lost: 1, findings: [{ text: 'eu lost 1 write (job "shop").' }] });
+  await eventually(async () =>
+    expect(await check()).toMatchObject({
+      confirmed: 2,
+      lost: 1,
+      findings: [{ text: 'eu lost 1 write (job "shop").' }],
+    }),
+  );
   // As a new holder reads it.
   expect(await new Ledger(cluster).check({ since })).toEqual(await check());
 });
@@ -133,7 +138,9 @@ test.each(["us", "eu"])("restoring a snapshot of %s loses what came after it", {
   await register(region, "after");
   await check();
   expect((await fetch(`${region.http}/v1/operator/snapshot`, { method: "PUT", body })).status).toBe(200);
-  await expect.poll(check).toMatchObject({ confirmed: 1, findings: [{ text: `${name} lost 1 write (job "after").` }] });
+  await eventually(async () =>
+    expect(await check()).toMatchObject({ confirmed: 1, findings: [{ text: `${name} lost 1 write (job "after").` }] }),
+  );
 });
 
 test("a disk that is rolled back under a running writer loses only the later writes", { tags: ["slow"] }, async () => {

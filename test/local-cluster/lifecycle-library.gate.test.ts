@@ -3,13 +3,14 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, ContainerCluster, request, startDaemon, until } from "@steppe/cluster";
+import { Cluster, ContainerCluster, request, startDaemon } from "@steppe/cluster";
 import { identify, isRunning } from "@steppe/cluster/internal";
+import { until } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const SMALL = { regions: ["us"], natsNodes: 0 } as const;
-const SLOW = { tags: ["slow"], timeout: 300_000 };
+const SLOW = { tags: ["slow"] };
 let logFolder: string;
 
 beforeEach(() => {
@@ -59,7 +60,7 @@ test("addresses stay through a restart and a crash, also advertised ones; with A
   await cluster.crash("us");
   expect(us.http).toBe(before[0]);
   expect(() => us.request("GET", "/v1/jobs")).toThrow("no server in us is running");
-}, 300_000);
+});
 
 test("a suspended cluster is kept from new ones, and restored at the HTTP address of its config", async () => {
   const folder = join(logFolder, "cluster");
@@ -78,18 +79,18 @@ test("a suspended cluster is kept from new ones, and restored at the HTTP addres
   expect((await ask()).status).toBe(200);
   await cluster.apply("api-reset us");
   await expect(ask()).rejects.toThrow();
-}, 300_000);
+});
 
 test("a failed start says where its logs are", async () => {
   const config = () => ({ ports: { rpc: "none" } });
   await expect(Cluster.start({ ...SMALL, clients: 0, logFolder, config })).rejects.toThrow(logFolder);
   expect(keptLogs()).toHaveLength(1);
-}, 300_000);
+});
 
 test("close lets the process end, without a word about logs", async () => {
   const code = "cluster.ledger.startWriting(); await cluster.close()";
   expect(await runScript(code)).toEqual({ status: 0, stderr: expect.not.stringContaining(logFolder) });
-}, 300_000);
+});
 
 test.for([
   ["an uncaught error", "throw new Error()"],

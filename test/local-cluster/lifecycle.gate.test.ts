@@ -5,14 +5,15 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSyn
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, type ClusterStatus, callControls, readState, request, until } from "@steppe/cluster";
+import { Cluster, type ClusterStatus, callControls, readState, request } from "@steppe/cluster";
 import { identify, isRunning, steppeCommand } from "@steppe/cluster/internal";
+import { until } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const [COMMAND = "", ...FIRST] = await steppeCommand();
 const SMALL = ["-regions", "us", "-nats-nodes", "0", "-http-port", "0"];
-const SLOW = { tags: ["slow"], timeout: 300_000 };
+const SLOW = { tags: ["slow"] };
 const PATIENT = { timeoutMs: 120_000 };
 let dir: string;
 let folder: string;
@@ -25,7 +26,7 @@ beforeEach(() => {
 afterEach(async () => {
   if (existsSync(folder)) await steppe("down");
   rmSync(dir, { recursive: true, force: true });
-}, 120_000);
+});
 
 function steppe(...args: readonly string[]) {
   const { promise, resolve } = Promise.withResolvers<{ code: number | null; stdout: string; stderr: string }>();
@@ -58,13 +59,13 @@ async function runJob(http: string) {
 async function signalHolder(signal: NodeJS.Signals): Promise<void> {
   const holder = await until("there is a holder", () => readState(folder)?.holder);
   process.kill(holder.pid, signal);
-  if (signal !== "SIGSTOP") await until("the holder ends", () => !isRunning(holder), PATIENT);
+  if (signal !== "SIGSTOP") await until("the holder ends", () => !isRunning(holder));
 }
 
 /** Waits until the file names a process that runs. */
 function processIn(file: string, pidOf: (text: string) => number = Number) {
   const find = () => [identify(pidOf(readFileSync(file, "utf8")))].find(isRunning);
-  return until(`the process of ${file} runs`, find, { ...PATIENT, pauseMs: 5 });
+  return until(`the process of ${file} runs`, find);
 }
 
 /** Pauses the server as it starts, so that the signal always comes before the cluster is ready. */
@@ -73,7 +74,7 @@ async function interruptUp(signal: NodeJS.Signals): Promise<number | null> {
   const server = await processIn(join(folder, "us/server-1/process.json"), (text) => JSON.parse(text).identity.pid);
   process.kill(server.pid, "SIGSTOP");
   up.child.kill(signal);
-  await until("the server ends", () => !isRunning(server), PATIENT);
+  await until("the server ends", () => !isRunning(server));
   return (await up).code;
 }
 
@@ -91,7 +92,7 @@ test("a cluster survives its holder, and is resumed with its addresses, token an
   await apply({ kind: "pause", target: "us/client-1" });
 
   await signalHolder("SIGKILL");
-  await until("the watchdog restores the API", () => request("GET", `${first.http}/v1/regions`), PATIENT);
+  await until("the watchdog restores the API", () => request("GET", `${first.http}/v1/regions`));
   const adopted = await json("status");
   expect(adopted.parts).toEqual([first.parts[0], { ...first.parts[1], state: "paused" }]);
   expect(adopted.faults.map(({ id }) => id)).toEqual([1, 2]);
@@ -119,16 +120,16 @@ test("a cluster survives its holder, and is resumed with its addresses, token an
   const restarted = await processIn(pidFile);
   expect(await steppe("down")).toMatchObject({ code: 0 });
   expect([isRunning(restarted), existsSync(folder)]).toEqual([false, false]);
-}, 300_000);
+});
 
 test("Ctrl-C during up leaves nothing", async () => {
   expect(await interruptUp("SIGINT")).toBe(130);
   expect(existsSync(folder)).toBe(false);
-}, 300_000);
+});
 
 test("the death of up leaves nothing", SLOW, async () => {
   await interruptUp("SIGKILL");
-  await until("the folder is gone", () => !existsSync(folder), PATIENT);
+  await until("the folder is gone", () => !existsSync(folder));
 });
 
 test(
@@ -180,7 +181,7 @@ test("a holder whose folder was removed leaves the next cluster there alone", SL
   renameSync(folder, join(dir, "trash"));
   const task = await runJob((await json("up", ...SMALL)).http);
   process.kill(old.pid, "SIGTERM");
-  await until("the old holder ends", () => !isRunning(old), PATIENT);
+  await until("the old holder ends", () => !isRunning(old));
   expect([isRunning(task), (await steppe("status")).code]).toEqual([true, 0]);
 });
 

@@ -1,7 +1,5 @@
 // macOS has no /proc. Hiding it here takes a mount namespace.
 /**
- * @module-tag system
- * @module-tag slow
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -13,4 +11,4 @@ test("links are cut and slowed without /proc, under mutual TLS (2 regions, 3 NAT
   const scenario = [process.execPath, join(import.meta.dirname, "links-without-proc.ts")];
   const { stdout } = await promisify(execFile)("unshare", [...hidingProc, ...scenario], { signal });
   expect(stdout.trim().split("\n")).toEqual(["slow", "cut", "one-way cut", "cut of a NATS node"]);
-}, 300_000);
+});

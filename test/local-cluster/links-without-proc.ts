@@ -4,9 +4,10 @@ import { existsSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";
-import { Cluster, type Part, until } from "@steppe/cluster";
+import { Cluster, type Part } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
+import { until } from "@steppe/runtime/internal";
 
 assert(!existsSync("/proc/self"));
 using certificates = mkdtempDisposableSync(join(tmpdir(), "steppe-links-"));

@@ -5,7 +5,8 @@ import { createSocket } from "node:dgram";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { promisify } from "node:util";
-import { Cluster, until } from "@steppe/cluster/testing";
+import { Cluster } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 
 const [nameServer = ""] = process.argv.slice(2);
 const WEB = [192, 0, 2, 80];

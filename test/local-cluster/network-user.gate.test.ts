@@ -1,10 +1,10 @@
 // The network of a cluster of processes for an ordinary user, who gets it through a user namespace.
-/** @module-tag system */
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { chaosArguments, dependentService } from "../support/dependent-service.ts";
 
@@ -48,7 +48,7 @@ test("a service in us that needs one in eu fails under partition eu, and nothing
 
   expect(code, output).toBe(3);
   expect(output).toContain("502");
-  await expect.poll(processes).toBe("");
+  await eventually(() => expect(processes()).toBe(""));
 });
 
 test("it passes under cut eu, and the verdict says why", { tags: ["slow"] }, async () => {
@@ -97,20 +97,20 @@ test("programs keep the user's ID, and a partition outlasts the death of the dae
   await steppe(["cluster", "partition", "eu"]);
 
   process.kill(state().holder.pid, "SIGKILL");
-  await expect.poll(async () => (await steppe(["cluster", "status"])).output).toContain("1  partition eu");
+  await eventually(async () => expect((await steppe(["cluster", "status"])).output).toContain("1  partition eu"));
   expect(await ping()).toBe(1);
 
   process.kill(state().cluster.network.hub.process.pid, "SIGKILL");
-  await expect
-    .poll(async () => (await steppe(["cluster", "status"])).output)
-    .toMatch(/eu\/client-1 +crashed.*network has exited/s);
+  await eventually(async () =>
+    expect((await steppe(["cluster", "status"])).output).toMatch(/eu\/client-1 +crashed.*network has exited/s),
+  );
   for (const region of ["us", "eu"]) await steppe(["cluster", "restart", region]);
   expect(await ping()).toBe(1);
   await steppe(["cluster", "heal"]);
   expect(await ping()).toBe(0);
 
   await steppe(["cluster", "down"]);
-  await expect.poll(processes).toBe("");
+  await eventually(() => expect(processes()).toBe(""));
 });
 
 test("after SIGKILL of a test's process, nothing is left", { tags: ["slow"] }, async () => {
@@ -122,5 +122,5 @@ test("after SIGKILL of a test's process, nothing is left", { tags: ["slow"] }, a
   expect(spawnSync(node, ["--input-type=module", "-e", script], { ...AS_USER, stdio: "ignore" }).signal).toBe(
     "SIGKILL",
   );
-  await expect.poll(processes).toBe("");
+  await eventually(() => expect(processes()).toBe(""));
 });

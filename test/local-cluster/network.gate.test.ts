@@ -1,8 +1,8 @@
 // A cluster of processes with its own network.
-/** @module-tag system */
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster/testing";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ANSWER_MS, networkCases, outcomes, type Setup } from "../support/network-cases.ts";
 import { runPeer } from "../support/network-peers.ts";
@@ -45,7 +45,7 @@ test("degrade within a region loses packets once, not twice", async () => {
   await promisify(execFile)(command, args);
 
   // Halfway between 500 and 250, and eight standard deviations from either.
-  await expect.poll(() => eu.call("countReceived", "once")).toBeGreaterThan(375);
+  await eventually(async () => expect(await eu.call("countReceived", "once")).toBeGreaterThan(375));
   expect(await eu.call("countReceived", "once")).toBeLessThan(625);
 });
 

@@ -1,10 +1,11 @@
 // What the users of a web service see when its node fails.
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { Cluster, until } from "@steppe/cluster/testing";
+import { Cluster } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { call } from "../support/api.ts";
-import { expectAll, HTTPD, type Instance, PATIENCE, serve, serving, visit } from "../support/web-service.ts";
+import { expectAll, HTTPD, type Instance, serve, serving, visit } from "../support/web-service.ts";
 
 const NODE = "us/client-1";
 const SMALL = { regions: ["us"], servers: 1, natsNodes: 0 } as const;
@@ -28,7 +29,7 @@ describe("servers that fork and daemonize", () => {
     cluster = await Cluster.start({ ...SMALL, config: ({ role }) => (role === "server" ? patient : {}) });
     const { http } = cluster.region("us");
     instances = await Promise.all(Object.entries(SCRIPTS).map(([id, script]) => serve(http, id, { script })));
-  }, PATIENCE.timeoutMs);
+  });
   afterAll(() => cluster.close());
 
   test.each(["kill", "stop", "pause"])("answer on after %s", async (verb) => {
@@ -80,53 +81,45 @@ describe("servers that fork and daemonize", () => {
 test.for([
   ["iptables", "/nonexistent"],
   ["CNI", "/usr/lib/cni"],
-])(
-  "a crashed exec task leaves no namespace, rule, control group or mount (bridge by %s)",
-  { tags: ["system"] },
-  async ([, cni_path]) => {
-    const onLoopback = { client: { network_interface: "lo", cni_path } };
-    await using cluster = await Cluster.start({
-      ...SMALL,
-      config: ({ role }) => (role === "client" ? onLoopback : {}),
-    });
-    const { http } = cluster.region("us");
-    const web = await serve(http, "web", { driver: "exec", mode: "bridge" });
-    const traces = () => {
-      const parents = ["/run/netns", "/sys/fs/cgroup/steppe", "/sys/fs/cgroup/memory/steppe"].filter(existsSync);
-      const tables =
-        readFileSync("/proc/self/mounts", "utf8") + execFileSync("/usr/sbin/iptables", ["-w", "-t", "nat", "-S"]);
-      const all = [...parents.flatMap((it) => readdirSync(it)), ...tables.split("\n")];
-      return all.filter((line) => line.includes(web.allocation));
-    };
-    expect(traces().join()).toMatch(/steppe-.*\.task.*secrets.*DNAT/);
+])("a crashed exec task leaves no namespace, rule, control group or mount (bridge by %s)", async ([, cni_path]) => {
+  const onLoopback = { client: { network_interface: "lo", cni_path } };
+  await using cluster = await Cluster.start({
+    ...SMALL,
+    config: ({ role }) => (role === "client" ? onLoopback : {}),
+  });
+  const { http } = cluster.region("us");
+  const web = await serve(http, "web", { driver: "exec", mode: "bridge" });
+  const traces = () => {
+    const parents = ["/run/netns", "/sys/fs/cgroup/steppe", "/sys/fs/cgroup/memory/steppe"].filter(existsSync);
+    const tables =
+      readFileSync("/proc/self/mounts", "utf8") + execFileSync("/usr/sbin/iptables", ["-w", "-t", "nat", "-S"]);
+    const all = [...parents.flatMap((it) => readdirSync(it)), ...tables.split("\n")];
+    return all.filter((line) => line.includes(web.allocation));
+  };
+  expect(traces().join()).toMatch(/steppe-.*\.task.*secrets.*DNAT/);
 
-    await cluster.freeze(NODE);
-    await expectAll([web], "hangs");
-    await cluster.crash(NODE);
-    await expectAll([web], "ECONNREFUSED");
-    expect(traces()).toEqual([]);
+  await cluster.freeze(NODE);
+  await expectAll([web], "hangs");
+  await cluster.crash(NODE);
+  await expectAll([web], "ECONNREFUSED");
+  expect(traces()).toEqual([]);
 
-    await cluster.restart(NODE);
-    await serving(http, "web");
-    await cluster.close();
-    expect(traces()).toEqual([]);
-  },
-);
+  await cluster.restart(NODE);
+  await serving(http, "web");
+  await cluster.close();
+  expect(traces()).toEqual([]);
+});
 
-test("one copy runs after a long freeze, a wiped node, and wiped servers", {
-  tags: ["slow"],
-  timeout: 300_000,
-}, async () => {
+test("one copy runs after a long freeze, a wiped node, and wiped servers", { tags: ["slow"] }, async () => {
   await using cluster = await Cluster.start(SMALL);
   const { http } = cluster.region("us");
-  const ends = (instance: Instance) =>
-    until("it ends", async () => (await visit(instance)) === "ECONNREFUSED", PATIENCE);
+  const ends = (instance: Instance) => until("it ends", async () => (await visit(instance)) === "ECONNREFUSED");
   // The old index has to stay ahead of the wiped servers'.
   for (let n = 0; n < 300; n++) await call("PUT", `${http}/v1/var/filler`, { Items: { n: String(n) } });
   const first = await serve(http, "web");
 
   await cluster.freeze(NODE);
-  await until("it is lost", async () => (await call("GET", `${http}/v1/service/web`)).body.length === 0, PATIENCE);
+  await until("it is lost", async () => (await call("GET", `${http}/v1/service/web`)).body.length === 0);
   await cluster.resume(NODE);
   await ends(first);
   const second = await serving(http, "web");

@@ -7,8 +7,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Cluster, type ClusterStatus, NO_TASK, request, until } from "@steppe/cluster";
+import { Cluster, type ClusterStatus, NO_TASK, request } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
@@ -16,7 +17,6 @@ const run = promisify(execFile);
 const [COMMAND = "", ...FIRST] = await steppeCommand();
 const NOBODY = { uid: 65534, gid: 65534, cwd: "/", env: { PATH: process.env.PATH } };
 const OUTPUT = "what the task printed";
-const PATIENT = { timeoutMs: 120_000 };
 
 type Status = ClusterStatus & { readonly controlUrl: string; readonly token?: string };
 
@@ -48,13 +48,13 @@ function useCluster(...flags: readonly string[]) {
     const Job = mockTaskJob("web", { driver: "raw_exec", config, group });
     const headers = { "X-Nomad-Token": it.status.token ?? "" };
     await request("PUT", `${partsOf(it.status, "server")[0]?.http}/v1/jobs`, { Job }, { headers });
-    const ports = await until("the task listens", () => readFileSync(`${dir}/ports`, "utf8"), PATIENT);
+    const ports = await until("the task listens", () => readFileSync(`${dir}/ports`, "utf8"));
     it.task = `127.0.0.1:${ports.split(",")[0]}`;
     it.declaredPort = Number(ports.split(",")[1]);
-  }, 600_000);
+  });
   afterAll(async () => {
     await steppe("down").finally(() => rmSync(dir, { recursive: true }));
-  }, 300_000);
+  });
   return it;
 }
 
@@ -77,7 +77,7 @@ async function listeningPorts(pid: number | undefined): Promise<string[]> {
   );
 }
 
-describe("with access control", { tags: ["system"] }, () => {
+describe("with access control", () => {
   const cluster = useCluster("-acl", "-servers", "1", "-nats-nodes", "3");
 
   test("the control API requires the token", async () => {
@@ -139,7 +139,7 @@ describe("with access control", { tags: ["system"] }, () => {
   });
 });
 
-describe("without access control", { tags: ["system"] }, () => {
+describe("without access control", () => {
   const cluster = useCluster("-nats-nodes", "0");
 
   test("a tunnel reaches a task, even while no agent runs, and nothing else", async () => {
@@ -185,9 +185,7 @@ test("nobody else can bootstrap access control before the cluster does", async (
   expect((await bootstrap(cluster.token)).status).toBe(200);
 });
 
-test("on a cluster's own network, a tunnel reaches neither NATS, nor gRPC, nor the host", {
-  tags: ["system"],
-}, async () => {
+test("on a cluster's own network, a tunnel reaches neither NATS, nor gRPC, nor the host", async () => {
   await using cluster = await Cluster.start({
     regions: ["us"],
     servers: 1,

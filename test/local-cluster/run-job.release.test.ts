@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { Cluster, type RunJobOptions } from "steppe/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const SLOW = { tags: ["slow"], timeout: 300_000 };
 const QUICK = { MinHealthyTime: 1e8 };
 const NO_RETRY = {
   RestartPolicy: { Attempts: 0, Mode: "fail" },
@@ -63,7 +63,7 @@ async function answers(cluster: Cluster): Promise<string[]> {
   return await Promise.all((await cluster.service("web")).map(async ({ url }) => (await fetch(url)).text()));
 }
 
-describe("in three regions with access control", SLOW, () => {
+describe("in three regions with access control", () => {
   let cluster: Cluster;
   beforeAll(async () => {
     const regions = [{ name: "us", clients: 2 }, "eu", { name: "ap", clients: 0 }];
@@ -204,7 +204,7 @@ describe("in three regions with access control", SLOW, () => {
   });
 });
 
-test("on its own network, instances answer this machine under a partition; closing ends a wait", SLOW, async () => {
+test("on its own network, instances answer this machine under a partition; closing ends a wait", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], natsNodes: 0, network: true, logFolder: false });
   await expect(cluster.run(mockTaskJob("image", { driver: "docker" }))).rejects.toThrow("the option dockerJobs");
   await cluster.run(WEB, { vars: { words: ["hello"] } });
@@ -213,7 +213,7 @@ test("on its own network, instances answer this machine under a partition; closi
   expect(await answers(cluster)).toEqual(["hello"]);
 
   const waiting = expect(cluster.run(mockTaskJob("never", { type: "batch" }))).rejects.toThrow("cluster was closed");
-  await expect.poll(async () => (await cluster.region("us").request("GET", "/v1/job/never")).status).toBe(200);
+  await eventually(async () => expect((await cluster.region("us").request("GET", "/v1/job/never")).status).toBe(200));
   await cluster.close();
   await waiting;
 });

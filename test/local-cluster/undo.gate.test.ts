@@ -1,6 +1,7 @@
 // Faults overlap, and each can be undone alone; what cannot be done changes nothing.
 import { runChaos } from "@steppe/chaos";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -43,7 +44,7 @@ test("a cut wins over a later slow link, and undoing it leaves the slow link", a
 
   await cluster.undo(cut);
 
-  await expect.poll(() => ask("/v1/jobs?region=eu")).toBe(200);
+  await eventually(async () => expect(await ask("/v1/jobs?region=eu")).toBe(200));
   expect(kinds()).toEqual(["slow"]);
   await cluster.heal();
 });

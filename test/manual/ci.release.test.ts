@@ -1,5 +1,4 @@
 // docs/testing/ci.md and its examples. They need pytest, Go and actionlint, which scripts/test-release.sh installs.
-/** @module-tag slow */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -7,7 +6,6 @@ import { parse } from "yaml";
 import { follow, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
 
-const LONG = { timeout: 480_000 };
 /** Shared, because Go takes about a minute to compile its standard library. */
 const GO = { GOCACHE: join(ROOT, ".cache/go-build") };
 const WORKFLOW = "examples/github-actions/failover.yml";
@@ -28,11 +26,11 @@ async function inExample(file: string, edit: (text: string) => string): Promise<
   return terminal;
 }
 
-test("docs/testing/ci.md", LONG, async () => {
+test("docs/testing/ci.md", async () => {
   await follow(readPage("docs/testing/ci.md"), await Terminal.open(GO));
 });
 
-test.each(LANGUAGES)("$command passes under a partition, with access control", LONG, async ({ command, file }) => {
+test.each(LANGUAGES)("$command passes under a partition, with access control", async ({ command, file }) => {
   const terminal = await inExample(file, (text) =>
     text.replace('"-servers"', '"-network", "-acl", "-servers"').replace('"crash eu"', '"partition eu"'),
   );
@@ -41,7 +39,7 @@ test.each(LANGUAGES)("$command passes under a partition, with access control", L
   await terminal.exit();
 });
 
-test.each(LANGUAGES)("$command fails with the reason, and keeps the logs", LONG, async ({ command, file }) => {
+test.each(LANGUAGES)("$command fails with the reason, and keeps the logs", async ({ command, file }) => {
   const terminal = await inExample(file, (text) => text.replace('"crash eu"', '"crash mars"'));
   const output = await terminal.run(command);
 
@@ -51,7 +49,7 @@ test.each(LANGUAGES)("$command fails with the reason, and keeps the logs", LONG,
   await terminal.exit();
 });
 
-test("the workflow passes actionlint, and its shell steps leave the report that it uploads", LONG, async () => {
+test("the workflow passes actionlint, and its shell steps leave the report that it uploads", async () => {
   const { env, jobs }: Workflow = parse(readPage(WORKFLOW));
   const terminal = await Terminal.open({ ...env, npm_config_offline: "true", npm_config_update_notifier: "false" });
   expect(await terminal.run(`actionlint node_modules/steppe/${WORKFLOW}`)).toBe("");

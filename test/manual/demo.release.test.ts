@@ -10,7 +10,7 @@ function storyOf(output: string): string[] {
   return lines.map((line) => line.replace(/http:\S+/, "<url>").replace(/\b(\d+) of \1\b/, "all"));
 }
 
-test("steppe demo ends as the README shows, with every request answered", { tags: ["slow"] }, async () => {
+test("steppe demo ends as the README shows, with every request answered", async () => {
   const shown = storyOf(readFileSync(join(ROOT, "README.md"), "utf8"));
 
   const output = await run("bin/steppe demo", { cwd: ROOT, env: process.env });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { onNetworkedMachine, SERVE } from "./networked-machine.ts";
 
-test("agent -dev and a local cluster listen and send on loopback only", { tags: ["system"] }, async () => {
+test("agent -dev and a local cluster listen and send on loopback only", async () => {
   const output = await onNetworkedMachine(
     "steppe agent -dev >agent.log 2>&1 &",
     "until steppe node status 2>&1 | grep -q ready; do sleep 0.1; done",

@@ -2,14 +2,14 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished, test } from "vitest";
+import { startAgent } from "../support/steppe.ts";
 import { follow, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
-import { startAgent } from "../support/steppe.ts";
 
 /** The first of a cluster's HTTP ports, which all lie below those that the kernel or a scheduler hands out. */
 const PORT = 14_646;
 
-test("docs/start/getting-started.md", { timeout: 240_000 }, async () => {
+test("docs/start/getting-started.md", async () => {
   const terminal = await Terminal.open({ NOMAD_ADDR: `http://127.0.0.1:${PORT}` });
   // The page's ports may be taken on the machine of whoever runs this.
   const typed = (command: string) => command.replace("cluster up", `cluster up -http-port ${PORT}`);
@@ -23,4 +23,4 @@ test("docs/reference/api.md", async () => {
   const terminal = await Terminal.open();
   cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
   await follow(readPage("docs/reference/api.md"), terminal, { typed });
-}, 90_000);
+});

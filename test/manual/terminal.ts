@@ -15,6 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { expect, onTestFinished } from "vitest";
 import { ENVIRONMENT, removeFolder } from "../nomad-parity/systems.ts";
@@ -93,13 +94,13 @@ export class Terminal {
   /** Leaves the shell, and checks that the commands left no process running. */
   async exit(): Promise<void> {
     this.#shell.stdin.end();
-    await expect.poll(() => this.#processes().map((pid) => readProc(pid, "cmdline"))).toEqual([]);
+    await eventually(() => expect(this.#processes().map((pid) => readProc(pid, "cmdline"))).toEqual([]));
   }
 
   async #discard(): Promise<void> {
     this.#shell.kill("SIGKILL");
     // Until none is left: an agent may start a task in its last moment.
-    await expect.poll(() => this.#processes().map((pid) => process.kill(Number(pid), "SIGKILL"))).toEqual([]);
+    await eventually(() => expect(this.#processes().map((pid) => process.kill(Number(pid), "SIGKILL"))).toEqual([]));
     removeFolder(this.#folder);
   }
 

@@ -11,6 +11,6 @@ function mask(output: string): string {
     .replace(/of \d+ acknowledged/g, "of <some> acknowledged");
 }
 
-test("docs/start/test-failover.md", { tags: ["slow"], timeout: 480_000 }, async () => {
+test("docs/start/test-failover.md", async () => {
   await follow(readPage("docs/start/test-failover.md"), await Terminal.open(), { mask });
 });

@@ -1,5 +1,4 @@
 // What becomes of an allocation's files under a real agent that runs as root.
-/** @module-tag system */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -7,14 +6,14 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startAgent } from "../support/steppe.ts";
 
-const WAIT_MS = 60_000;
 const NO_RESTART = { RestartPolicy: { Attempts: 0, Mode: "fail" } };
 const STICKY = {
   ...NO_RESTART,
@@ -28,7 +27,7 @@ beforeAll(async () => {
   // With a space, which the mount table escapes.
   dir = mkdtempSync(join(tmpdir(), "steppe files-"));
   cluster = await Cluster.start({ regions: ["us"], natsNodes: 0, folder: join(dir, "cluster") });
-}, 180_000);
+});
 afterAll(async () => {
   await cluster.close();
   await removeTree(dir);
@@ -40,7 +39,7 @@ const mountsOf = (id: string) =>
   readFileSync("/proc/self/mounts", "utf8")
     .split("\n")
     .filter((line) => line.includes(id));
-const until = (check: () => unknown) => eventually(String(check), WAIT_MS, async () => check());
+const until = (check: () => unknown) => eventually(String(check), async () => check());
 const output = async (id: string) =>
   (await call("GET", api(`client/fs/logs/${id}?task=task&type=stdout&plain=true`))).text;
 
@@ -50,7 +49,7 @@ function shellJob(id: string, script: string, parts: Parameters<typeof mockTaskJ
 
 async function allocationOf(job: string, status: string, previous = "", url = api): Promise<string> {
   const find = (list: Json[]) => list.find(({ ID, ClientStatus }) => ClientStatus === status && ID !== previous);
-  return find((await watchUntil(url(`job/${job}/allocations`), find, WAIT_MS)).body).ID;
+  return find((await watchUntil(url(`job/${job}/allocations`), find)).body).ID;
 }
 
 async function run(Job: Json, status: string, url = api): Promise<string> {

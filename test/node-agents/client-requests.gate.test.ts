@@ -2,8 +2,9 @@
 // that the node is not connected to, and from another region. Catches: a request that only the node's own server
 // answers, a path that leads out of the allocation's directory, an agent that hangs on a reader that went away.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -29,12 +30,12 @@ beforeAll(async () => {
   const [server] = through;
   const config = { command: "/bin/sh", args: ["-c", SCRIPT] };
   await call("PUT", `${server}/v1/jobs`, { Job: mockTaskJob("talker", { driver: "raw_exec", config }) });
-  const { body } = await watchUntil<Json[]>(`${server}/v1/job/talker/allocations`, running, 30_000);
+  const { body } = await watchUntil<Json[]>(`${server}/v1/job/talker/allocations`, running);
   [{ ID: alloc, NodeID: node }] = body;
-  await eventually("the other region is known", 20_000, async () => {
+  await eventually("the other region is known", async () => {
     expect((await call("GET", `${through.at(-1)}/v1/jobs?region=eu`)).status).toBe(200);
   });
-}, 180_000);
+});
 
 afterAll(async () => {
   await cluster.close();
@@ -152,7 +153,7 @@ describe("requests to a node, through every server", () => {
     const before = (await call("GET", `${server}/v1/allocation/${alloc}`)).body.TaskStates.task;
     expect((await put(through.at(-1) ?? "", `allocation/${alloc}/restart`, { TaskName: "task" })).status).toBe(200);
     const again = (it: Json) => it.TaskStates.task.State === "running" && it.TaskStates.task.Restarts > before.Restarts;
-    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, again, 20_000);
+    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, again);
     const types = body.TaskStates.task.Events.map((it: Json) => it.Type);
     expect(types).toEqual(expect.arrayContaining(["Restart Signaled", "Restarting", "Started"]));
     expect(body.TaskStates.task.Failed).toBe(false);
@@ -163,9 +164,9 @@ describe("requests to a node, through every server", () => {
     const set = (Meta: object) => call("POST", `${server}/v1/client/metadata?node_id=${node}`, { Meta });
     expect((await set({ rack: "r1" })).body).toMatchObject({ Dynamic: { rack: "r1" }, Meta: { rack: "r1" } });
     const seen = (value: unknown) => (it: Json) => it.Meta?.rack === value;
-    await watchUntil(`${server}/v1/node/${node}`, seen("r1"), 10_000);
+    await watchUntil(`${server}/v1/node/${node}`, seen("r1"));
     await set({ rack: null });
-    await watchUntil(`${server}/v1/node/${node}`, seen(undefined), 10_000);
+    await watchUntil(`${server}/v1/node/${node}`, seen(undefined));
   });
 
   test("exec: input goes in, output and the exit status come out", async () => {
@@ -214,7 +215,7 @@ describe("requests to a node, through every server", () => {
     const [client] = cluster.region("eu").clients;
     await client?.stop();
     for (const server of through) {
-      await eventually("the stream is seen to end", 20_000, async () => {
+      await eventually("the stream is seen to end", async () => {
         const { status, body } = await get(server, `fs/ls/${alloc}`);
         expect([status, body]).toEqual([404, "No path to node"]);
       });

@@ -30,15 +30,15 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     cluster = await Cluster.start({ regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }] });
     const region = cluster.region("us");
     http = region.servers[0]?.http ?? "";
-  }, 60_000);
+  });
   afterAll(async () => cluster.close());
 
   test("a new version, rolls out one by one and ends successful and stable", async () => {
     const url = `${http}/v1/job/rolling`;
     await call("PUT", url, job("rolling", 3, "a"));
-    await watchUntil(`${url}/deployment`, latest("successful", 0), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
     await call("PUT", url, job("rolling", 3, "b"));
-    const { body } = await watchUntil(`${url}/deployment`, latest("successful", 1), 30_000);
+    const { body } = await watchUntil(`${url}/deployment`, latest("successful", 1));
     expect(body).toMatchObject({
       StatusDescription: "Deployment completed successfully",
       TaskGroups: { group: { DesiredTotal: 3, PlacedAllocs: 3, HealthyAllocs: 3, UnhealthyAllocs: 0 } },
@@ -58,9 +58,9 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     const url = `${http}/v1/job/in-place`;
     const first = job("in-place", 2, "a");
     await call("PUT", url, first);
-    await watchUntil(`${url}/deployment`, latest("successful", 0), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
     await call("PUT", url, { Job: { ...first.Job, Priority: 70 } });
-    await watchUntil(`${url}/deployment`, latest("successful", 1), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 1));
     expect((await call<Json[]>("GET", `${url}/allocations`)).body).toHaveLength(2);
   });
 
@@ -68,9 +68,9 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     const url = `${http}/v1/job/reverting`;
     const update = { AutoRevert: true };
     await call("PUT", url, job("reverting", 2, "a", update));
-    await watchUntil(`${url}/deployment`, latest("successful", 0), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
     await call("PUT", url, job("reverting", 2, "b", update, { run_for: "20ms", exit_code: 1 }));
-    await watchUntil(`${url}/deployment`, latest("successful", 2), 30_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 2));
     const { body } = await call<Json[]>("GET", `${url}/deployments`);
     expect(body.find((it) => it.JobVersion === 1)).toMatchObject({
       Status: "failed",
@@ -84,10 +84,10 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
   test("a canary, waits for its promotion by hand", async () => {
     const url = `${http}/v1/job/canary`;
     await call("PUT", url, job("canary", 3, "a", { Canary: 1 }));
-    await watchUntil(`${url}/deployment`, latest("successful", 0), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
     await call("PUT", url, job("canary", 3, "b", { Canary: 1 }));
     const ready = (it: Json) => it.JobVersion === 1 && it.TaskGroups.group.HealthyAllocs === 1;
-    const { body } = await watchUntil(`${url}/deployment`, ready, 20_000);
+    const { body } = await watchUntil(`${url}/deployment`, ready);
     expect(body.StatusDescription).toBe("Deployment is running but requires manual promotion");
     expect(versions((await call<Json[]>("GET", `${url}/allocations`)).body)).toEqual([0, 0, 0, 1]);
     const promoted = await call("PUT", `${http}/v1/deployment/promote/${body.ID}`, {
@@ -96,8 +96,8 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     });
     expect([promoted.status, promoted.body.RevertedJobVersion]).toEqual([200, null]);
     expect(promoted.index).toBe(promoted.body.DeploymentModifyIndex);
-    await watchUntil(`${url}/deployment`, latest("successful", 1), 30_000);
-    await watchUntil<Json[]>(`${url}/allocations`, (list) => versions(list).join() === "1,1,1", 10_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 1));
+    await watchUntil<Json[]>(`${url}/allocations`, (list) => versions(list).join() === "1,1,1");
     const again = await call("PUT", `${http}/v1/deployment/promote/${body.ID}`, { DeploymentID: body.ID, All: true });
     expect([again.status, again.body]).toEqual([500, "can't promote terminal deployment"]);
   });
@@ -106,12 +106,12 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     const url = `${http}/v1/job/auto`;
     const update = { Canary: 2, AutoPromote: true };
     await call("PUT", url, job("auto", 2, "a", update));
-    await watchUntil(`${url}/deployment`, latest("successful", 0), 20_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 0));
     await call("PUT", url, job("auto", 2, "b", update));
-    const { body } = await watchUntil(`${url}/deployment`, latest("successful", 1), 30_000);
+    const { body } = await watchUntil(`${url}/deployment`, latest("successful", 1));
     expect(body.TaskGroups.group).toMatchObject({ Promoted: true, DesiredCanaries: 2 });
     expect(body.TaskGroups.group.PlacedCanaries).toHaveLength(2);
-    await watchUntil<Json[]>(`${url}/allocations`, (list) => versions(list).join() === "1,1", 10_000);
+    await watchUntil<Json[]>(`${url}/allocations`, (list) => versions(list).join() === "1,1");
   });
 
   test("revert by hand, to a version that is named", async () => {
@@ -120,7 +120,7 @@ describe("deployments (1 server, 1 worker, 1 node)", () => {
     expect([wrong.status, wrong.body]).toEqual([500, "can't revert to current version"]);
     const back = await call("PUT", `${url}/revert`, { JobID: "rolling", JobVersion: 0 });
     expect(back.status).toBe(200);
-    await watchUntil(`${url}/deployment`, latest("successful", 2), 30_000);
+    await watchUntil(`${url}/deployment`, latest("successful", 2));
     expect((await call("GET", url)).body.TaskGroups[0].Meta).toEqual({ version: "a" });
   });
 

@@ -18,13 +18,13 @@ const runningOn = (list: Json[], node: string) =>
 async function twoNodes(cluster: Cluster) {
   const region = await cluster.addRegion({ name: "us", servers: 1, workers: 1, clients: 1 });
   const http = region.servers[0]?.http ?? "";
-  const nodes = await watchUntil<Json[]>(`${http}/v1/nodes`, (list) => list.length === 1, 20_000);
+  const nodes = await watchUntil<Json[]>(`${http}/v1/nodes`, (list) => list.length === 1);
   return { region, http, first: nodes.body[0].ID as string };
 }
 
 async function secondNode(cluster: Cluster, region: Region, http: string) {
   await cluster.add(region.name, "client");
-  await watchUntil<Json[]>(`${http}/v1/nodes`, (list) => list.length === 2, 20_000);
+  await watchUntil<Json[]>(`${http}/v1/nodes`, (list) => list.length === 2);
 }
 
 test("drain without deadline, the service moves one by one and the drain completes (1 region, 2 nodes)", async () => {
@@ -41,7 +41,7 @@ test("drain without deadline, the service moves one by one and the drain complet
   });
   expect((await call("GET", url)).status).toBe(404);
   await call("PUT", url, { Job: spec });
-  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 3, 20_000);
+  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 3);
   await secondNode(cluster, region, http);
 
   const drained = await call("PUT", `${http}/v1/node/${first}/drain`, {
@@ -51,8 +51,8 @@ test("drain without deadline, the service moves one by one and the drain complet
   expect(drained.body).toMatchObject({ EvalIDs: null, NodeModifyIndex: drained.index });
   const moved = (list: Json[]) =>
     runningOn(list, first) === 0 && list.filter((it) => it.DesiredStatus === "run").length === 3;
-  await watchUntil<Json[]>(`${url}/allocations`, moved, 40_000);
-  const node = await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.Drain === false, 20_000);
+  await watchUntil<Json[]>(`${url}/allocations`, moved);
+  const node = await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.Drain === false);
   expect(node.body).toMatchObject({
     SchedulingEligibility: "ineligible",
     DrainStrategy: null,
@@ -61,25 +61,24 @@ test("drain without deadline, the service moves one by one and the drain complet
   const eligible = await call("PUT", `${http}/v1/node/${first}/eligibility`, { Eligibility: "eligible" });
   expect(eligible.status).toBe(200);
   expect((await call("PUT", `${http}/v1/node/${first}/evaluate`)).body.EvalIDs).toBeNull();
-}, 120_000);
+});
 
 test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", {
   tags: ["slow"],
-  timeout: 120_000,
 }, async () => {
   await using cluster = await Cluster.start({ regions: [], natsNodes: 0 });
   const { region, http, first } = await twoNodes(cluster);
   const url = `${http}/v1/job/worker`;
   await call("PUT", url, { Job: mockTaskJob("worker", { type: "batch" }) });
-  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 1, 20_000);
+  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 1);
   await secondNode(cluster, region, http);
   const began = performance.now();
   await call("PUT", `${http}/v1/node/${first}/drain`, { DrainSpec: { Deadline: 6e9 } });
   const ended = (list: Json[]) => list.every((it) => it.DesiredStatus === "stop" && it.ClientStatus === "complete");
-  const { body: allocations } = await watchUntil<Json[]>(`${url}/allocations`, ended, 40_000);
+  const { body: allocations } = await watchUntil<Json[]>(`${url}/allocations`, ended);
   expect(performance.now() - began).toBeGreaterThan(5_000);
   expect(allocations).toHaveLength(1);
-  await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.LastDrain?.Status === "complete", 20_000);
+  await watchUntil<Json>(`${http}/v1/node/${first}`, (it) => it.LastDrain?.Status === "complete");
   const { body: evaluations } = await call<Json[]>("GET", `${url}/evaluations`);
   expect(evaluations.map((it) => it.StatusDescription).join()).toContain("a node drain stopped unfinished allocations");
 });
@@ -94,18 +93,18 @@ test("a node agent is frozen and comes back, its allocation was unknown and is k
   const url = `${http}/v1/job/survivor`;
   const Disconnect = { LostAfter: 3_600e9, Replace: true, Reconcile: "keep_original" };
   await call("PUT", url, { Job: mockTaskJob("survivor", { group: { Disconnect } }) });
-  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 1, 20_000);
+  await watchUntil<Json[]>(`${url}/allocations`, (list) => runningOn(list, first) === 1);
   await secondNode(cluster, region, http);
   const agent = region.clients[0];
   agent?.pause();
   const replaced = (list: Json[]) =>
     list.some((it) => it.ClientStatus === "unknown") && list.some((it) => it.ClientStatus === "running");
-  await watchUntil<Json[]>(`${url}/allocations`, replaced, 40_000);
+  await watchUntil<Json[]>(`${url}/allocations`, replaced);
   expect((await call("GET", `${http}/v1/node/${first}`)).body.Status).toBe("disconnected");
   agent?.resume();
   const kept = (list: Json[]) =>
     runningOn(list, first) === 1 && list.filter((it) => it.DesiredStatus === "run").length === 1;
-  await watchUntil<Json[]>(`${url}/allocations`, kept, 40_000);
+  await watchUntil<Json[]>(`${url}/allocations`, kept);
   const { body } = await call<Json[]>("GET", `${url}/evaluations`);
   expect(body.map((it) => it.TriggeredBy)).toContain("reconnect");
-}, 120_000);
+});

@@ -7,8 +7,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "../..");
@@ -19,7 +20,7 @@ let http: string;
 beforeAll(async () => {
   agent = await startAgent("-dev");
   http = agent.http;
-}, 60_000);
+});
 afterAll(async () => agent.process.stop());
 
 async function register(name: string, Variables = ""): Promise<void> {
@@ -33,7 +34,7 @@ async function register(name: string, Variables = ""): Promise<void> {
 /** Resolves with an allocation of the job once one has the status. */
 async function allocationOf(job: string, status: string): Promise<Json> {
   const url = `${http}/v1/job/${encodeURIComponent(job)}/allocations`;
-  const { body } = await watchUntil(url, (list: Json[]) => list.some((it) => it.ClientStatus === status), 30_000);
+  const { body } = await watchUntil(url, (list: Json[]) => list.some((it) => it.ClientStatus === status));
   return body.find((it: Json) => it.ClientStatus === status);
 }
 
@@ -53,11 +54,11 @@ test("template: variables come as a file and in the environment, and a change is
   await call("PUT", `${http}/v1/var/nomad/jobs/template`, variable("8080"));
   const allocation = await run("template");
   const first = "listen 8080\ntask   template.app[0]\n";
-  await eventually("the first output", 10_000, async () => {
+  await eventually("the first output", async () => {
     expect(await output(allocation, "app")).toBe(`\n${first}hello\n`);
   });
   await call("PUT", `${http}/v1/var/nomad/jobs/template`, variable("9090"));
-  await eventually("the new port", 10_000, async () => {
+  await eventually("the new port", async () => {
     expect(await output(allocation, "app")).toBe(`\n${first}hello\n\n${first.replace("8080", "9090")}`);
   });
 });
@@ -79,18 +80,16 @@ test("artifact: an archive is fetched, checked and run", async () => {
 
 test("sticky: the allocation of a new version goes on with the disk of the one before", async () => {
   const first = await run("sticky");
-  await eventually("the first start", 10_000, async () => expect(await output(first, "counter")).toBe("1\n"));
+  await eventually("the first start", async () => expect(await output(first, "counter")).toBe("1\n"));
   const { body: job } = await call("GET", `${http}/v1/job/sticky`);
   job.TaskGroups[0].Tasks[0].Env = { VERSION: "2" };
   await call("PUT", `${http}/v1/jobs`, { Job: job });
   const isNext = (it: Json) => it.ID !== first.ID && it.ClientStatus === "running";
-  const { body } = await watchUntil(`${http}/v1/job/sticky/allocations`, (list: Json[]) => list.some(isNext), 30_000);
-  await eventually("the second start", 10_000, async () =>
-    expect(await output(body.find(isNext), "counter")).toBe("2\n"),
-  );
+  const { body } = await watchUntil(`${http}/v1/job/sticky/allocations`, (list: Json[]) => list.some(isNext));
+  await eventually("the second start", async () => expect(await output(body.find(isNext), "counter")).toBe("2\n"));
 });
 
-test("dispatch: the payload is a file, which the task reads as its own user", { tags: ["system"] }, async () => {
+test("dispatch: the payload is a file, which the task reads as its own user", async () => {
   await register("dispatch");
   const { body } = await call("PUT", `${http}/v1/job/dispatch/dispatch`, { Payload: btoa("hello") });
   const allocation = await allocationOf(body.DispatchedJobID, "complete");

@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: targets of constraints
 // What happens to allocations when the node under them goes away, with real agents.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -27,7 +28,7 @@ test("kill -9 of a node agent, its allocations are lost and replaced on another 
   });
   const running = (count: number) => (list: Json[]) =>
     list.filter((it) => it.DesiredStatus === "run" && it.ClientStatus === "running").length === count;
-  const { body: before } = await watchUntil<Json[]>(`${url}/allocations`, running(4), 20_000);
+  const { body: before } = await watchUntil<Json[]>(`${url}/allocations`, running(4));
   const victimNode = before[0].NodeID;
   const nodes = (await call<Json[]>("GET", `${http}/v1/nodes`)).body;
   const victim = region.clients.find((client) => nodes.find((node) => node.ID === victimNode)?.Name === client.name);
@@ -35,11 +36,11 @@ test("kill -9 of a node agent, its allocations are lost and replaced on another 
   await victim?.kill();
   const recovered = (list: Json[]) =>
     running(4)(list) && list.filter((it) => it.NodeID === victimNode).every((it) => it.ClientStatus === "lost");
-  const { body: after } = await watchUntil<Json[]>(`${url}/allocations`, recovered, 40_000);
+  const { body: after } = await watchUntil<Json[]>(`${url}/allocations`, recovered);
   expect(after.some((it) => it.ClientStatus === "lost")).toBe(true);
   const node = await call("GET", `${http}/v1/node/${victimNode}`);
   expect(node.body.Status).toBe("down");
-}, 120_000);
+});
 
 test("a server dies, its node agents go to another one and are not missed (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({
@@ -50,14 +51,14 @@ test("a server dies, its node agents go to another one and are not missed (1 reg
   const [first, second] = region.servers;
   await call("PUT", `${second?.http}/v1/job/steady`, { Job: mockTaskJob("steady") });
   const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
-  await watchUntil<Json[]>(`${second?.http}/v1/job/steady/allocations`, running, 20_000);
+  await watchUntil<Json[]>(`${second?.http}/v1/job/steady/allocations`, running);
   await first?.kill();
   await call("PUT", `${second?.http}/v1/job/later`, { Job: mockTaskJob("later") });
-  await watchUntil<Json[]>(`${second?.http}/v1/job/later/allocations`, running, 40_000);
+  await watchUntil<Json[]>(`${second?.http}/v1/job/later/allocations`, running);
   const { body } = await call<Json[]>("GET", `${second?.http}/v1/job/steady/allocations`);
   expect(body).toHaveLength(1);
   expect((await call<Json[]>("GET", `${second?.http}/v1/nodes`)).body.map((node) => node.Status)).toEqual(["ready"]);
-}, 120_000);
+});
 
 describe("a node that is never marked down (1 server, 1 node)", () => {
   const NODE = "us/client-1";
@@ -65,7 +66,7 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
   const url = (path: string) => `${cluster.region("us").http}/v1/${path}`;
   const statuses = (list: Json[]) => list.map(({ ClientStatus }) => ClientStatus).sort();
   const allocations = (id: string, ...expected: string[]) =>
-    watchUntil<Json[]>(url(`job/${id}/allocations`), (list) => statuses(list).join() === expected.join(), 20_000);
+    watchUntil<Json[]>(url(`job/${id}/allocations`), (list) => statuses(list).join() === expected.join());
 
   beforeAll(async () => {
     const server = { ...FAST_HEARTBEATS, heartbeat_grace: "1h" };
@@ -75,7 +76,7 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
       natsNodes: 0,
       config: ({ role }) => (role === "server" ? { server } : {}),
     });
-  }, 60_000);
+  });
   afterAll(() => cluster.close());
 
   test("what it stopped while the server was away runs again", async () => {
@@ -87,11 +88,11 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
       await allocations(type, "running");
     }
     await cluster.pause("us/server-1");
-    await expect.poll(() => cluster.region("us").clients[0]?.tasks(), { timeout: 20_000 }).toEqual([]);
+    await eventually(() => expect(cluster.region("us").clients[0]?.tasks()).toEqual([]));
     await cluster.resume("us/server-1");
     for (const type of types) await allocations(type, "complete", "running");
     for (const type of types) await call("DELETE", url(`job/${type}?purge=true`));
-  }, 60_000);
+  });
 
   test("sysbatch jobs that have finished are not evaluated for a new node", async () => {
     const forms = { plain: {}, periodic: { Periodic: { Spec: "0 0 1 1 *" } }, dispatched: { ParameterizedJob: {} } };
@@ -101,11 +102,11 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
     await call("PUT", url("job/periodic/periodic/force"));
     await call("PUT", url("job/dispatched/dispatch"), {});
     const finished = (jobs: Json[]) => jobs.filter((it) => it.Type === "sysbatch" && it.Status === "dead").length === 3;
-    await watchUntil<Json[]>(url("jobs"), finished, 20_000);
+    await watchUntil<Json[]>(url("jobs"), finished);
 
     for (const verb of ["crash", "wipe", "restart"]) await cluster.apply(`${verb} ${NODE}`);
-    await watchUntil<Json[]>(url("nodes"), (nodes) => nodes.length === 2, 20_000);
+    await watchUntil<Json[]>(url("nodes"), (nodes) => nodes.length === 2);
     const { body: evaluations } = await call<Json[]>("GET", url("evaluations"));
     expect(evaluations.filter(({ Type }) => Type === "sysbatch")).toHaveLength(3);
-  }, 60_000);
+  });
 });

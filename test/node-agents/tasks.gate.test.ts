@@ -5,8 +5,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 let cluster: Cluster;
@@ -21,7 +22,7 @@ beforeAll(async () => {
   const region = cluster.region("eu");
   server = region.servers[0]?.http ?? "";
   node = region.clients[0]?.http ?? "";
-}, 120_000);
+});
 
 afterAll(async () => {
   await cluster.close();
@@ -36,7 +37,7 @@ async function register(job: object): Promise<void> {
 const running = (list: Json[]) => list.some((it) => it.ClientStatus === "running");
 
 async function runningAllocation(id: string): Promise<string> {
-  const { body } = await watchUntil<Json[]>(`${server}/v1/job/${id}/allocations`, running, 30_000);
+  const { body } = await watchUntil<Json[]>(`${server}/v1/job/${id}/allocations`, running);
   return body.find((it) => it.ClientStatus === "running").ID;
 }
 
@@ -70,7 +71,7 @@ describe("checks", () => {
     const file = join(dir, "web-is-up");
     await register(webJob("web", file, {}));
     const alloc = await runningAllocation("web");
-    const failing = await eventually("the check has failed", 20_000, async () => {
+    const failing = await eventually("the check has failed", async () => {
       const { body } = await call("GET", `${server}/v1/client/allocation/${alloc}/checks`);
       expect(Object.values(body)).toMatchObject([{ Status: "failure", StatusCode: 503, Output: "status 503" }]);
       return body;
@@ -89,21 +90,21 @@ describe("checks", () => {
       TaskGroups: { group: { HealthyAllocs: 0 } },
     });
     writeFileSync(file, "");
-    await watchUntil(`${server}/v1/job/web/deployment`, (it: Json) => it.Status === "successful", 30_000);
+    await watchUntil(`${server}/v1/job/web/deployment`, (it: Json) => it.Status === "successful");
     const { body } = await call("GET", `${server}/v1/allocation/${alloc}/checks`);
     expect(body[id]).toMatchObject({ Status: "success", StatusCode: 200, Output: "nomad: http ok" });
-  }, 90_000);
+  });
 
   test("those that never pass, fail the rollout; with on_update ignore they keep nothing waiting", async () => {
     const update = { HealthyDeadline: 2e9, ProgressDeadline: 6e9 };
     const never = join(dir, "never");
     await register(webJob("bad", never, {}, { update }));
     await register(webJob("lenient", never, { OnUpdate: "ignore" }));
-    await watchUntil(`${server}/v1/job/lenient/deployment`, (it: Json) => it?.Status === "successful", 30_000);
-    await watchUntil(`${server}/v1/job/bad/deployment`, (it: Json) => it?.Status === "failed", 30_000);
+    await watchUntil(`${server}/v1/job/lenient/deployment`, (it: Json) => it?.Status === "successful");
+    await watchUntil(`${server}/v1/job/bad/deployment`, (it: Json) => it?.Status === "failed");
     const { body } = await call("GET", `${server}/v1/client/allocation/${await runningAllocation("lenient")}/checks`);
     expect(Object.values(body)).toMatchObject([{ Mode: "readiness", Status: "failure" }]);
-  }, 90_000);
+  });
 
   test("failing too often, restart the task, and its events say why", async () => {
     const check = { CheckRestart: { Limit: 2, Grace: 1e9 } };
@@ -111,10 +112,10 @@ describe("checks", () => {
     await register(webJob("flappy", join(dir, "no"), check, { restart }));
     const alloc = await runningAllocation("flappy");
     const restarted = (it: Json) => it.TaskStates.task.Restarts > 0;
-    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, restarted, 30_000);
+    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, restarted);
     const texts = body.TaskStates.task.Events.map((it: Json) => it.DisplayMessage);
     expect(texts).toContain('healthcheck: check "up" unhealthy');
-  }, 60_000);
+  });
 });
 
 interface Session {
@@ -157,7 +158,7 @@ describe("commands in a task", () => {
     job.TaskGroups[0].Tasks[0].Actions = ACTIONS;
     await register(job);
     alloc = await runningAllocation("acting%2Fnow");
-  }, 60_000);
+  });
 
   const act = (params: Record<string, string>) => open("/v1/job/acting%2Fnow/action", params);
 
@@ -198,13 +199,13 @@ describe("commands in a task", () => {
     const command = JSON.stringify(["/bin/sh", "-c", script]);
     const session = await open(`/v1/client/allocation/${alloc}/exec`, { task: "task", command, tty: "true" });
     const shows = (part: string) =>
-      eventually(`the terminal shows ${part}`, 20_000, async () => expect(session.text()).toContain(part));
+      eventually(`the terminal shows ${part}`, async () => expect(session.text()).toContain(part));
     await shows("ready\r\n");
     session.type("stty size\n");
     // What was typed is shown, then what it gave.
     await shows("stty size\r\n24 80\r\n");
     session.send({ tty_size: { height: 40, width: 132 } });
-    await eventually("the terminal has its new size", 20_000, async () => {
+    await eventually("the terminal has its new size", async () => {
       session.type("stty size\n");
       expect(session.text()).toContain("40 132\r\n");
     });
@@ -212,7 +213,7 @@ describe("commands in a task", () => {
     await shows("caught\r\n");
     session.type("exit 9\n");
     expect(await session.closed).toMatchObject({ code: 1000, exitCode: 9 });
-  }, 60_000);
+  });
 
   // The official CLI asks the node itself first.
   test("asked at the node agent's own address, are served alike", async () => {
@@ -247,7 +248,7 @@ describe("how tasks are ended", () => {
     const begin = performance.now();
     expect((await call("DELETE", `${server}/v1/job/${id}?${query}`)).status).toBe(200);
     const dead = (it: Json) => it.TaskStates.task.State === "dead";
-    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, dead, 30_000);
+    const { body } = await watchUntil(`${server}/v1/allocation/${alloc}`, dead);
     const events = body.TaskStates.task.Events.map((it: Json) => it.DisplayMessage);
     return { events, ms: performance.now() - begin };
   }
@@ -272,13 +273,13 @@ describe("how tasks are ended", () => {
       ]),
     );
     expect(readFileSync(file, "utf8")).toMatch(/^\d+-USR1\n$/);
-  }, 60_000);
+  });
 
   test("a task that heeds its signal, ends at once with its own status", async () => {
     await register(withTask("heeding", { KillTimeout: 30e9 }, recording("/dev/null", "exit 3")));
     const { events } = await stopped("heeding", "");
     expect(events).toContain("Exit Code: 3");
-  }, 60_000);
+  });
 
   test("shutdown_delay of a task and of its group, are waited for before the signal", async () => {
     const delays = withTask("delayed", { ShutdownDelay: 1e9 }, recording("/dev/null", "exit 0"), {
@@ -288,7 +289,7 @@ describe("how tasks are ended", () => {
     const { events, ms } = await stopped("delayed", "");
     expect(ms).toBeGreaterThan(2000);
     expect(events).toContain("Waiting for shutdown_delay of 1s before killing the task.");
-  }, 60_000);
+  });
 
   test("no_shutdown_delay on a stop, ends the task at once", async () => {
     const delays = withTask("hurried", { ShutdownDelay: 60e9 }, recording("/dev/null", "exit 0"), {
@@ -297,7 +298,7 @@ describe("how tasks are ended", () => {
     await register(delays);
     const { events } = await stopped("hurried", "no_shutdown_delay=true");
     expect(events.join()).not.toContain("shutdown_delay");
-  }, 60_000);
+  });
 
   test("no_shutdown_delay on a purge, too; on the stop of an allocation, too", async () => {
     for (const [id, method, path] of [
@@ -309,9 +310,9 @@ describe("how tasks are ended", () => {
       await register(withTask(id, delay, recording(file, "exit 0"), delay));
       const alloc = await runningAllocation(id);
       expect((await call(method, `${server}/v1/${path(alloc)}`)).status).toBe(200);
-      await eventually(`${id} has its signal`, 20_000, async () => expect(existsSync(file)).toBe(true));
+      await eventually(`${id} has its signal`, async () => expect(existsSync(file)).toBe(true));
       // What has come in its place would wait for its delay.
       await call("DELETE", `${server}/v1/job/${id}?purge=true&no_shutdown_delay=true`);
     }
-  }, 90_000);
+  });
 });

@@ -5,6 +5,6 @@ test("the bundled agent starts on a terminal, and logs text instead of JSON", as
   const onTerminal = { NODE_OPTIONS: "--import=data:text/javascript,process.stdout.isTTY=true", NO_COLOR: "1" };
   const agent = await startSteppe(["agent", "-dev", "-http-port", "0", "-rpc-port", "0"], onTerminal);
   onTestFinished(() => agent.stop());
-  const { msg } = await agent.line((line) => line.msg.includes("agent started"), 60_000);
+  const { msg } = await agent.line((line) => line.msg.includes("agent started"));
   expect(msg).toMatch(/^\[[\d:.]+\] INFO: agent started$/);
 });

@@ -3,11 +3,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { type LoopbackServer, serve } from "../integrations/loopback.ts";
+import { call, type Json } from "../support/api.ts";
 import type { Process } from "../support/process.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
-import { type LoopbackServer, serve } from "../integrations/loopback.ts";
 import { type JobParts, jobFile, templateBlock } from "./job-file.ts";
 import { nomadAgent } from "./systems.ts";
 
@@ -82,7 +83,7 @@ const seen = new Set<string>();
 let rewrite = (text: string): string => text;
 
 async function bootstrap(http: string): Promise<Side> {
-  const token: string = await eventually("the server has keys", 60_000, async () => {
+  const token: string = await eventually("the server has keys", async () => {
     expect((await call("GET", `${http}/.well-known/jwks.json`)).body.keys).toHaveLength(1);
     return (await call("PUT", `${http}/v1/acl/bootstrap`)).body.SecretID;
   });
@@ -156,7 +157,7 @@ test("without -apply it says what each job lacks, and writes nothing", async () 
 
 test("with -apply a job runs here, with its variable and its source", async () => {
   expect(await runImport("-apply")).toMatchObject({ code: 0, output: expect.stringContaining("19 written") });
-  await eventually("the task has its file", 30_000, async () => {
+  await eventually("the task has its file", async () => {
     const [{ ID }] = await target.api("GET", "job/web/allocations?namespace=prod");
     expect(await target.api("GET", `client/fs/cat/${ID}?path=main/local/key`)).toBe("hunter2");
   });
@@ -165,7 +166,7 @@ test("with -apply a job runs here, with its variable and its source", async () =
 });
 
 test.each(Object.keys(EXTENDED))("the job %s runs without what Nomad added to it", async (id) => {
-  await eventually("its task runs", 30_000, async () => {
+  await eventually("its task runs", async () => {
     expect(await target.api("GET", `job/${id}/allocations`)).toMatchObject([{ ClientStatus: "running" }]);
   });
 });

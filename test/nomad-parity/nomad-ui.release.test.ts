@@ -1,13 +1,13 @@
 // Nomad's own web UI on a Steppe agent without access control. A real Nomad only serves its files. The tests share one
 // tab and one job, in order.
-/** @module-tag slow */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { findChromium } from "../support/chromium.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 import { jobFile, QUICK_UPDATE } from "./job-file.ts";
@@ -49,7 +49,7 @@ async function submit(word: string): Promise<void> {
 
 /** Waits until the newest version has been deployed, and returns the IDs of its allocations. */
 function deployed(JobVersion: number): Promise<string[]> {
-  return eventually("the job is deployed", STEP_MS, async () => {
+  return eventually("the job is deployed", async () => {
     expect(await read("job/app/deployment")).toMatchObject({ JobVersion, Status: "successful" });
     return (await read("job/app/allocations")).flatMap((it: Json) => (it.DesiredStatus === "run" ? it.ID : []));
   });
@@ -63,7 +63,7 @@ beforeAll(async () => {
   [agent, browser] = await Promise.all([
     startAgent("-dev"),
     chromium.launch({ executablePath: findChromium() ?? "chromium" }),
-    eventually("Nomad serves its UI", STEP_MS, () => fetch(`http://127.0.0.1:${http}/ui/`)),
+    eventually("Nomad serves its UI", () => fetch(`http://127.0.0.1:${http}/ui/`)),
   ]);
   // A page that does not come from the network counts as public, and would be refused its websocket to loopback.
   const context = await browser.newContext({ permissions: ["local-network-access"] });
@@ -94,7 +94,7 @@ test("a job is run, edited and scaled", async () => {
   await submit("second");
   await deployed(1);
   // The UI drops a click while it redraws the row. The group's maximum makes further clicks harmless.
-  await eventually("the group is scaled", STEP_MS, async () => {
+  await eventually("the group is scaled", async () => {
     await page.getByRole("button", { name: "increment" }).dispatchEvent("click");
     expect((await read("job/app")).TaskGroups[0].Count).toBe(2);
   });
@@ -115,13 +115,13 @@ test("a task's logs, files and shell are shown", async () => {
     }),
   );
   // The terminal is a canvas, which does not tell when it takes input.
-  await eventually("the shell prompts", STEP_MS, async () => {
+  await eventually("the shell prompts", async () => {
     await page.locator(".xterm").click();
     await page.keyboard.press("Enter");
     expect(output).not.toBe("");
   });
   await page.keyboard.type("echo =$((6*7))=\n");
-  await eventually("the shell answers", STEP_MS, async () => expect(output).toContain("=42="));
+  await eventually("the shell answers", async () => expect(output).toContain("=42="));
 });
 
 test("a job is stopped and started", async () => {
@@ -156,7 +156,7 @@ test("a node is drained", async () => {
   await open(`clients/${(await read("nodes"))[0].ID}`);
   await page.getByText("Drain", { exact: true }).click();
   await page.locator(".popover-actions button").first().click();
-  await eventually("the node drains", STEP_MS, async () => {
+  await eventually("the node drains", async () => {
     expect(await read("nodes")).toMatchObject([{ SchedulingEligibility: "ineligible", LastDrain: {} }]);
   });
 });

@@ -2,8 +2,9 @@
 import { execFile } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { promisify } from "node:util";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
 import { jobFile, QUICK_UPDATE, templateBlock } from "./job-file.ts";
 import { ENVIRONMENT, NOMAD, needNomad } from "./systems.ts";
@@ -61,7 +62,7 @@ beforeAll(async () => {
   // Two versions, so that lists have an order.
   for (const JobHCL of [WEB.replace("sleep 600", "sleep 601"), WEB]) {
     await api("PUT", "jobs", { Job: await api("PUT", "jobs/parse", { JobHCL }) });
-    await eventually("the job is deployed", 60_000, async () => {
+    await eventually("the job is deployed", async () => {
       expect((await api("GET", "job/web")).Stable).toBe(true);
       expect((await api("GET", "evaluations")).filter((it: Json) => it.Status === "pending")).toEqual([]);
     });
@@ -69,7 +70,7 @@ beforeAll(async () => {
   const RequestedCapabilities = [{ AccessMode: "single-node-writer", AttachmentMode: "file-system" }];
   const Volume = { Name: "data", PluginID: "mkdir", RequestedCapabilities };
   const VOLUME = (await api("PUT", "volume/host/create", { Volume })).Volume.ID;
-  await eventually("the volume is ready", 60_000, async () => {
+  await eventually("the volume is ready", async () => {
     expect((await api("GET", `volume/host/${VOLUME}`)).State).toBe("ready");
   });
   const allocations: Json[] = await api("GET", "job/web/allocations");

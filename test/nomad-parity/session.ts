@@ -1,6 +1,6 @@
 // What a scenario can do on one system, and the record of what it observed there.
 import { execFile } from "node:child_process";
-import { until } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { type Answer, call, type Json, watchUntil } from "../support/api.ts";
 import { normalize } from "./compare.ts";
 import { type JobParts, jobFile, NO_RETRY, STDOUT } from "./job-file.ts";
@@ -91,7 +91,7 @@ export class Session {
 
   /** Waits by blocking queries, and returns the body for which `done` holds. */
   async until(path: string, done: (body: Json) => boolean): Promise<Json> {
-    return (await watchUntil(this.url(path), done, STEP_MS)).body;
+    return (await watchUntil(this.url(path), done)).body;
   }
 
   /** Waits until the scenario's allocations have exactly these statuses, and returns them, oldest first. */
@@ -120,13 +120,9 @@ export class Session {
 
   /** Reads a file of an allocation once it contains `marker`: output may arrive after the task has ended. */
   async file(allocationId: string, path: string, marker = "\n"): Promise<string> {
-    return await until(
-      `${path} contains ${JSON.stringify(marker)}`,
-      async () => {
-        const text: string = await this.api("GET", `/v1/client/fs/cat/${allocationId}?path=${path}`);
-        return text.includes(marker) && text;
-      },
-      { timeoutMs: STEP_MS, pauseMs: 100 },
-    );
+    return await until(`${path} contains ${JSON.stringify(marker)}`, async () => {
+      const text: string = await this.api("GET", `/v1/client/fs/cat/${allocationId}?path=${path}`);
+      return text.includes(marker) && text;
+    });
   }
 }

@@ -15,9 +15,10 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { endProcesses, FOLDER_VARIABLE, steppeCommand } from "@steppe/cluster/internal";
 import { freePort } from "@steppe/log/internal";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
-import { Process } from "../support/process.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { type RealProgram, startConsul, startVault, trustRegion, vaultBlock } from "../integrations/real-programs.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { Process } from "../support/process.ts";
 
 /** The program, by default from PATH. */
 export const NOMAD: string = process.env.STEPPE_NOMAD || "nomad";
@@ -57,7 +58,6 @@ const clientBlocks = (folder: string): string => `
   host_volume "shared" { path = "${folder}/shared" }
   template { vault_retry { attempts = 2 } }`;
 const TELEMETRY = block("telemetry", { publish_allocation_metrics: true, publish_node_metrics: true });
-const START_MS = 90_000;
 
 export type RegionName = "east" | "west";
 
@@ -169,26 +169,26 @@ async function start(launcher: Launcher): Promise<System> {
     const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
     const agent = launcher.agent(folder, region, `${region}-${name}`, `${block("ports", ports)}${neighbours}${role}`);
     agents.push(agent);
-    await agent.line(({ msg }) => msg.includes("agent started"), START_MS);
+    await agent.line(({ msg }) => msg.includes("agent started"));
     return ports;
   };
   const addRegion = async (region: RegionName, clients: number) => {
     const ports = await add(region, "server-1", launcher.server);
     const http = `http://127.0.0.1:${ports.http}`;
     // A node agent of Nomad that finds no leader waits many seconds before it tries again.
-    await watchUntil(`${http}/v1/nodes`, () => true, START_MS);
+    await watchUntil(`${http}/v1/nodes`, () => true);
     const client = nodeAgentBlocks(ports.rpc, clientBlocks(folder));
     const [first] = await Promise.all(
       Array.from({ length: clients }, (_, n) => add(region, `client-${n + 1}`, client)),
     );
     const isReady = (node: Json) => node.Status === "ready" && node.Drivers.raw_exec?.Healthy;
-    await watchUntil<Json[]>(`${http}/v1/nodes`, (nodes) => nodes.filter(isReady).length === clients, START_MS);
+    await watchUntil<Json[]>(`${http}/v1/nodes`, (nodes) => nodes.filter(isReady).length === clients);
     return { http, nodeHttp: `http://127.0.0.1:${first?.http}`, joinAt: `127.0.0.1:${ports[launcher.joinAt]}` };
   };
   const starting = [addRegion("east", 2), addRegion("west", 1)] as const;
   try {
     const [east, west] = await Promise.all(starting);
-    await eventually("the regions reach each other", START_MS, async () => {
+    await eventually("the regions reach each other", async () => {
       await call("PUT", `${west.http}/v1/agent/join?address=${east.joinAt}`);
       for (const url of [`${east.http}/v1/nodes?region=west`, `${west.http}/v1/nodes?region=east`]) {
         const { status, text } = await call("GET", url);

@@ -9,9 +9,6 @@ const parse = createParseJob(
   { id: () => "7d2b5c1e-0000-4000-8000-000000000000", bytes: (length) => new Uint8Array(length) },
 );
 
-/** Far more than each takes, and far less than any of them once took. */
-const TIMEOUT_MS = 5_000;
-
 const meta = (expression: string) => `job "j" { meta { v = ${expression} } }`;
 const tenfold = (name: string) => `[${Array(10).fill(name).join(", ")}]`;
 const nested = Array.from({ length: 8 }, (_, i) => `l${i + 1} = ${tenfold(`local.l${i}`)}`).join("\n");
@@ -19,7 +16,7 @@ const locals = (more: string) => `locals {\n${more}\n}\n`;
 const billion = locals(`l0 = ${tenfold('"x"')}\n${nested}`);
 const numbers = locals("n = range(90000)");
 
-describe("much asked for in few words", { timeout: TIMEOUT_MS }, () => {
+describe("much asked for in few words", () => {
   test.each([
     ["a list of lists as JSON", billion + meta("jsonencode(local.l8)")],
     ["as YAML", billion + meta("yamlencode(local.l8)")],
@@ -57,7 +54,7 @@ describe("much asked for in few words", { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-describe("many of a kind", { timeout: TIMEOUT_MS }, () => {
+describe("many of a kind", () => {
   const many = (count: number, of: (i: number) => string) => Array.from({ length: count }, (_, i) => of(i)).join("\n");
 
   test("ten thousand locals, each made of the next", () => {

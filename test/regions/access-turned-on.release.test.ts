@@ -1,14 +1,12 @@
 // The steps of docs/operating/access-control.md, "Enabling access control without an outage", in two busy regions.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
-test("no request is refused until the anonymous policy goes, and each region keeps the namespaces that it had", {
-  tags: ["slow"],
-  timeout: 180_000,
-}, async () => {
+test("no request is refused until the anonymous policy goes, and each region keeps the namespaces that it had", async () => {
   const enabled = new Map<string, boolean>();
   const config = ({ id }: { id: string }) =>
     enabled.has(id)
@@ -21,7 +19,7 @@ test("no request is refused until the anonymous policy goes, and each region kee
   const describe = (servers: typeof us, Name: string, Description: string) =>
     manage(servers, "PUT", `/v1/namespace/${Name}`, { Name, Description });
   const euHas = (expected: string[]) =>
-    eventually("eu has its namespaces", 10_000, async () => {
+    eventually("eu has its namespaces", async () => {
       const { body } = await manage(eu, "GET", "/v1/namespaces?prefix=in-");
       expect(body.map((it: { Name: string; Description: string }) => `${it.Name}: ${it.Description}`)).toEqual(
         expected,
@@ -58,5 +56,5 @@ test("no request is refused until the anonymous policy goes, and each region kee
   await manage(eu, "DELETE", "/v1/namespace/in-eu");
   await euHas(["in-both: shared", "in-us: of us"]);
   await manage(eu, "DELETE", "/v1/acl/policy/anonymous");
-  await eventually("a token is needed", 30_000, async () => expect(await statuses()).toEqual([403, 403, 403, 403]));
+  await eventually("a token is needed", async () => expect(await statuses()).toEqual([403, 403, 403, 403]));
 });

@@ -2,8 +2,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 
 /** Of the first management token, which servers show to those of the other region. */
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
@@ -21,12 +22,12 @@ beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0, config });
   [us, eu] = ["us", "eu"].map((name) => cluster.region(name)) as [Region, Region];
   await call("PUT", `${http(us)}/v1/acl/bootstrap`, { BootstrapSecret: SECRET });
-  await eventually("eu knows the management token", 10_000, async () => {
+  await eventually("eu knows the management token", async () => {
     expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(SECRET))).toMatchObject({ status: 200 });
   });
-}, 60_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 const manage = (region: Region, method: string, path: string, body?: object) =>
   call(method, `${http(region)}${path}`, body, as(SECRET));
@@ -34,7 +35,7 @@ const manage = (region: Region, method: string, path: string, body?: object) =>
 test("a local token reads nothing of another region, not from its copy either", async () => {
   const local = (await manage(eu, "PUT", "/v1/acl/token", { Type: "management" })).body.SecretID;
   const path = "/v1/nodes?region=us&max_stale=5s";
-  await eventually("eu has a copy of us", 20_000, async () => {
+  await eventually("eu has a copy of us", async () => {
     expect((await manage(eu, "GET", path)).headers["steppe-copied-regions"]).toBe("us");
   });
   expect(await call("GET", `${http(eu)}${path}`, undefined, as(local))).toMatchObject({ status: 403 });
@@ -42,7 +43,7 @@ test("a local token reads nothing of another region, not from its copy either", 
 
 test.each(["/v1/namespace/web", "/v1/node/pool/web"])("%s is written and deleted for all regions", async (path) => {
   const everywhere = (expected: object) =>
-    eventually("both regions agree", 30_000, async () => {
+    eventually("both regions agree", async () => {
       for (const region of [us, eu]) expect(await manage(region, "GET", path)).toMatchObject(expected);
     });
   await manage(eu, "PUT", path, { Name: "web", Description: "first" });
@@ -71,13 +72,13 @@ test("a global token holds everywhere until it is deleted; cut off, a region goe
   const made = await call("PUT", `${http(us)}/v1/acl/token`, token, as(SECRET));
   const { SecretID: secret, AccessorID: accessor } = made.body;
 
-  await eventually("eu takes the token", 30_000, async () => {
+  await eventually("eu takes the token", async () => {
     expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 200 });
   });
   expect(await call("GET", `${http(us)}/v1/nodes?region=eu`, undefined, as(secret))).toMatchObject({ status: 200 });
   expect(await call("GET", `${http(us)}/v1/jobs?region=eu`, undefined, as(secret))).toMatchObject({ status: 403 });
 
-  await eventually("eu has a copy of us", 10_000, async () => {
+  await eventually("eu has a copy of us", async () => {
     const young = await call("GET", `${http(eu)}/v1/nodes?region=us&max_stale=5s`, undefined, as(secret));
     expect(young.headers["steppe-copied-regions"]).toBe("us");
   });
@@ -94,12 +95,12 @@ test("a global token holds everywhere until it is deleted; cut off, a region goe
   expect(refused.status).toBeGreaterThanOrEqual(500);
   cluster.heal();
 
-  await eventually("eu writes to us and copies from it again", 20_000, async () => {
+  await eventually("eu writes to us and copies from it again", async () => {
     await manage(eu, "PUT", "/v1/acl/policy/healed", { Name: "healed" });
     expect(await manage(eu, "GET", "/v1/acl/policy/healed")).toMatchObject({ status: 200 });
   });
   expect(await manage(eu, "DELETE", `/v1/acl/token/${accessor}`)).toMatchObject({ status: 200 });
-  await eventually("eu refuses the deleted token", 30_000, async () => {
+  await eventually("eu refuses the deleted token", async () => {
     expect(await call("GET", `${http(eu)}/v1/nodes`, undefined, as(secret))).toMatchObject({ status: 403 });
   });
-}, 90_000);
+});

@@ -4,14 +4,14 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startSteppe } from "../support/steppe.ts";
 
 const REGIONS = ["us", "eu", "ap"];
-const SLOW = { tags: ["slow"], timeout: 300_000 };
-const LONG = { timeout: 90_000 };
+const SLOW = { tags: ["slow"] };
 
 function ask(cluster: Cluster, region: string, path: string, body?: object, token = cluster.token ?? "") {
   const url = `${cluster.region(region).http}/v1/${path}`;
@@ -32,7 +32,9 @@ async function startPeerInEu(cluster: Cluster): Promise<void> {
   const headers = { "X-Nomad-Token": cluster.token ?? "" };
   for (const { http } of cluster.region("us").servers) {
     const copied = () => call("GET", `${http}/v1/service/peer?region=eu&max_stale=1m`, undefined, { headers });
-    await expect.poll(copied).toMatchObject({ body: [{}], headers: { "steppe-copied-regions": "eu" } });
+    await eventually(async () =>
+      expect(await copied()).toMatchObject({ body: [{}], headers: { "steppe-copied-regions": "eu" } }),
+    );
   }
 }
 
@@ -55,7 +57,7 @@ test("a template and the CLI keep a lost region's instances (2 regions, access c
   await using cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, natsNodes: 0, acl: true });
   await startPeerInEu(cluster);
   const reader = await startReader(cluster);
-  await expect.poll(reader).toBe("eu:a running, 0 restarts");
+  await eventually(async () => expect(await reader()).toBe("eu:a running, 0 restarts"));
 
   await cluster.crash("eu");
   const env = { NOMAD_ADDR: cluster.region("us").http, NOMAD_TOKEN: cluster.token };
@@ -67,7 +69,7 @@ test("a template and the CLI keep a lost region's instances (2 regions, access c
 
   // This change is the only one that restarts the task.
   await register(cluster, "us", peer("b"));
-  await expect.poll(reader).toBe("eu:a us:b running, 1 restarts");
+  await eventually(async () => expect(await reader()).toBe("eu:a us:b running, 1 restarts"));
 });
 
 test(
@@ -78,17 +80,17 @@ test(
     await startPeerInEu(cluster);
     await cluster.crash("eu");
     const reader = await startReader(cluster);
-    await expect.poll(reader).toBe("eu:a running, 0 restarts");
+    await eventually(async () => expect(await reader()).toBe("eu:a running, 0 restarts"));
 
     for (const process of ["server-1", "server-2", "client-1"]) await cluster.restart(`us/${process}`);
     expect((await ask(cluster, "us", "service/peer?all")).headers["steppe-missing-regions"]).toBe("eu");
     await register(cluster, "us", peer("b"));
-    await expect.poll(reader).toBe("eu:a us:b running, 1 restarts");
+    await eventually(async () => expect(await reader()).toBe("eu:a us:b running, 1 restarts"));
 
     const url = `${cluster.region("us").http}/v1/operator/region/eu`;
     const remove = () => call("DELETE", url, undefined, { headers: { "X-Nomad-Token": cluster.token ?? "" } });
-    await expect.poll(remove).toMatchObject({ status: 200 });
-    await expect.poll(reader).toBe("us:b running, 2 restarts");
+    await eventually(async () => expect(await remove()).toMatchObject({ status: 200 }));
+    await eventually(async () => expect(await reader()).toBe("us:b running, 2 restarts"));
   },
 );
 
@@ -114,7 +116,8 @@ async function etcd(cluster: Cluster, region: string, method: string, body: obje
 }
 
 async function untilWritable(cluster: Cluster, regions: readonly string[], key: string): Promise<void> {
-  for (const region of regions) await expect.poll(() => put(cluster, region, `${key}/${region}`), LONG).toBe(true);
+  for (const region of regions)
+    await eventually(async () => expect(await put(cluster, region, `${key}/${region}`)).toBe(true));
 }
 
 async function startEtcd(cluster: Cluster): Promise<void> {
@@ -156,7 +159,7 @@ test("the etcd example: crash eu and its return restart no other member", SLOW, 
   const formedMs = Date.now();
 
   await cluster.crash("eu");
-  await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
+  await eventually(async () => expect(await lastKnownRegions(cluster, "us")).toBe("eu"));
   await untilWritable(cluster, ["us", "ap"], "during");
   await keepWriting(cluster);
 
@@ -176,14 +179,14 @@ test("the etcd example: under partition eu, only eu's member rejects writes, and
   expect(await etcd(cluster, "eu", "put", { key: btoa("minority") })).toMatchObject({
     error: expect.stringMatching(/^etcdserver: request timed out/),
   });
-  await expect.poll(() => lastKnownRegions(cluster, "us")).toBe("eu");
-  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBe("ap, us");
+  await eventually(async () => expect(await lastKnownRegions(cluster, "us")).toBe("eu"));
+  await eventually(async () => expect(await lastKnownRegions(cluster, "eu")).toBe("ap, us"));
   await untilWritable(cluster, ["us", "ap"], "during");
   await keepWriting(cluster);
 
   await cluster.heal();
   await untilWritable(cluster, REGIONS, "after");
-  await expect.poll(() => lastKnownRegions(cluster, "eu")).toBeUndefined();
+  await eventually(async () => expect(await lastKnownRegions(cluster, "eu")).toBeUndefined());
   await keepWriting(cluster);
   await expectKeysInEu(cluster, "before/eu", "during/us", "during/ap");
   await expectNoStartSince(cluster, REGIONS, formedMs);

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 const [NODE = "", ...STEPPE] = await steppeCommand();
@@ -65,7 +66,7 @@ const contentOf = (region: string) =>
   );
 
 const replicated = (from: string, to: string) =>
-  eventually(`${to} has what ${from} has`, LIMIT_MS, async () => {
+  eventually(`${to} has what ${from} has`, async () => {
     const { Revision } = await manage(from, "GET", "acl/replication");
     expect(Revision).toBeGreaterThan(0);
     expect(await manage(to, "GET", "acl/replication")).toMatchObject({ Status: "replicating", Revision });
@@ -74,7 +75,7 @@ const replicated = (from: string, to: string) =>
 
 /** Until the leader has seen the other history and declined it, for the given time in this file. */
 const paused = (region: string, times: number) =>
-  eventually(`${region} pauses`, LIMIT_MS, async () => {
+  eventually(`${region} pauses`, async () => {
     const log = await readFile(cluster.part(`${region}/server-1`).logFile, "utf8");
     expect(log.split("ACL replication is paused").length).toBeGreaterThan(times);
   });
@@ -102,9 +103,9 @@ beforeAll(async () => {
   await steppe("us", "operator snapshot save", snapshot("first"));
   await cp(join(dataDir("us"), "server/keyring"), join(cluster.folder, "keyring"), { recursive: true });
   await replicated("us", "eu");
-}, 4 * LIMIT_MS);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 test("a region that is rebuilt empty admits no stranger, and deletes nothing elsewhere", async () => {
   const before = await contentOf("eu");
@@ -135,7 +136,7 @@ test("the rebuilt region gets everything back from the promoted one, and then it
   await follow("us", "eu");
   await replicated("eu", "us");
   await steppe("us", "operator snapshot restore", snapshot("first"));
-  await eventually("us has its own state back", LIMIT_MS, async () => {
+  await eventually("us has its own state back", async () => {
     expect((await manage("us", "GET", "operator/scheduler/configuration")).SchedulerConfig.SchedulerAlgorithm).toBe(
       "spread",
     );

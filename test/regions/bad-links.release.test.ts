@@ -1,7 +1,8 @@
 // Links that work badly: slow, losing packets, silent one way. Real processes.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { jobWriter } from "../support/writers.ts";
@@ -12,10 +13,7 @@ async function timed(method: string, url: string, body?: object) {
   return { status, text, tookMs: performance.now() - start };
 }
 
-test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", {
-  tags: ["slow"],
-  timeout: 120_000,
-}, async () => {
+test("link between regions slow, losing packets, then silent one way: requests arrive or are refused, regions work on (2 regions)", async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -23,7 +21,7 @@ test("link between regions slow, losing packets, then silent one way: requests a
     config: () => NO_READ_REPLICAS,
   });
   const [usHttp = "", euHttp = ""] = cluster.regions.map(({ http }) => http);
-  await eventually("eu knows us", 20_000, async () => {
+  await eventually("eu knows us", async () => {
     const { status, text } = await call("GET", `${euHttp}/v1/jobs?region=us`);
     if (status !== 200) throw new Error(text);
   });
@@ -45,17 +43,14 @@ test("link between regions slow, losing packets, then silent one way: requests a
   expect([inUs.failedAttempts.length, inEu.failedAttempts.length]).toEqual([0, 0]);
 
   cluster.heal();
-  await eventually("eu reaches us again", 20_000, async () => {
+  await eventually("eu reaches us again", async () => {
     const { status, text } = await call("GET", `${euHttp}/v1/jobs?region=us&prefix=far`);
     if (status !== 200) throw new Error(text);
     expect(JSON.parse(text)).toHaveLength(30);
   });
 });
 
-test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", {
-  tags: ["slow"],
-  timeout: 120_000,
-}, async () => {
+test("server's link to NATS slow and losing packets, it goes on writing, each write once (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0 });
   const [first, second] = cluster.region("us").servers;
   cluster.slow("us/server-1", "us/nats-1", { latencyMs: 20, rate: 500_000, loss: 0.2 });

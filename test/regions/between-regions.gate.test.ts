@@ -1,20 +1,20 @@
 // Nothing between two regions is reordered, held up or left out silently. The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startSteppe } from "../support/steppe.ts";
 
-const WAIT_MS = 40_000;
 const BOTH = { Multiregion: { Regions: [{ Name: "us" }, { Name: "eu" }] } };
 
 let cluster: Cluster;
 
 beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
-}, 90_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 const us = (path: string) => `${cluster.region("us").http}/v1/${path}`;
 const eu = (path: string) => `${cluster.region("eu").http}/v1/${path}`;
@@ -22,7 +22,7 @@ const register = (url: string, id: string, version: string, job: object = {}) =>
   call("PUT", url, { Job: mockTaskJob(id, { job: { Meta: { version }, ...job } }) });
 const missing = async () => (await call("GET", us("jobs?region=*"))).headers["steppe-missing-regions"];
 const expectVersions = (path: string, versions: readonly string[]) =>
-  eventually(`eu has ${path}`, WAIT_MS, async () => {
+  eventually(`eu has ${path}`, async () => {
     const { body } = await call("GET", eu(path));
     expect(body.Versions.map(({ Meta }: Json) => Meta.version).reverse()).toEqual(versions);
   });
@@ -66,9 +66,7 @@ test("after a cut, writes arrive in order, a refused job holds up nothing, and n
   await register(us("jobs"), "other", "1", BOTH);
 
   cluster.heal();
-  await expect
-    .poll(async () => (await call("GET", us("regions"))).body, { interval: 1, timeout: WAIT_MS })
-    .toContain("eu");
+  await eventually(async () => expect((await call("GET", us("regions"))).body).toContain("eu"));
   await register(queued, "queued", "2");
   // eu is listed as soon as it calls, while an attempt to call it that began during the cut may still have to fail.
   let plain = await register(us("jobs?region=eu"), "plain", "2");
@@ -81,18 +79,18 @@ test("after a cut, writes arrive in order, a refused job holds up nothing, and n
   for (const until of [openedBefore, openedDuring]) expect(await until('"Key":"during"')).not.toContain("earlier");
 
   const record = (writes: Json) => writes.find(({ Subject }: Json) => Subject === "refused");
-  await watchUntil(us("queued-writes"), (it) => /shop/.test(record(it)?.StatusDescription), WAIT_MS);
+  await watchUntil(us("queued-writes"), (it) => /shop/.test(record(it)?.StatusDescription));
   await call("PUT", eu("namespace/shop"), { Name: "shop" });
-  await watchUntil(us("queued-writes"), (it) => record(it).Status === "done", WAIT_MS);
+  await watchUntil(us("queued-writes"), (it) => record(it).Status === "done");
   await expectVersions("job/refused/versions?namespace=shop", ["1"]);
-}, 150_000);
+});
 
 test("a stopped region is reported as missing, also after a restart, until it is removed", async () => {
   expect((await call("DELETE", us("operator/region/eu"))).status).toBe(400);
   expect((await call("DELETE", us("operator/region/mars"))).status).toBe(404);
   expect(await steppe("status", "-region", "*", "earlier")).toMatch(/ID +=? *earlier/);
   const copied = async (query: string) => (await call("GET", us(`jobs?${query}`))).headers["steppe-copied-regions"];
-  await expect.poll(() => copied("region=eu&max_stale=1m"), { timeout: WAIT_MS }).toBe("eu");
+  await eventually(async () => expect(await copied("region=eu&max_stale=1m")).toBe("eu"));
   await cluster.stop("eu/server-1");
   expect([await missing(), await copied("region=*&stale")]).toEqual(["eu", "eu"]);
 
@@ -110,4 +108,4 @@ test("a stopped region is reported as missing, also after a restart, until it is
   await cluster.stop("us/server-1");
   await cluster.restart("us/server-1");
   expect((await call("GET", us("operator/regions"))).body).toEqual([{ Name: "us", Reachable: true }]);
-}, 150_000);
+});

@@ -1,11 +1,11 @@
 // Regions that lost or missed writes come into line, and an unproved version stays put. The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startSteppe } from "../support/steppe.ts";
 
-const WAIT = { timeout: 60_000, interval: 200 };
 const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6, HealthyDeadline: 300e9, ProgressDeadline: 600e9 };
 
 let cluster: Cluster;
@@ -23,26 +23,26 @@ async function register(region: string, id: string, version: string, { Canary = 
 
 function expectVersion(region: string, id: string, version: string | 404) {
   const read = () => call("GET", url(region, `job/${id}`)).then(({ status, body }) => body.Meta?.version ?? status);
-  return expect.poll(read, WAIT).toBe(version);
+  return eventually(async () => expect(await read()).toBe(version));
 }
 
 function expectDeployment(region: string, id: string, JobVersion: number, Status: string, text = "") {
   const expected = { JobVersion, Status, StatusDescription: expect.stringContaining(text) };
-  return expect.poll(() => get(region, `job/${id}/deployment`), WAIT).toMatchObject(expected);
+  return eventually(async () => expect(await get(region, `job/${id}/deployment`)).toMatchObject(expected));
 }
 
-describe("two regions", { tags: ["slow"], timeout: 240_000 }, () => {
+describe("two regions", () => {
   beforeAll(async () => {
     cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 1, natsNodes: 0 });
     // Refused until the region has raised its log version.
     for (const name of ["us", "eu"]) {
-      await eventually(`${name} stores registrations`, WAIT.timeout, async () => {
+      await eventually(`${name} stores registrations`, async () => {
         expect((await call("PUT", url(name, `operator/region/${name}/undrain`))).status).toBe(200);
       });
     }
-  }, 120_000);
+  });
 
-  afterAll(async () => cluster?.close(), 30_000);
+  afterAll(async () => cluster?.close());
 
   test("a restored region gets the updates, jobs and purges since its snapshot", async () => {
     expect(await register("us", "misspelt", "1", { names: ["us", "ue"] })).toContain("no region of this name");
@@ -91,7 +91,7 @@ describe("two regions", { tags: ["slow"], timeout: 240_000 }, () => {
   test("a revert warns, and is shown as a difference", async () => {
     const { body } = await call("PUT", url("eu", "job/updated/revert"), { JobID: "updated", JobVersion: 0 });
     expect(body.Warnings).toContain('reverted in region "eu" alone');
-    await expect.poll(async () => JSON.stringify(await get("us", "job/updated/regions")), WAIT).toContain("reverted");
+    await eventually(async () => expect(JSON.stringify(await get("us", "job/updated/regions"))).toContain("reverted"));
   });
 
   test("a region that dies in its turn holds the other until an operator decides", async () => {
@@ -101,7 +101,9 @@ describe("two regions", { tags: ["slow"], timeout: 240_000 }, () => {
     for (const id of ids) await register("us", id, "2", { Canary: 1 });
     await cluster.crash("us");
     await cluster.restart("eu/server-1");
-    await expect.poll(() => call("PUT", url("eu", "operator/region/us/fail")), WAIT).toMatchObject({ status: 200 });
+    await eventually(async () =>
+      expect(await call("PUT", url("eu", "operator/region/us/fail"))).toMatchObject({ status: 200 }),
+    );
 
     await register("eu", "replaced", "3");
     await expectDeployment("eu", "replaced", 2, "successful", 'region "us" could not be reached');
@@ -113,7 +115,9 @@ describe("two regions", { tags: ["slow"], timeout: 240_000 }, () => {
       .ended;
     await expectDeployment("eu", "unblocked", 1, "running");
 
-    await expect.poll(() => call("DELETE", url("eu", "operator/region/us")), WAIT).toMatchObject({ status: 200 });
+    await eventually(async () =>
+      expect(await call("DELETE", url("eu", "operator/region/us"))).toMatchObject({ status: 200 }),
+    );
     await expectDeployment("eu", "removed", 1, "running");
   });
 });

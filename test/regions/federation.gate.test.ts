@@ -1,7 +1,8 @@
 // All regions asked at once, over a real link that is cut and mended.
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { variableWriter } from "../support/writers.ts";
 
@@ -16,12 +17,12 @@ const register = (region: Region, id: string) =>
 beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0 });
   [us, eu] = ["us", "eu"].map((name) => cluster.region(name)) as [Region, Region];
-  await eventually("us knows eu", 15_000, async () => {
+  await eventually("us knows eu", async () => {
     expect((await call("GET", `${http(us)}/v1/regions`)).body).toEqual(["eu", "us"]);
   });
-}, 60_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 test("region=*: rows of both with their region; one that is cut off is named, and a blocking query tells of its return", async () => {
   await register(us, "web");
@@ -43,17 +44,17 @@ test("region=*: rows of both with their region; one that is cut off is named, an
   cluster.heal();
   const again = await back;
   expect([again.body, again.index]).toEqual([both.body, both.index]);
-}, 60_000);
+});
 
 test("a copy answers for a region that is cut off: it is told to be one, with its age, and has the rest soon after the link's return", async () => {
   const stale = `${http(us)}/v1/jobs?region=eu&stale`;
   const young = `${stale}&max_stale=3s`;
-  await eventually("us has a copy of eu", 15_000, async () => {
+  await eventually("us has a copy of eu", async () => {
     expect((await call("GET", young)).headers["steppe-copied-regions"]).toBe("eu");
   });
   await register(eu, "before");
   const seen = (await call("GET", `${http(eu)}/v1/jobs`)).index;
-  await eventually("the copy follows", 30_000, async () => expect((await call("GET", young)).index).toBe(seen));
+  await eventually("the copy follows", async () => expect((await call("GET", young)).index).toBe(seen));
 
   cluster.cut("eu");
   await register(eu, "during");
@@ -70,11 +71,11 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
   expect(all.body.map(({ Region, ID }: Json) => `${ID}@${Region}`)).toEqual(["before@eu", "web@eu", "web@us"]);
 
   cluster.heal();
-  await eventually("the copy has what was written meanwhile", 30_000, async () => {
+  await eventually("the copy has what was written meanwhile", async () => {
     const { body } = await call("GET", `${stale}&max_stale=1h`);
     expect(body.map(({ ID }: Json) => ID)).toEqual(["before", "during", "web"]);
   });
-}, 60_000);
+});
 
 test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", {
   tags: ["slow"],
@@ -89,18 +90,18 @@ test("cut for a minute under writes: the copy never goes back or ahead, tells it
     indexes.push(index);
     return { index, ageMs: Number(headers["x-nomad-lastcontact"]) };
   };
-  await eventually("the copy has writes", 10_000, async () => expect((await copied()).body.length).toBeGreaterThan(5));
+  await eventually("the copy has writes", async () => expect((await copied()).body.length).toBeGreaterThan(5));
   cluster.cut("eu");
   const [cutAt, atCut] = [performance.now(), (await original()).index];
-  await expect.poll(async () => (await look()).ageMs, { timeout: 90_000, interval: 250 }).toBeGreaterThan(60_000);
+  await eventually(async () => expect((await look()).ageMs).toBeGreaterThan(60_000));
   expect(performance.now() - cutAt).toBeGreaterThan(55_000);
   expect(Math.max(...indexes)).toBeLessThanOrEqual(atCut);
 
   const atHeal = (await original()).index;
   cluster.heal();
-  await expect.poll(async () => (await look()).index, { timeout: 30_000 }).toBeGreaterThanOrEqual(atHeal);
+  await eventually(async () => expect((await look()).index).toBeGreaterThanOrEqual(atHeal));
   await writer.stop(30_000);
-  await expect.poll(async () => (await copied()).body, { timeout: 30_000 }).toEqual((await original()).body);
+  await eventually(async () => expect((await copied()).body).toEqual((await original()).body));
   expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
   expect(writer.failedAttempts).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -8,10 +9,7 @@ const NAMES = ["us", "eu", "ap"];
 const JOBS = 1_000;
 const WRITERS = 10;
 
-test("1,000 jobs roll out region by region, and reach a region that was down", {
-  tags: ["slow"],
-  timeout: 400_000,
-}, async () => {
+test("1,000 jobs roll out region by region, and reach a region that was down", async () => {
   await using cluster = await Cluster.start({ regions: NAMES, servers: 1, clients: 0, natsNodes: 0 });
   for (const name of ["us", "eu"]) await simulateNodes(cluster, cluster.region(name), 20);
   await cluster.stop("ap/server-1");
@@ -27,7 +25,7 @@ test("1,000 jobs roll out region by region, and reach a region that was down", {
       const { body } = await cluster.region(name).requestDirect<Json[]>("GET", "/v1/deployments");
       return body.filter(({ Status }) => Status === "successful").length;
     };
-    return expect.poll(count, { timeout: 120_000, interval: 1_000 }).toBe(JOBS);
+    return eventually(async () => expect(await count()).toBe(JOBS));
   };
 
   await Promise.all(Array.from({ length: WRITERS }, (_, first) => registerFrom(first)));

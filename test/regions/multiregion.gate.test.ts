@@ -1,7 +1,8 @@
 // Jobs that name their regions, with three regions of real processes.
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -30,10 +31,10 @@ const latest = (status: string, version: number) => (deployment: Json) =>
   deployment !== null && deployment.Status === status && deployment.JobVersion === version;
 
 const everywhere = (id: string, status: string, version: number) =>
-  Promise.all(NAMES.map((_, n) => watchUntil(`${http(n)}/v1/job/${id}/deployment`, latest(status, version), 60_000)));
+  Promise.all(NAMES.map((_, n) => watchUntil(`${http(n)}/v1/job/${id}/deployment`, latest(status, version))));
 
 async function know(count: number): Promise<void> {
-  await eventually(`each knows ${count} regions`, 30_000, async () => {
+  await eventually(`each knows ${count} regions`, async () => {
     for (const { servers } of regions) {
       const { body } = await call<Json[]>("GET", `${servers[0]?.http}/v1/regions`);
       if (body.length !== count) throw new Error(JSON.stringify(body));
@@ -46,9 +47,9 @@ beforeAll(async () => {
   regions = [];
   regions = NAMES.map((name) => cluster.region(name));
   await know(3);
-}, 120_000);
+});
 
-afterAll(async () => cluster.close(), 60_000);
+afterAll(async () => cluster.close());
 
 describe("a job in three regions", () => {
   test("plan, shows the region's own copy", async () => {
@@ -78,7 +79,7 @@ describe("a job in three regions", () => {
     expect(times.map(({ length }) => length)).toEqual([1, 2, 3]);
     // The next region begins when the one before it is healthy.
     for (const n of [1, 2]) expect(Math.min(...(times[n] ?? [])) / 1e6).toBeGreaterThanOrEqual(ends[n - 1] ?? 0);
-  }, 120_000);
+  });
 
   test("registered again unchanged, answers and makes no version", async () => {
     const { status } = await call("PUT", `${http(1)}/v1/job/web`, job("web", "a"));
@@ -96,24 +97,24 @@ describe("a job in three regions", () => {
       expect(failed?.StatusDescription).toContain("Failed because of an error in peer region");
       expect(failed?.TaskGroups.group.PlacedAllocs).toBe(0);
     }
-  }, 120_000);
+  });
 
   test("a region is down, it alone is held back and gets its part when it is back", async () => {
     await cluster.kill(NAMES[2]);
     const { status, body } = await call("PUT", `${http(0)}/v1/job/late`, job("late", "a"));
     expect(status).toBe(200);
     expect(body.Warnings).toContain('region "asia" did not accept the job yet');
-    for (const n of [0, 1]) await watchUntil(`${http(n)}/v1/job/late/deployment`, latest("successful", 0), 60_000);
+    for (const n of [0, 1]) await watchUntil(`${http(n)}/v1/job/late/deployment`, latest("successful", 0));
     await cluster.restart(NAMES[2]);
     await know(3);
     const begun = (it: Json) => it?.IsMultiregion && ["running", "successful"].includes(it.Status);
-    const { body: own } = await watchUntil(`${http(2)}/v1/job/late/deployment`, begun, 60_000);
+    const { body: own } = await watchUntil(`${http(2)}/v1/job/late/deployment`, begun);
     expect(own.TaskGroups.group).toMatchObject({ DesiredTotal: 3 });
     expect((await call("GET", `${http(2)}/v1/job/late`)).body).toMatchObject({
       Region: "asia",
       Meta: { where: "asia" },
     });
-  }, 180_000);
+  });
 
   test("stopped with global, is dead in every region", async () => {
     expect((await call("DELETE", `${http(1)}/v1/job/web?global=true`)).status).toBe(200);

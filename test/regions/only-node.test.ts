@@ -1,5 +1,6 @@
 // The product end to end with nothing but Node: real servers on their embedded logs, gRPC, node agents and tasks.
-import { Cluster, until } from "@steppe/cluster";
+import { Cluster } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -12,7 +13,7 @@ test("a job sent through us runs in eu; us works while eu is dead, and eu return
     const Job = mockTaskJob("hello", { type: "batch", driver: "raw_exec", config });
     expect(await us.request("PUT", `/v1/jobs?region=${region}`, { Job })).toMatchObject({ status: 200 });
     const isComplete = ([allocation]: Json[]) => allocation?.ClientStatus === "complete";
-    const { body } = await watchUntil(`${us.http}/v1/job/hello/allocations?region=${region}`, isComplete, 60_000);
+    const { body } = await watchUntil(`${us.http}/v1/job/hello/allocations?region=${region}`, isComplete);
     const logs = `/v1/client/fs/logs/${body[0].ID}?task=task&type=stdout&plain=true&region=${region}`;
     return (await us.request("GET", logs)).text;
   };

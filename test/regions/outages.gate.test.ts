@@ -1,5 +1,6 @@
 // What clients see when a server or another region is lost. How long they wait is measured by `npm run chaos:measure`.
-import { Cluster, type Part, type Region, until } from "@steppe/cluster";
+import { Cluster, type Part, type Region } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { evaluationWriter, jobWriter } from "../support/writers.ts";

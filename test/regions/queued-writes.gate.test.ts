@@ -1,7 +1,8 @@
 // Writes for a region that cannot be reached: each takes effect once, whoever died and whatever was lost meanwhile.
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -22,7 +23,7 @@ const tokenFor = async (name: string, policy: string) => {
   return made.body.SecretID as string;
 };
 const until = (id: string, status: string) =>
-  watchUntil(`${http(us)}/v1/queued-write/${id}`, ({ Status }: Json) => Status === status, 30_000, as(SECRET));
+  watchUntil(`${http(us)}/v1/queued-write/${id}`, ({ Status }: Json) => Status === status, as(SECRET));
 const remove = (id: string) => call("DELETE", `${http(us)}/v1/queued-write/${id}`, undefined, as(SECRET));
 
 beforeAll(async () => {
@@ -31,14 +32,14 @@ beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us", "eu"], servers: 1, clients: 0, config });
   [us, eu] = ["us", "eu"].map((name) => cluster.region(name)) as [Region, Region];
   await call("PUT", `${http(us)}/v1/acl/bootstrap`, { BootstrapSecret: SECRET });
-}, 60_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 test("the region is cut off, the server that kept the writes is killed, the link heals: each is done once", async () => {
   const [writer, reader] = [await tokenFor("writer", "write"), await tokenFor("reader", "read")];
   const template = mockTaskJob("template", { type: "batch", job: { ParameterizedJob: { Payload: "optional" } } });
-  await eventually("eu knows the writer", 10_000, async () => {
+  await eventually("eu knows the writer", async () => {
     const registered = await call("PUT", `${http(us)}/v1/jobs?region=eu`, { Job: template }, as(writer));
     expect(registered).toMatchObject({ status: 200 });
   });
@@ -53,7 +54,7 @@ test("the region is cut off, the server that kept the writes is killed, the link
   expect((await launched()).body).toHaveLength(1);
 
   cluster.cut("eu");
-  await eventually("us knows that eu is gone", 20_000, async () => {
+  await eventually("us knows that eu is gone", async () => {
     expect(await dispatch("")).toMatchObject({ status: 500, text: "No path to region" });
   });
   expect(await dispatch("&queue=10m", reader)).toMatchObject({ status: 403 });
@@ -78,4 +79,4 @@ test("the region is cut off, the server that kept the writes is killed, the link
   cluster.heal();
   for (const id of ids.slice(0, 2)) await until(id, "done");
   expect((await launched()).body).toHaveLength(2);
-}, 120_000);
+});

@@ -1,14 +1,13 @@
 // The read-replica process starts only when it is needed.
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 
-const WAIT_MS = 30_000;
-
-const logs = (machine: Machine, text: string) => machine.process.line(({ msg }) => msg === text, WAIT_MS);
+const logs = (machine: Machine, text: string) => machine.process.line(({ msg }) => msg === text);
 const hasProcess = ({ dataDir }: Machine) =>
   execFileSync("ps", ["-axww", "-o", "command"], { encoding: "utf8" })
     .split("\n")
@@ -38,7 +37,7 @@ test("a small region dies before anybody has read its replica: the first stale r
   expect(headers["steppe-copied-regions"]).toBe("eu");
   expect(Number(headers["x-nomad-lastcontact"])).toBeGreaterThan(askedMs - crashedMs);
   expect(hasProcess(us)).toBe(true);
-}, 90_000);
+});
 
 test("a region outgrows its recording: the process takes over without a read, and has all writes", async () => {
   await using machines = new Machines();
@@ -49,8 +48,8 @@ test("a region outgrows its recording: the process takes over without a read, an
   await logs(us, "read replica ready");
   expect(hasProcess(us)).toBe(true);
   const copied = async () => (await call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`)).body;
-  await expect.poll(copied, { timeout: WAIT_MS }).toHaveLength(6);
-}, 90_000);
+  await eventually(async () => expect(await copied()).toHaveLength(6));
+});
 
 test("a server that had to replay its journal records other regions again", { tags: ["slow"] }, async () => {
   await using machines = new Machines();
@@ -72,9 +71,12 @@ test("a region starts again without its data: its replica follows the new log, w
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   const replicaHas = (ID: string) =>
-    expect
-      .poll(() => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=2s`), { timeout: WAIT_MS })
-      .toMatchObject({ headers: { "steppe-copied-regions": "eu" }, body: [{ ID }] });
+    eventually(async () =>
+      expect(await call("GET", `${us.http}/v1/jobs?region=eu&max_stale=2s`)).toMatchObject({
+        headers: { "steppe-copied-regions": "eu" },
+        body: [{ ID }],
+      }),
+    );
   for (let n = 0; n < 200; n++) await call("PUT", `${eu.http}/v1/var/filling`, { Items: { n: String(n) } });
   await replicaHas("web");
   await eu.crash();
@@ -89,9 +91,9 @@ test("a region that is removed: its replica is dropped", async () => {
   const [us, eu] = await startRegions(machines);
   await eu.crash();
   const readReplica = () => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`);
-  await expect.poll(readReplica, { timeout: WAIT_MS }).toMatchObject({ body: [{ ID: "web" }] });
+  await eventually(async () => expect(await readReplica()).toMatchObject({ body: [{ ID: "web" }] }));
   const remove = () => call("DELETE", `${us.http}/v1/operator/region/eu`);
-  await expect.poll(remove, { timeout: WAIT_MS }).toMatchObject({ status: 200 });
+  await eventually(async () => expect(await remove()).toMatchObject({ status: 200 }));
   expect(await logs(us, "read replica dropped")).toMatchObject({ region: "eu" });
   expect(await readReplica()).toMatchObject({ status: 500 });
-}, 90_000);
+});

@@ -2,10 +2,7 @@ import { Cluster } from "steppe/testing";
 import { test } from "vitest";
 import { expectClientsOnTheirSide } from "../support/region-clients.ts";
 
-test("as processes, clients and probes are on their side of a partition", {
-  tags: ["slow"],
-  timeout: 180_000,
-}, async () => {
+test("as processes, clients and probes are on their side of a partition", async () => {
   await using cluster = await Cluster.start({ regions: ["us", "eu"], natsNodes: 0, network: true, acl: true });
   await expectClientsOnTheirSide(cluster);
 });

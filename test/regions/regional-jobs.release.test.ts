@@ -1,11 +1,11 @@
 // No command takes one region's job for the submitted one. The tests of each suite share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { runSteppe } from "../support/steppe.ts";
 
-const WAIT = { timeout: 60_000, interval: 200 };
 const REGIONS = ["us", "eu", "ap"];
 const FAILOVER = { steppe_failover_after: "2s", steppe_failback_after: "1s" };
 const UPDATE = { MaxParallel: 9, MinHealthyTime: 1e8 };
@@ -61,7 +61,7 @@ async function expectOwnValues(id: string, counts: readonly number[], release = 
 async function untilDeployed(id: string, regions = REGIONS): Promise<void> {
   for (const region of regions) {
     const expected = { Status: "successful", JobVersion: (await get(region, `job/${id}`)).Version };
-    await expect.poll(() => get(region, `job/${id}/deployment`), WAIT).toMatchObject(expected);
+    await eventually(async () => expect(await get(region, `job/${id}/deployment`)).toMatchObject(expected));
   }
 }
 
@@ -73,7 +73,9 @@ async function run(Job: { readonly ID: string }, options: object = {}): Promise<
 /** Scaling is rejected until the last deployment has ended. */
 async function scale(region: string, id: string, Count: number): Promise<void> {
   const body = { Count, Target: { Group: "group" } };
-  await expect.poll(() => send("PUT", region, `job/${id}/scale`, body), WAIT).toMatchObject({ status: 200 });
+  await eventually(async () =>
+    expect(await send("PUT", region, `job/${id}/scale`, body)).toMatchObject({ status: 200 }),
+  );
 }
 
 /** Reads the job in one region, and sends it back edited. Resolves with the warnings. */
@@ -90,31 +92,29 @@ async function running(region: string, id: string): Promise<Json[]> {
 
 function untilRunning(id: string, counts: Record<string, number>): Promise<void> {
   const count = async (region: string) => [region, (await running(region, id)).length];
-  return expect
-    .poll(async () => Object.fromEntries(await Promise.all(Object.keys(counts).map(count))), WAIT)
-    .toEqual(counts);
+  return eventually(async () =>
+    expect(Object.fromEntries(await Promise.all(Object.keys(counts).map(count)))).toEqual(counts),
+  );
 }
 
 async function untilLogVersionRaised(regions: readonly string[]): Promise<void> {
   for (const name of regions) {
-    await eventually(`${name} has raised its log version`, WAIT.timeout, () =>
-      put(name, `operator/region/${name}/undrain`),
-    );
+    await eventually(`${name} has raised its log version`, () => put(name, `operator/region/${name}/undrain`));
   }
 }
 
 const purge = (id: string) => send("DELETE", "us", `job/${id}?global=true&purge=true`);
 
-describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
+describe("three regions", () => {
   beforeAll(async () => {
     const config = ({ id }: { readonly id: string }) => ({
       server: { job_default_priority: id.startsWith("us/") ? 60 : 50 },
     });
     cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config });
     await untilLogVersionRaised(REGIONS);
-  }, 120_000);
+  });
 
-  afterAll(() => cluster?.close(), 30_000);
+  afterAll(() => cluster?.close());
 
   test("a start after a global stop keeps each region's values, through any region", async () => {
     await run(shop("web"));
@@ -261,7 +261,7 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     for (const region of REGIONS) expect(await status(region)).toMatchObject({ Desired: 2, Running: 2 });
     for (const count of [3, 4]) {
       await scale("eu", "auto", count);
-      await expect.poll(() => status("eu"), WAIT).toMatchObject({ Desired: count, Running: count });
+      await eventually(async () => expect(await status("eu")).toMatchObject({ Desired: count, Running: count }));
     }
     await untilRunning("auto", { us: 4, eu: 0, ap: 4 });
     await put("eu", "operator/region/eu/undrain");
@@ -289,7 +289,7 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     for (const isWiped of [false, true]) {
       if (isWiped) await cluster.crash("eu").then(() => cluster.wipe("eu"));
       await cluster.restart("eu");
-      await expect.poll(() => get("eu", "job/auto"), WAIT).toMatchObject({ Meta: { release: "2" } });
+      await eventually(async () => expect(await get("eu", "job/auto")).toMatchObject({ Meta: { release: "2" } }));
       await expectOwnValues("auto", [2, 4, 2], "2");
     }
     await purge("auto");
@@ -306,12 +306,12 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
       });
     };
     const untilCanary = (region: string, id: string) =>
-      expect
-        .poll(() => get(region, `job/${id}/deployment`), WAIT)
-        .toMatchObject({
+      eventually(async () =>
+        expect(await get(region, `job/${id}/deployment`)).toMatchObject({
           Status: "running",
           TaskGroups: { group: { HealthyAllocs: 1, AutoPromote: false, Promoted: false } },
-        });
+        }),
+      );
     for (const id of ["turns", "return"]) await run(release(id, "1"));
 
     await put("us", "jobs", { Job: release("turns", "2") });
@@ -335,11 +335,11 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await cluster.stop("us/server-1");
     await cluster.restart("eu/server-1");
     const promoted = { JobVersion: 1, TaskGroups: { group: { Promoted: true } } };
-    await expect.poll(() => get("eu", "job/return/deployment"), WAIT).toMatchObject(promoted);
+    await eventually(async () => expect(await get("eu", "job/return/deployment")).toMatchObject(promoted));
   });
 });
 
-describe("two regions with access control", { tags: ["slow"], timeout: 120_000 }, () => {
+describe("two regions with access control", () => {
   const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
   beforeAll(async () => {
@@ -349,16 +349,16 @@ describe("two regions with access control", { tags: ["slow"], timeout: 120_000 }
     await put("us", "acl/bootstrap", { BootstrapSecret: MANAGEMENT });
     token = MANAGEMENT;
     await untilLogVersionRaised(["us", "eu"]);
-  }, 120_000);
+  });
 
-  afterAll(() => cluster?.close(), 30_000);
+  afterAll(() => cluster?.close());
 
   test("a global revert or promotion needs a global token", async () => {
     for (const release of ["1", "2"]) {
       const job = { Meta: { release }, Multiregion: { Regions: [{ Name: "us" }, { Name: "eu" }] } };
       await put("us", "jobs", { Job: mockTaskJob("web", { job, group: { Update: { Canary: 1 } } }) });
     }
-    await expect.poll(() => get("us", "job/web/deployment"), WAIT).toMatchObject({ JobVersion: 1 });
+    await eventually(async () => expect(await get("us", "job/web/deployment")).toMatchObject({ JobVersion: 1 }));
     const { ID: DeploymentID } = await get("us", "job/web/deployment");
     const Rules = 'namespace "default" { capabilities = ["revert-job", "promote-deployment"] }';
     await put("us", "acl/policy/release", { Name: "release", Rules });

@@ -1,7 +1,8 @@
 // The main job with real processes: requests that cross regions, and what is left when parts die.
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 let cluster: Cluster;
@@ -14,15 +15,15 @@ beforeAll(async () => {
   cluster = await Cluster.start({ regions: [] });
   us = await cluster.addRegion({ name: "us", servers: 1, workers: 1, clients: 0 });
   eu = await cluster.addRegion({ name: "eu", servers: 2, workers: 1, clients: 1 });
-  await eventually("each knows both regions", 15_000, async () => {
+  await eventually("each knows both regions", async () => {
     for (const server of [...us.servers, ...eu.servers]) {
       const { body } = await call("GET", `${server.http}/v1/regions`);
       if (JSON.stringify(body) !== '["eu","us"]') throw new Error(JSON.stringify(body));
     }
   });
-}, 90_000);
+});
 
-afterAll(async () => cluster.close(), 60_000);
+afterAll(async () => cluster.close());
 
 const running = (allocations: Json[]) =>
   allocations.length > 0 && allocations.every((it) => it.ClientStatus === "running");
@@ -34,7 +35,7 @@ describe("two regions", () => {
     });
     expect(registered.status).toBe(200);
     expect(registered.body.EvalID).toMatch(/^[0-9a-f-]{36}$/);
-    const { body } = await watchUntil<Json[]>(`${http(us)}/v1/job/crossing/allocations?region=eu`, running, 30_000);
+    const { body } = await watchUntil<Json[]>(`${http(us)}/v1/job/crossing/allocations?region=eu`, running);
     expect(body).toHaveLength(3);
     const job = await call("GET", `${http(us)}/v1/job/crossing?region=eu`);
     expect(job.body).toMatchObject({ ID: "crossing", Region: "eu", Status: "running", Version: 0 });
@@ -53,7 +54,7 @@ describe("two regions", () => {
 
   test("a blocking query through us, wakes for a change in eu of that job only", async () => {
     await call("PUT", `${http(eu)}/v1/job/watched`, { Job: mockTaskJob("watched") });
-    await watchUntil<Json[]>(`${http(eu)}/v1/job/watched/allocations`, running, 30_000);
+    await watchUntil<Json[]>(`${http(eu)}/v1/job/watched/allocations`, running);
     const before = await call("GET", `${http(us)}/v1/job/watched?region=eu`);
     let woken = false;
     const waiting = call("GET", `${http(us)}/v1/job/watched?region=eu&index=${before.index}&wait=60s`, undefined, {
@@ -63,7 +64,7 @@ describe("two regions", () => {
       return answer;
     });
     await call("PUT", `${http(eu)}/v1/job/unrelated`, { Job: mockTaskJob("unrelated") });
-    await watchUntil<Json[]>(`${http(eu)}/v1/job/unrelated/allocations`, running, 30_000);
+    await watchUntil<Json[]>(`${http(eu)}/v1/job/unrelated/allocations`, running);
     expect(woken).toBe(false);
     const updated = { ...mockTaskJob("watched"), Priority: 60 };
     await call("PUT", `${http(eu)}/v1/job/watched`, { Job: updated });
@@ -92,18 +93,18 @@ describe("two regions", () => {
     await holder?.kill();
     const registered = await call("PUT", `${http(us)}/v1/job/after?region=eu`, { Job: mockTaskJob("after") });
     expect(registered.status).toBe(200);
-    await watchUntil<Json[]>(`${other?.http}/v1/job/after/allocations`, running, 30_000);
+    await watchUntil<Json[]>(`${other?.http}/v1/job/after/allocations`, running);
     expect((await call("GET", `${other?.http}/v1/status/leader`)).body).toBe(other?.rpc);
-  }, 60_000);
+  });
 
   test("all servers of eu dead, us answers No path to region and works on", async () => {
     for (const server of eu.servers) await server.kill();
     const answer = await call("GET", `${http(us)}/v1/jobs?region=eu`, undefined, { timeoutMs: 6000 });
     expect([answer.status, answer.body]).toEqual([500, "No path to region"]);
     expect((await call("PUT", `${http(us)}/v1/job/local`, { Job: mockTaskJob("local") })).status).toBe(200);
-    await eventually("us no longer lists eu", 15_000, async () => {
+    await eventually("us no longer lists eu", async () => {
       const { body } = await call("GET", `${http(us)}/v1/regions`);
       if (JSON.stringify(body) !== '["us"]') throw new Error(JSON.stringify(body));
     });
-  }, 60_000);
+  });
 });

@@ -1,12 +1,11 @@
 // The link between us and eu fails while ap reaches both. Real processes, with access control. The tests run in order.
-/** @module-tag slow */
 import { readFileSync } from "node:fs";
 import { Cluster } from "@steppe/cluster";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const WAIT = { timeout: 60_000, interval: 100 };
 const NO_PATH = { status: 500, text: "No path to region" };
 
 let cluster: Cluster;
@@ -42,7 +41,7 @@ async function runShop(region: string): Promise<string> {
   const group = { Services: [{ Name: "shop", Provider: "nomad" }] };
   const config = { run_for: "1h", stdout_string: "open" };
   await ok(region, "PUT", "jobs", { Job: mockTaskJob("shop", { group, config }) });
-  await vi.waitFor(async () => expect(await ok(region, "GET", "service/shop?passing")).toHaveLength(1), WAIT);
+  await eventually(async () => expect(await ok(region, "GET", "service/shop?passing")).toHaveLength(1));
   return (await ok(region, "GET", "service/shop"))[0].AllocID;
 }
 
@@ -54,21 +53,21 @@ async function start(relayIn: readonly string[]): Promise<string> {
     config: ({ id }) => ({ federation: { follow: [], relay: relayIn.some((it) => id === `${it}/server-1`) } }),
   });
   const allocation = await runShop("eu");
-  await vi.waitFor(async () => expect(await nearest()).toEqual(["eu"]), WAIT);
+  await eventually(async () => expect(await nearest()).toEqual(["eu"]));
   return allocation;
 }
 
 function untilApOffers(): Promise<void> {
   const offers = async () => (await ok("us", "GET", "agent/members")).Members.map((it: Json) => it.Tags.relay);
-  return vi.waitFor(async () => expect(await offers()).toContain("eu us"), WAIT);
+  return eventually(async () => expect(await offers()).toContain("eu us"));
 }
 
-describe("with federation.relay in us and ap", { timeout: 120_000 }, () => {
+describe("with federation.relay in us and ap", () => {
   let allocation: string;
   beforeAll(async () => {
     allocation = await start(["us", "ap"]);
     await untilApOffers();
-  }, 120_000);
+  });
   afterAll(() => cluster.close());
 
   test("a good link is used directly", async () => {
@@ -91,7 +90,7 @@ describe("with federation.relay in us and ap", { timeout: 120_000 }, () => {
 
   test("the vote is still about the direct link, and no request waits for that link", async () => {
     await cluster.cut("us", { from: "eu" });
-    await expect.poll(vote, WAIT).toBe(false);
+    await eventually(async () => expect(await vote()).toBe(false));
     const tookMs: number[] = [];
     for (const endMs = performance.now() + 4_000; performance.now() < endMs; ) {
       const startMs = performance.now();
@@ -158,16 +157,16 @@ describe("with federation.relay in us and ap", { timeout: 120_000 }, () => {
     expect(await ok("ap", "GET", "queued-writes")).toEqual([]);
 
     await cluster.undo(cluster.faults.at(-1)?.id ?? 0);
-    await expect
-      .poll(() => ok("us", "GET", `queued-write/${body.QueuedWriteID}`), WAIT)
-      .toMatchObject({ Status: "done" });
+    await eventually(async () =>
+      expect(await ok("us", "GET", `queued-write/${body.QueuedWriteID}`)).toMatchObject({ Status: "done" }),
+    );
     await ok("eu", "GET", "job/queued");
     expect(await vote()).toBe(false);
   });
 
   test("after the link heals, requests are direct again", async () => {
     await cluster.heal();
-    await expect.poll(vote, WAIT).toBe(true);
+    await eventually(async () => expect(await vote()).toBe(true));
     const before = await relayedByAp();
     await ok("us", "GET", "jobs?region=eu");
     expect(await relayedByAp()).toBe(before);
@@ -178,14 +177,14 @@ describe("with federation.relay in us and ap", { timeout: 120_000 }, () => {
 describe.each([
   ["us", "the relay's region"],
   ["ap", "the caller's region"],
-])("with federation.relay only in %s", { timeout: 120_000 }, (region, lacking) => {
-  beforeAll(() => start([region]), 120_000);
+])("with federation.relay only in %s", (region, lacking) => {
+  beforeAll(() => start([region]));
   afterAll(() => cluster.close());
 
   test(`nothing is relayed without it in ${lacking}`, async () => {
     if (region === "ap") await untilApOffers();
     await cluster.cut("us", { from: "eu" });
-    await expect.poll(vote, WAIT).toBe(false);
+    await eventually(async () => expect(await vote()).toBe(false));
 
     expect(await ask("us", "GET", "jobs?region=eu")).toMatchObject(NO_PATH);
     expect(await ask("us", "GET", "jobs?region=eu&index=1&wait=1s")).toMatchObject(NO_PATH);
@@ -199,6 +198,6 @@ describe.each([
     expect(await relayedByAp()).toBe(0);
 
     await cluster.heal();
-    await vi.waitFor(() => ok("eu", "GET", "job/queued"), WAIT);
+    await eventually(() => ok("eu", "GET", "job/queued"));
   });
 });

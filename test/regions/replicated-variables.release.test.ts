@@ -3,12 +3,12 @@ import { existsSync } from "node:fs";
 import { open, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { runSteppe } from "../support/steppe.ts";
 
-const WAIT = { timeout: 60_000, interval: 100 };
 const ALL = ["ap", "eu", "us"];
 /** Every value that is written starts with this, so that one search finds any of them. */
 const SECRET = "hunter2-in-clear";
@@ -41,7 +41,7 @@ async function values(path: string, regions = ALL): Promise<string> {
 }
 
 const until = (path: string, expected: string, regions = ALL) =>
-  expect.poll(() => values(path, regions), WAIT).toBe(expected);
+  eventually(async () => expect(await values(path, regions)).toBe(expected));
 
 async function statuses(region: string, path: string): Promise<string> {
   const { Regions } = await api(region, "GET", `var-status/${path}`);
@@ -53,7 +53,7 @@ const steppe = (region: string, command: string, stdin?: string) =>
 
 /** Until every region reaches every other, and takes part. */
 async function connected(): Promise<void> {
-  await eventually("the regions replicate", WAIT.timeout, async () => {
+  await eventually("the regions replicate", async () => {
     for (const region of ALL) {
       await put(region, "probe", region, ALL);
       expect(await statuses(region, "probe")).toBe("current current current");
@@ -70,9 +70,7 @@ async function tokenWith(Name: string, Rules: string, Global: boolean): Promise<
   await api("us", "PUT", `acl/policy/${Name}`, { Name, Rules });
   const { SecretID } = await api("us", "PUT", "acl/token", { Type: "client", Global, Policies: [Name] });
   for (const region of Global ? ALL : [])
-    await eventually("the token is replicated", WAIT.timeout, () =>
-      api(region, "GET", "acl/token/self", undefined, SecretID),
-    );
+    await eventually("the token is replicated", () => api(region, "GET", "acl/token/self", undefined, SecretID));
   return SecretID;
 }
 
@@ -108,13 +106,13 @@ async function inReadReplicas(region: string, texts: readonly string[]): Promise
   return [...found];
 }
 
-describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
+describe("three regions", () => {
   beforeAll(async () => {
     cluster = await Cluster.start({ regions: ["us", "eu", "ap"], servers: 1, clients: 1, natsNodes: 1, acl: true });
     await connected();
-  }, 240_000);
+  });
 
-  afterAll(async () => cluster?.close(), 60_000);
+  afterAll(async () => cluster?.close());
 
   test("the CLI names regions, and later writes in any of them keep the list", async () => {
     expect(await steppe("us", `var put -out=none -regions=us,eu,ap cli key=${SECRET}1`)).toEqual({
@@ -251,9 +249,12 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
   test("a named region that does not accept the token rejects the write", async () => {
     await cluster.cut("us", { from: "eu" });
     const { SecretID } = await api("us", "PUT", "acl/token", { Type: "management", Global: true });
-    await expect
-      .poll(() => ask("ap", "PUT", "var/unheard", bodyOf("1", ALL), SecretID), WAIT)
-      .toMatchObject({ status: 403, text: expect.stringContaining('region "eu"') });
+    await eventually(async () =>
+      expect(await ask("ap", "PUT", "var/unheard", bodyOf("1", ALL), SecretID)).toMatchObject({
+        status: 403,
+        text: expect.stringContaining('region "eu"'),
+      }),
+    );
     expect(await values("unheard")).toBe("- - -");
     await heal();
   });
@@ -295,7 +296,7 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     expect(before).not.toContain(key);
 
     await api("eu", "PUT", "operator/keyring/rotate?full=true");
-    await eventually("the old key is unused", WAIT.timeout, () => api("eu", "DELETE", `operator/keyring/key/${key}`));
+    await eventually("the old key is unused", () => api("eu", "DELETE", `operator/keyring/key/${key}`));
     expect(await statuses("us", "updated")).toBe("current current current");
     await put("eu", "updated", "3");
     await until("updated", "3 3 3");
@@ -305,8 +306,8 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await cluster.crash("ap/server-1");
     await cluster.wipe("ap/server-1");
     await cluster.restart("ap/server-1");
-    await expect.poll(() => statuses("us", "updated"), WAIT).toBe("unreadable current current");
-    await eventually("the keyring is reset", WAIT.timeout, () => api("ap", "PUT", "operator/keyring/reset"));
+    await eventually(async () => expect(await statuses("us", "updated")).toBe("unreadable current current"));
+    await eventually("the keyring is reset", () => api("ap", "PUT", "operator/keyring/reset"));
     await until("updated", "3 3 3");
   });
 
@@ -336,10 +337,10 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
     await api("ap", "PUT", `var/${path}`, { Items: { key: `${SECRET}1`, steppe_regions: "ap,eu" } });
     expect(await register()).toBe("");
 
-    await expect.poll(async () => (await api("ap", "GET", "job/web/deployment")).Status, WAIT).toBe("successful");
+    await eventually(async () => expect((await api("ap", "GET", "job/web/deployment")).Status).toBe("successful"));
     expect(existsSync(join(cluster.folder, "started-eu"))).toBe(false);
     await cluster.crash("ap");
-    await expect.poll(() => existsSync(join(cluster.folder, "started-eu")), WAIT).toBe(true);
+    await eventually(() => expect(existsSync(join(cluster.folder, "started-eu"))).toBe(true));
     await cluster.restart("ap");
     await connected();
   });
@@ -352,10 +353,12 @@ describe("three regions", { tags: ["slow"], timeout: 240_000 }, () => {
       await writeFile(join(cluster.folder, `${region}.saved`), await snapshot.bytes());
     }
     const fromReplica = () => ask("us", "GET", "vars?region=eu&max_stale=1m");
-    await expect.poll(fromReplica, WAIT).toMatchObject({
-      headers: { "steppe-copied-regions": "eu" },
-      text: expect.stringContaining("plain-path"),
-    });
+    await eventually(async () =>
+      expect(await fromReplica()).toMatchObject({
+        headers: { "steppe-copied-regions": "eu" },
+        text: expect.stringContaining("plain-path"),
+      }),
+    );
     expect((await fromReplica()).text).not.toContain(SECRET);
     // Read replicas have no files.
     expect(await inReadReplicas("us", ["plain-path", SECRET])).toEqual(["plain-path"]);

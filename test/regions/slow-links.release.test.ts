@@ -1,10 +1,10 @@
 // Large transfers between two regions over a slow but healthy link. Catches: a keepalive or a timeout that waits behind
 // the data, and a cut that goes unnoticed because a transfer was under way.
-/** @module-tag slow */
 import { randomBytes } from "node:crypto";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const RATE = 125_000;
@@ -21,9 +21,9 @@ beforeAll(async () => {
   const script = "head -c 30000000 /dev/urandom > local/part && mv local/part local/large && exec sleep 3600";
   const config = { command: "/bin/sh", args: ["-c", script] };
   await call("PUT", `${eu}/v1/jobs`, { Job: mockTaskJob("files", { driver: "raw_exec", config }) });
-  const { body } = await watchUntil<Json[]>(`${eu}/v1/job/files/allocations`, (it) => it.length > 0, 30_000);
+  const { body } = await watchUntil<Json[]>(`${eu}/v1/job/files/allocations`, (it) => it.length > 0);
   file = `${body[0].ID}?path=task/local/large&region=eu`;
-  await eventually("the file is written", 30_000, async () => {
+  await eventually("the file is written", async () => {
     expect((await call("GET", `${us}/v1/client/fs/stat/${file}`)).status).toBe(200);
   });
 });
@@ -31,7 +31,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 beforeEach(async () => {
   await cluster.heal();
-  await expect.poll(problems).toEqual([]);
+  await eventually(async () => expect(await problems()).toEqual([]));
   await cluster.slow("us", "eu", { rate: RATE });
 });
 
@@ -51,7 +51,7 @@ async function problems(): Promise<string[]> {
 async function whileWatched<T>(work: Promise<T>): Promise<T> {
   const seen = new Set<string>();
   let isDone = false;
-  const watching = eventually("the transfer ends", 100_000, async () => {
+  const watching = eventually("the transfer ends", async () => {
     for (const problem of await problems()) seen.add(problem);
     expect(isDone).toBe(true);
   });
@@ -110,8 +110,8 @@ test("multiregion job of 900 kB is delivered, and the read replica follows", asy
     const Job = mockTaskJob("everywhere", { count: 0, job: { Meta, Multiregion } });
     const written = await call("PUT", `${us}/v1/jobs`, { Job }, PATIENT);
     expect(written.status, written.text).toBe(200);
-    await watchUntil<Json[]>(`${eu}/v1/jobs?prefix=everywhere`, (jobs) => jobs.length === 1, 30_000);
-    await eventually("us's read replica of eu has the job", 60_000, async () => {
+    await watchUntil<Json[]>(`${eu}/v1/jobs?prefix=everywhere`, (jobs) => jobs.length === 1);
+    await eventually("us's read replica of eu has the job", async () => {
       const { body, headers } = await call("GET", `${us}/v1/jobs?prefix=everywhere&region=eu&max_stale=5s`);
       expect([body.length, headers["steppe-copied-regions"]]).toEqual([1, "eu"]);
     });

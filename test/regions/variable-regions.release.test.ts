@@ -2,13 +2,13 @@
 // with Nomad's own CLI. The tests share one cluster, in order.
 import { execFileSync } from "node:child_process";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { runSteppe } from "../support/steppe.ts";
 
-const WAIT = { timeout: 60_000, interval: 100 };
 const ALL = ["us", "eu", "ap"];
 const FAILOVER = { steppe_failover_after: "30s" };
 const SINGLETON = { steppe_singleton: "true" };
@@ -27,7 +27,7 @@ async function api(...request: Parameters<typeof ask>): Promise<Json> {
 const put = (path: string, key: string, Regions?: string[]) =>
   api("us", "PUT", `var/${path}`, { Items: { key }, Regions });
 const until = (region: string, path: string, key: string | undefined) =>
-  expect.poll(async () => (await ask(region, "GET", `var/${path}`)).body?.Items?.key, WAIT).toBe(key);
+  eventually(async () => expect((await ask(region, "GET", `var/${path}`)).body?.Items?.key).toBe(key));
 const environment = (region: string) => ({ NOMAD_ADDR: cluster.region(region).http });
 
 function nomad(region: string, command: string, input = ""): string {
@@ -41,16 +41,16 @@ async function register(id: string, template: string, job: object): Promise<stri
   return (await api("us", "PUT", "jobs", { Job })).Warnings;
 }
 
-describe("three regions without ACLs", { tags: ["slow"], timeout: 120_000 }, () => {
+describe("three regions without ACLs", () => {
   beforeAll(async () => {
     cluster = await Cluster.start({ regions: ALL, natsNodes: 0, clients: 0, config: () => NO_READ_REPLICAS });
-    await eventually("the regions replicate", WAIT.timeout, async () => {
+    await eventually("the regions replicate", async () => {
       for (const region of ALL) await api(region, "PUT", "var/probe", { Items: { region }, Regions: ALL });
       for (const region of ALL) expect((await runSteppe(["var", "status", "probe"], environment(region))).code).toBe(0);
     });
-  }, 120_000);
+  });
 
-  afterAll(async () => cluster?.close(), 30_000);
+  afterAll(async () => cluster?.close());
 
   test("Nomad's CLI names regions, edits, locks and deletes", async () => {
     nomad("us", "var put nomad-cli key=1 steppe_regions=us,eu,ap");
@@ -114,7 +114,7 @@ describe("three regions without ACLs", { tags: ["slow"], timeout: 120_000 }, () 
     expect(await register("failover", '{{ nomadVar "kept" }}', { Meta: FAILOVER })).toContain(
       'region "ap" did not respond',
     );
-    await eventually("ap is removed", WAIT.timeout, () => api("us", "DELETE", "operator/region/ap"));
+    await eventually("ap is removed", () => api("us", "DELETE", "operator/region/ap"));
     await put("kept", "2", ALL);
     await api("us", "DELETE", "var/deleted");
     expect((await ask("us", "PUT", "var/new", { Items: { a: "b" }, Regions: ALL })).text).toContain("unknown region");

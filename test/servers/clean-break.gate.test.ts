@@ -7,9 +7,10 @@ import { silentLogger } from "@steppe/model";
 import { EventStreamRequest, QueryOptions } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
-import { type Answer, call, eventually, type Json } from "../support/api.ts";
+import { type Answer, call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { runSteppe } from "../support/steppe.ts";
 
@@ -21,7 +22,7 @@ const WAIT = "wait=10m";
 const STOPPED_JOBS = { service: {}, batch: { type: "batch" }, system: { type: "system" }, collected: {} };
 
 async function ok(method: string, { http }: Part, path: string, body?: unknown): Promise<Answer<Json>> {
-  return await eventually(`${method} ${path}`, LIMIT_MS, async () => {
+  return await eventually(`${method} ${path}`, async () => {
     const answer = await call(method, `${http}/v1/${path}`, body);
     expect(answer.status, answer.text).toBe(200);
     return answer;
@@ -42,7 +43,7 @@ const wordOfJob = (job: Json): string => job.TaskGroups[0].Services[0].Tags[0];
 
 /** What the node has made of the variable and of the job. */
 async function expectOnNode(server: Part, node: Part, word: string): Promise<void> {
-  await eventually(`the node has ${word}`, LIMIT_MS, async () => {
+  await eventually(`the node has ${word}`, async () => {
     const [{ ID }, ...others] = (await ok("GET", server, "job/web/allocations")).body;
     expect(others).toEqual([]);
     const file = await call("GET", `${node.http}/v1/client/fs/cat/${ID}?path=task/local/word`);
@@ -53,7 +54,7 @@ async function expectOnNode(server: Part, node: Part, word: string): Promise<voi
 
 /** Resolves with the ID of the job's allocation of that client status. */
 async function expectAllocation(agent: Part, job: string, status: string): Promise<string> {
-  return await eventually(`${job} is ${status}`, LIMIT_MS, async () => {
+  return await eventually(`${job} is ${status}`, async () => {
     const { body } = await ok("GET", agent, `allocations?filter=JobID==${job} and ClientStatus==${status}`);
     expect(body).toHaveLength(1);
     return body[0].ID;
@@ -152,7 +153,6 @@ test.each([
   { kind: "JetStream", natsNodes: 1, servers: 2 },
 ] as const)(
   "a restore on $kind reaches every server, a node and another region ($servers + 1 servers, 1 node)",
-  { timeout: 240_000 },
   async ({ natsNodes, servers }) => {
     const regions = [
       { name: "us", servers, natsNodes, clients: 1 },
@@ -171,7 +171,7 @@ test.each([
     const restore = await save(first);
     for (const job of stopped.keys()) await ok("DELETE", first, `job/${job}`);
     for (const job of stopped.keys()) await expectAllocation(first, job, "complete");
-    await eventually("the node has collected an allocation", LIMIT_MS, async () => {
+    await eventually("the node has collected an allocation", async () => {
       await call("GET", `${node.http}/v1/client/allocation/${stopped.get("collected")}/gc`);
       expect((await call("GET", `${node.http}/v1/client/fs/ls/${stopped.get("collected")}`)).status).not.toBe(200);
     });
@@ -179,7 +179,7 @@ test.each([
     await expectOnNode(first, node, "discarded");
     const before = (await ok("GET", first, "var/nomad/jobs/web")).index;
     const replicaPath = "job/web?region=us&max_stale=1h";
-    const replicaIndex = await eventually("the read replica has the job", LIMIT_MS, async () => {
+    const replicaIndex = await eventually("the read replica has the job", async () => {
       const { headers, body } = await ok("GET", far, replicaPath);
       expect([headers["steppe-copied-regions"], wordOfJob(body)]).toEqual(["us", "discarded"]);
       // Its deployment changes the job once more.
@@ -211,7 +211,7 @@ test.each([
     const resumed = await call("GET", `${first.http}/v1/event/stream?index=${before + 1}`);
     expect([resumed.status, resumed.text]).toEqual([400, expect.stringContaining("no longer in the log")]);
     for (const agent of agents) await expectNewIndex(agent, before, "kept");
-    await eventually("the stream of all regions reports the gap, and goes on", LIMIT_MS, async () => {
+    await eventually("the stream of all regions reports the gap, and goes on", async () => {
       const lines = merged.lines.filter(({ Region }) => Region === "us");
       const gap = lines.findIndex(({ Missing = "" }) => Missing.includes("no longer in the log"));
       expect(gap).not.toBe(-1);
@@ -220,7 +220,7 @@ test.each([
   },
 );
 
-test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)", { timeout: 240_000 }, async () => {
+test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)", async () => {
   const config = () => ({ server: { bootstrap_expect: 2 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 2, natsNodes: 1, clients: 0, config });
   const { servers, nats } = cluster.region("us");
@@ -239,7 +239,6 @@ test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)
 
 test("an operator rebuilds the log without the server that has the newest writes (2 servers, 1 NATS node, 1 node)", {
   tags: ["slow"],
-  timeout: 300_000,
 }, async () => {
   const config = ({ role }: { readonly role: string }) =>
     role === "server" ? { server: { bootstrap_expect: 2, heartbeat_grace: "10m" } } : {};
@@ -269,9 +268,7 @@ test("an operator rebuilds the log without the server that has the newest writes
   expect(await readFile(ahead.logFile, "utf8")).toContain("rebuilt without entries that this server has");
 });
 
-test("no write from before lands in the restored state of an embedded log (1 server)", {
-  timeout: 240_000,
-}, async () => {
+test("no write from before lands in the restored state of an embedded log (1 server)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 0 });
   const server = cluster.part("us/server-1");
   await ok("PUT", server, "var/first", { Items: { word: "kept" } });

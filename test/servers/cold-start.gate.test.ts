@@ -5,15 +5,15 @@ import { writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { provideNatsServer } from "@steppe/runtime/nats-binary";
 import { describe, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { startSteppe } from "../support/steppe.ts";
 import { logged } from "./replicated.ts";
 
-const OPTIONS = { timeout: 480_000 };
-const SLOW = { ...OPTIONS, tags: ["slow"] };
+const SLOW = { tags: ["slow"] };
 const STARTED_MS = 180_000;
 
 /** Shell commands around a nats-server's first run. `$$` is its process, and `$2` its configuration file. */
@@ -65,8 +65,8 @@ async function threeWith({ before = "", at: [text, commands] = ["", ""] }: Fault
 /** A consistent read writes to the log. */
 async function untilServing(servers: readonly Machine[]): Promise<void> {
   for (const server of servers) {
-    await logged(server, "agent started", STARTED_MS);
-    await eventually(`${server.name} serves`, STARTED_MS, async () => {
+    await logged(server, "agent started");
+    await eventually(`${server.name} serves`, async () => {
       expect(await call("GET", `${server.http}/v1/jobs?consistent`)).toMatchObject({ status: 200 });
     });
   }
@@ -76,7 +76,7 @@ async function outlasts(fault: Fault, saying: string): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const three = await threeWith(fault, stack);
   await Promise.all(three.map((it) => it.launch()));
-  await logged(three[0], saying, STARTED_MS);
+  await logged(three[0], saying);
   await untilServing(three);
 }
 
@@ -103,19 +103,18 @@ async function silentAfterOpening(natsPort: number) {
 }
 
 describe.concurrent("a cold start ends", () => {
-  test("when a server's own nats-server refuses its connection", OPTIONS, async () => {
+  test("when a server's own nats-server refuses its connection", async () => {
     await using stack = new AsyncDisposableStack();
     const three = await threeWith(REFUSES_SERVER, stack);
     const [refused, ...others] = three;
     await refused.launch();
-    await logged(refused, "not serving: cannot reach NATS", STARTED_MS);
+    await logged(refused, "not serving: cannot reach NATS");
     await Promise.all(others.map((it) => it.launch()));
     await untilServing(three);
   });
 
-  test("when a nats-server hangs before it is ready", OPTIONS, () =>
-    outlasts({ before: HANG }, "waiting for nats-server to start"),
-  );
+  test("when a nats-server hangs before it is ready", () =>
+    outlasts({ before: HANG }, "waiting for nats-server to start"));
   test("when it hangs in its first reload", SLOW, () =>
     outlasts({ at: ["Server is ready", HANG] }, "waiting for nats-server to reload"),
   );
@@ -123,14 +122,14 @@ describe.concurrent("a cold start ends", () => {
     outlasts({ at: [RELOADED, HANG] }, "cannot connect to nats-server"),
   );
 
-  test("when the log loses its leader just after a server has opened it", OPTIONS, async () => {
+  test("when the log loses its leader just after a server has opened it", async () => {
     await using nats = await startNats();
     using proxy = await silentAfterOpening(nats.port);
     await using machines = new Machines();
     const server = await machines.add("alone");
     server.configure("global", 1, [], `nats { servers = ["nats://127.0.0.1:${proxy.port}"] }`);
     await server.launch();
-    await logged(server, "not serving: No cluster leader", STARTED_MS);
+    await logged(server, "not serving: No cluster leader");
     proxy.heal();
     await untilServing([server]);
   });

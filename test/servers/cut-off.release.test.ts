@@ -1,7 +1,8 @@
 // A server that is cut from NATS while its HTTP and gRPC ports still answer: the fault that looks like health.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
@@ -9,10 +10,7 @@ import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 const FAST_HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "5s" };
 const CUT_MS = 12_000;
 
-test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", {
-  tags: ["slow"],
-  timeout: 120_000,
-}, async () => {
+test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", async () => {
   await using cluster = await Cluster.start({
     // Its node agent knows no other server yet, so it is with the first.
     regions: [{ name: "us", servers: 1, workers: 1, clients: 1 }],
@@ -21,13 +19,13 @@ test("server cut from NATS, its node agent and requests from another region go t
   const [first] = cluster.region("us").servers;
   const second = await cluster.add("us", "server");
   const eu = await cluster.addRegion({ name: "eu", servers: 1, clients: 0 });
-  await eventually("eu knows us", 20_000, async () => {
+  await eventually("eu knows us", async () => {
     const { status, text } = await call("GET", `${eu.servers[0]?.http}/v1/jobs?region=us`);
     if (status !== 200) throw new Error(text);
   });
   await call("PUT", `${second.http}/v1/job/steady`, { Job: mockTaskJob("steady") });
   const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
-  await watchUntil<Json[]>(`${second.http}/v1/job/steady/allocations`, running, 20_000);
+  await watchUntil<Json[]>(`${second.http}/v1/job/steady/allocations`, running);
 
   cluster.cut("us/server-1", { from: "us/nats-1" });
   const cutAt = performance.now();
@@ -50,7 +48,7 @@ test("server cut from NATS, its node agent and requests from another region go t
   expect((await call("GET", `${first?.http}/v1/jobs?stale`)).status).toBe(200);
 
   cluster.heal();
-  await eventually("the first takes requests again", 20_000, async () => {
+  await eventually("the first takes requests again", async () => {
     const { status, text } = await call("GET", `${first?.http}/v1/job/job-${forwarded.length - 1}?consistent`);
     if (status !== 200) throw new Error(text);
   });

@@ -8,8 +8,6 @@ import { call } from "../support/api.ts";
 import { loneServer } from "../support/lone-server.ts";
 import { startSteppe } from "../support/steppe.ts";
 
-const TEST_MS = 180_000;
-
 async function tree(folder: string): Promise<string[]> {
   return [folder, ...(await readdir(folder, { recursive: true })).map((name) => join(folder, name))];
 }
@@ -19,36 +17,32 @@ async function expectPrivate(paths: readonly string[]): Promise<void> {
   for (const path of paths.filter((it) => !it.endsWith(".new"))) expect((await stat(path)).mode & 0o077, path).toBe(0);
 }
 
-test(
-  "files with secrets are private, also those of earlier versions; a lost write-ahead log is refused",
-  async () => {
-    const server = await loneServer();
-    const start = () => server.start("client { enabled = true }");
-    const at = (path: string): string => join(server.dataDir, path);
-    const secrets = async () => [...(await tree(at("server"))), ...(await tree(at("client")))];
-    const first = await start();
-    await call("PUT", `${first.http}/v1/var/app`, { Items: { word: "kept" } });
-    const file = join(server.folder, "backup");
-    await writeFile(`${file}.new`, "mine", { mode: 0o644 });
-    await (await startSteppe(["operator", "snapshot", "save", "-address", first.http, file])).ended;
-    expect(await readFile(`${file}.new`, "utf8")).toBe("mine");
-    await first.process.kill();
-    await expectPrivate([file, ...(await secrets())]);
+test("files with secrets are private, also those of earlier versions; a lost write-ahead log is refused", async () => {
+  const server = await loneServer();
+  const start = () => server.start("client { enabled = true }");
+  const at = (path: string): string => join(server.dataDir, path);
+  const secrets = async () => [...(await tree(at("server"))), ...(await tree(at("client")))];
+  const first = await start();
+  await call("PUT", `${first.http}/v1/var/app`, { Items: { word: "kept" } });
+  const file = join(server.folder, "backup");
+  await writeFile(`${file}.new`, "mine", { mode: 0o644 });
+  await (await startSteppe(["operator", "snapshot", "save", "-address", first.http, file])).ended;
+  expect(await readFile(`${file}.new`, "utf8")).toBe("mine");
+  await first.process.kill();
+  await expectPrivate([file, ...(await secrets())]);
 
-    await rename(at("server/log.db-wal"), at("wal"));
-    await expect(start()).rejects.toThrow("log.db-wal, which holds its newest entries, is missing or empty");
-    await rename(at("wal"), at("server/log.db-wal"));
+  await rename(at("server/log.db-wal"), at("wal"));
+  await expect(start()).rejects.toThrow("log.db-wal, which holds its newest entries, is missing or empty");
+  await rename(at("wal"), at("server/log.db-wal"));
 
-    for (const path of ["", "server", "server/snapshots", "server/keyring"]) await chmod(at(path), 0o755);
-    for (const path of await secrets()) if (/\.db(-wal|-shm)?$/.test(path)) await chmod(path, 0o644);
-    const second = await start();
-    expect((await call("GET", `${second.http}/v1/var/app`)).body.Items).toEqual({ word: "kept" });
-    await expectPrivate(await secrets());
-    // Tasks of other users have their directories below it.
-    expect((await stat(server.dataDir)).mode & 0o777).toBe(0o755);
-  },
-  TEST_MS,
-);
+  for (const path of ["", "server", "server/snapshots", "server/keyring"]) await chmod(at(path), 0o755);
+  for (const path of await secrets()) if (/\.db(-wal|-shm)?$/.test(path)) await chmod(path, 0o644);
+  const second = await start();
+  expect((await call("GET", `${second.http}/v1/var/app`)).body.Items).toEqual({ word: "kept" });
+  await expectPrivate(await secrets());
+  // Tasks of other users have their directories below it.
+  expect((await stat(server.dataDir)).mode & 0o777).toBe(0o755);
+});
 
 test.each(["journal", "log"])(
   "durability %s: with its own files emptied and NATS wiped, a server refuses",
@@ -83,5 +77,4 @@ test.each(["journal", "log"])(
     await writeFile(join(folder, "log.db"), "");
     await expect(server.start()).rejects.toThrow("log.db, not in NATS. To move it");
   },
-  TEST_MS,
 );

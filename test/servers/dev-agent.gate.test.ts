@@ -5,8 +5,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { SEED_JOB } from "@steppe/model/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { Process } from "../support/process.ts";
 import { type Agent, startAgent, startSteppe } from "../support/steppe.ts";
@@ -38,7 +39,7 @@ describe("dev agent", () => {
   let agent: Agent;
   beforeAll(async () => {
     agent = await startAgent("-dev");
-  }, 40_000);
+  });
   afterAll(async () => agent.process.stop());
 
   test("the seed document's job, registers, reads back and shows its evaluation", async () => {
@@ -86,7 +87,7 @@ describe("dev agent", () => {
     const url = `${agent.http}/v1/job/${encodeURIComponent("team/a/web+é")}`;
     const put = await call("PUT", url, { Job: mockTaskJob("team/a/web+é") });
     expect(put.status).toBe(200);
-    const { body } = await watchUntil<Json[]>(`${url}/allocations`, allRunning, 20_000);
+    const { body } = await watchUntil<Json[]>(`${url}/allocations`, allRunning);
     expect(body[0].Name).toBe("team/a/web+é.group[0]");
     expect((await call("GET", `${agent.http}/v1/job/team/a/web+%C3%A9`)).body.ID).toBe("team/a/web+é");
   });
@@ -97,7 +98,7 @@ describe("dev agent", () => {
     const parts = { driver: "raw_exec", config: command, group: { Networks } };
     const url = `${agent.http}/v1/job/ports`;
     await call("PUT", url, { Job: mockTaskJob("ports", parts) });
-    const { body } = await watchUntil<Json[]>(`${url}/allocations`, allRunning, 20_000);
+    const { body } = await watchUntil<Json[]>(`${url}/allocations`, allRunning);
     const { Shared } = (await call("GET", `${agent.http}/v1/allocation/${body[0].ID}`)).body.AllocatedResources;
     const [http, rpc] = Shared.Ports;
     expect(http).toMatchObject({ Label: "http", Value: 18080 });
@@ -110,7 +111,7 @@ describe("dev agent", () => {
     const second = `${agent.http}/v1/job/ports-2`;
     const { EvalID } = (await call("PUT", second, { Job: mockTaskJob("ports-2", parts) })).body;
     const failed = (evaluation: Json) => evaluation.FailedTGAllocs?.group !== undefined;
-    const waiting = await watchUntil<Json>(`${agent.http}/v1/evaluation/${EvalID}`, failed, 20_000);
+    const waiting = await watchUntil<Json>(`${agent.http}/v1/evaluation/${EvalID}`, failed);
     expect(waiting.body.FailedTGAllocs.group.DimensionExhausted).toEqual({
       "network: reserved port collision http=18080": 1,
     });
@@ -144,14 +145,14 @@ describe("dev agent", () => {
       return live.length === count && live.every((it) => it.JobVersion === version);
     };
     await call("PUT", url, { Job: mockTaskJob("shape", { count: 2 }) });
-    await watchUntil<Json[]>(`${url}/allocations`, wanted(2, 0), 20_000);
+    await watchUntil<Json[]>(`${url}/allocations`, wanted(2, 0));
     await call("PUT", url, { Job: mockTaskJob("shape", { count: 4 }) });
-    await watchUntil<Json[]>(`${url}/allocations`, wanted(4, 1), 20_000);
+    await watchUntil<Json[]>(`${url}/allocations`, wanted(4, 1));
     await call("PUT", url, { Job: mockTaskJob("shape", { count: 1 }) });
-    await watchUntil<Json[]>(`${url}/allocations`, wanted(1, 2), 20_000);
+    await watchUntil<Json[]>(`${url}/allocations`, wanted(1, 2));
     const update = { Update: { MaxParallel: 0 } };
     await call("PUT", url, { Job: mockTaskJob("shape", { count: 1, config: { run_for: "2h" }, group: update }) });
-    await watchUntil<Json[]>(`${url}/allocations`, wanted(1, 3), 20_000);
+    await watchUntil<Json[]>(`${url}/allocations`, wanted(1, 3));
   });
 
   test("a batch job whose task fails, is tried again as its policy says and then given up", async () => {
@@ -164,11 +165,11 @@ describe("dev agent", () => {
       Job: mockTaskJob("failing", { type: "batch", config: { run_for: "10ms", exit_code: 1 }, group }),
     });
     const twice = (list: Json[]) => list.length === 2 && list.every((it) => it.ClientStatus === "failed");
-    const { body } = await watchUntil<Json[]>(`${url}/allocations`, twice, 40_000);
+    const { body } = await watchUntil<Json[]>(`${url}/allocations`, twice);
     const second = body.find((it) => it.RescheduleTracker !== null);
     expect(second.RescheduleTracker.Events).toHaveLength(1);
-    await watchUntil(url, (job) => job.Status === "dead", 10_000);
-  }, 60_000);
+    await watchUntil(url, (job) => job.Status === "dead");
+  });
 
   test("a periodic job, launches children on its cron and by force", async () => {
     const url = `${agent.http}/v1/job/ticking`;
@@ -180,15 +181,15 @@ describe("dev agent", () => {
     const forced = await call("PUT", `${url}/periodic/force`);
     expect(forced.body.EvalID).toMatch(/^[0-9a-f-]{36}$/);
     const children = `${agent.http}/v1/jobs?prefix=ticking/periodic-`;
-    const { body } = await watchUntil<Json[]>(children, (list) => list.length >= 4, 20_000);
+    const { body } = await watchUntil<Json[]>(children, (list) => list.length >= 4);
     expect(new Set(body.map((child) => child.ID)).size).toBe(body.length);
     await call("DELETE", `${url}?purge=true`);
-  }, 40_000);
+  });
 
   test("the web UI, is served by the bundle and by the checkout's command", async () => {
     const checkout = new Process("checkout", CURRENT, ["agent", "-dev", "-log-json", "-http-port=0", "-rpc-port=0"]);
     onTestFinished(() => checkout.stop());
-    const { http } = await checkout.line(({ msg }) => msg === "agent started", 60_000);
+    const { http } = await checkout.line(({ msg }) => msg === "agent started");
     for (const address of [agent.http, `http://${http}`]) {
       expect(await call("GET", `${address}/ui/`)).toMatchObject({
         status: 200,
@@ -200,7 +201,7 @@ describe("dev agent", () => {
   test("a second agent on the same port, ends with a clear error", async () => {
     const port = new URL(agent.http).port;
     const second = await startSteppe(["agent", "-dev", "-http-port", port, "-rpc-port", "0"]);
-    const line = await second.line(({ msg }) => msg.includes("EADDRINUSE"), 20_000);
+    const line = await second.line(({ msg }) => msg.includes("EADDRINUSE"));
     expect(line.msg).toContain(`address already in use 127.0.0.1:${port}`);
     await second.ended;
     expect(second.child.exitCode).toBe(1);
@@ -236,7 +237,7 @@ test("an agent with a data directory, killed (-9) and started again, has all it 
     const { index } = await call("GET", `${first.http}/v1/jobs`);
     await first.process.kill();
     const second = await startAgent("-dev", "-data-dir", folder);
-    const jobs = await eventually("the agent answers", 10_000, () => call("GET", `${second.http}/v1/jobs`));
+    const jobs = await eventually("the agent answers", () => call("GET", `${second.http}/v1/jobs`));
     expect(jobs.body).toHaveLength(20);
     expect(jobs.index).toBeGreaterThanOrEqual(index);
     await second.process.stop();
@@ -244,4 +245,4 @@ test("an agent with a data directory, killed (-9) and started again, has all it 
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
-}, 60_000);
+});

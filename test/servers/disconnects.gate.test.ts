@@ -2,19 +2,18 @@
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { WebSocket } from "ws";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-
-const LIMIT_MS = 60_000;
 
 test("clients leave events, logs, files, the monitor, a blocking query and exec (1 server, 1 node)", async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 0, clients: 1 });
   const [server, node] = [cluster.part("us/server-1"), cluster.part("us/client-1")];
   const config = { command: "/bin/sh", args: ["-c", "while echo line; do sleep 0.1; done"] };
   await call("PUT", `${server.http}/v1/jobs`, { Job: mockTaskJob("web", { driver: "raw_exec", config }) });
-  const { ID, NodeID } = await eventually("the task runs", LIMIT_MS, async () => {
+  const { ID, NodeID } = await eventually("the task runs", async () => {
     const [allocation] = (await call<Json[]>("GET", `${server.http}/v1/job/web/allocations`)).body;
     expect(allocation.ClientStatus).toBe("running");
     return allocation;
@@ -54,8 +53,8 @@ test("clients leave events, logs, files, the monitor, a blocking query and exec 
 
   // Each agent has seen the disconnects by the time that it has stopped a job.
   await call("DELETE", `${node.http}/v1/job/web`);
-  await eventually("the task has ended", LIMIT_MS, async () => {
+  await eventually("the task has ended", async () => {
     expect((await call("GET", `${node.http}/v1/allocation/${ID}`)).body.ClientStatus).toBe("complete");
   });
   expect(await warnings()).toEqual(before);
-}, 180_000);
+});

@@ -53,11 +53,10 @@ test("NATS goes back, a server that was paused and is behind is there first and 
   expect(await written).toBeGreaterThan(index);
   await expectJobs(region.servers, [...before, "in-backup", ...after, ...atOnce], index);
   await evaluated(region, "at-once-0");
-}, 240_000);
+});
 
 test("NATS goes back, a server is paused and the others are written to at once: what any of them acknowledged is there when it is back (3 servers, 1 NATS node)", {
   tags: ["slow"],
-  timeout: 240_000,
 }, async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");

@@ -1,16 +1,14 @@
 // Steppe's own replicated region under real packet drops. Unlike `cut`, whose proxy resets connections when it is undone,
 // these leave each connection waiting for TCP's next retransmission, which comes later the longer the partition lasted.
-/** @module-tag slow */
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, request, until } from "@steppe/cluster/testing";
+import { Cluster, request } from "@steppe/cluster/testing";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 
 /** Retransmissions come after about 26 s and 53 s, so a connection that only waits is 23 s late. */
 const PARTITION_MS = 30_000;
-/** A NATS election takes up to 9 s. */
-const RECOVERY_MS = 15_000;
 const MACHINES = [1, 2, 3];
 let cluster: Cluster;
 let writing: { stop(): Promise<unknown> };
@@ -31,7 +29,7 @@ afterAll(() => cluster?.close());
 // A server accepts writes before its NATS node has caught up. To cut off another node then would leave one current replica.
 beforeEach(async () => {
   await cluster.heal();
-  await eventually("the log's followers are current", 60_000, async () => {
+  await eventually("the log's followers are current", async () => {
     expect((await streamInfo()).cluster.replicas).toMatchObject([{ current: true }, { current: true }]);
   });
 });
@@ -53,7 +51,7 @@ async function acceptsWrites(server: string, query = ""): Promise<boolean> {
 }
 
 const recovers = (server: string, query?: string) =>
-  until(`${server} accepts writes${query ?? ""}`, () => acceptsWrites(server, query), { timeoutMs: RECOVERY_MS });
+  until(`${server} accepts writes${query ?? ""}`, () => acceptsWrites(server, query));
 
 test.each(MACHINES)("with NATS node and server %d partitioned, the other two go on", async (lost) => {
   await cluster.partition(`us/nats-${lost}`);
@@ -75,7 +73,7 @@ test("after all packets were dropped for 30 s, writes, forwarding and scheduling
     ...MACHINES.map((n) => recovers(`us/server-${n}`)),
     recovers("us/server-1", "?region=eu"),
     recovers("eu/server-1", "?region=us"),
-    until("the node is ready", async () => (await node()).body[0]?.Status === "ready", { timeoutMs: RECOVERY_MS }),
+    until("the node is ready", async () => (await node()).body[0]?.Status === "ready"),
   ]);
   await writing.stop();
   const summary = await cluster.ledger.check();

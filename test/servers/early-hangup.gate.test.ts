@@ -4,12 +4,13 @@ import { renameSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { call } from "../support/api.ts";
 import { Process } from "../support/process.ts";
 import { startSteppe } from "../support/steppe.ts";
 import { CURRENT } from "../upgrade/releases.ts";
-import { Site, WAIT_MS } from "../upgrade/site.ts";
+import { Site } from "../upgrade/site.ts";
 
 const DEV = ["agent", "-dev", "-log-json", "-http-port=0", "-rpc-port=0"];
 
@@ -41,7 +42,7 @@ test.for(["agent", "worker"])("the %s survives SIGHUP in the launcher, and while
   onTestFinished(() => started.kill());
 
   for (const text of ["signalled by the launcher", "signalled by Node", `${role} started`]) {
-    await started.line(({ msg }) => msg === text, WAIT_MS);
+    await started.line(({ msg }) => msg === text);
   }
 });
 
@@ -59,6 +60,8 @@ test("a SIGHUP while the agent reads its configuration is a reload once it serve
   agent.signal("SIGHUP");
   await pipe.close();
 
-  const { http } = await agent.line(({ msg }) => msg === "agent started", WAIT_MS);
-  await expect.poll(async () => (await call("GET", `http://${http}/v1/regions`)).headers["x-read"]).toBe("again");
+  const { http } = await agent.line(({ msg }) => msg === "agent started");
+  await eventually(async () =>
+    expect((await call("GET", `http://${http}/v1/regions`)).headers["x-read"]).toBe("again"),
+  );
 });

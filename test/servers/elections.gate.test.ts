@@ -2,18 +2,19 @@
 import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { expect, test } from "vitest";
-import { cutOff, HUNG, KILLED, type Registration, SteadyWrites } from "../support/steady-writes.ts";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
 import { cutLink, type Machine, Machines } from "../support/machines.ts";
+import { cutOff, HUNG, KILLED, type Registration, SteadyWrites } from "../support/steady-writes.ts";
 import { startSteppe } from "../support/steppe.ts";
 import { loseLeader } from "./elections.ts";
-import { logged, SETTLED_MS, startAll, untilReplicas } from "./replicated.ts";
+import { logged, startAll, untilReplicas } from "./replicated.ts";
 
-const SYSTEM = { tags: ["system"], timeout: 240_000 };
-const SLOW = { tags: ["slow"], timeout: 240_000 };
+const SYSTEM = {};
+const SLOW = { tags: ["slow"] };
 
 for (const [what, options, loss] of [
   ["is killed", SLOW, KILLED],
@@ -41,14 +42,14 @@ async function untilReadsAreFree({ http }: Machine): Promise<void> {
   const reads = 20;
   const nextIndex = async (): Promise<number> =>
     (await call("PUT", `${http}/v1/var/index`, { Items: { at: randomUUID() } })).body.ModifyIndex;
-  await eventually("default reads cost no log entry", SETTLED_MS, async () => {
+  await eventually("default reads cost no log entry", async () => {
     const first = await nextIndex();
     for (let n = 0; n < reads; n++) expect((await call("GET", `${http}/v1/jobs`)).status).toBe(200);
     expect((await nextIndex()) - first).toBeLessThan(reads / 2);
   });
 }
 
-test("the leader's link to one follower is cut: the third leads before that follower campaigns", SYSTEM, async () => {
+test("the leader's link to one follower is cut: the third leads before that follower campaigns", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { LEASES_MS, type Loss, loseUnderLoad, type Registration, SteadyWrites } from "../support/steady-writes.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
 import type { Machine } from "../support/machines.ts";
+import { LEASES_MS, type Loss, loseUnderLoad, type Registration, SteadyWrites } from "../support/steady-writes.ts";
 import { untilReplicas } from "./replicated.ts";
 
 /**

@@ -1,8 +1,9 @@
 // Garbage collection by a real leader, with real workers and agents. Catches: a threshold that the configuration gives
 // and no duty reads, a collection that takes what still runs, and allocations that never end.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const EAGER = {
@@ -23,12 +24,12 @@ test("jobs that ended, go with all they had; one that runs stays as it is (1 reg
   const http = region.servers[0]?.http ?? "";
   await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("runs") });
   const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
-  const { body } = await watchUntil<Json[]>(`${http}/v1/job/runs/allocations`, running, 30_000);
+  const { body } = await watchUntil<Json[]>(`${http}/v1/job/runs/allocations`, running);
   for (let n = 0; n < 5; n++) {
     const job = mockTaskJob(`ends-${n}`, { type: "batch", config: { run_for: "10ms" } });
     expect((await call("PUT", `${http}/v1/jobs`, { Job: job })).status).toBe(200);
   }
-  await eventually("what ended is gone", 60_000, async () => {
+  await eventually("what ended is gone", async () => {
     const [jobs, allocations] = await Promise.all(
       ["jobs", "allocations"].map(async (list) => (await call<Json[]>("GET", `${http}/v1/${list}`)).body),
     );
@@ -42,7 +43,6 @@ test("jobs that ended, go with all they had; one that runs stays as it is (1 reg
 
 const NODE = "us/client-1";
 const TYPES = ["batch", "service", "sysbatch", "system"];
-const WAIT_MS = 60_000;
 
 function startRegion(server: Record<string, string>): Promise<Cluster> {
   return Cluster.start({
@@ -62,7 +62,7 @@ async function stopAll(http: string): Promise<void> {
 
 /** Waits until each job's allocation has the desired and the client status, as in `stop/lost`. */
 function allAre(http: string, statuses: string): Promise<void> {
-  return eventually(`all allocations are ${statuses}`, WAIT_MS, async () => {
+  return eventually(`all allocations are ${statuses}`, async () => {
     const { body } = await call<Json[]>("GET", `${http}/v1/allocations`);
     const found = body.map((it) => `${it.JobID} ${it.DesiredStatus}/${it.ClientStatus}`);
     expect(found.sort()).toEqual(TYPES.map((type) => `${type} ${statuses}`));
@@ -70,7 +70,7 @@ function allAre(http: string, statuses: string): Promise<void> {
 }
 
 function allAreCollected(http: string): Promise<void> {
-  return eventually("everything is collected", WAIT_MS, async () => {
+  return eventually("everything is collected", async () => {
     await call("PUT", `${http}/v1/system/gc`);
     for (const list of ["jobs", "allocations", "evaluations", "deployments"])
       expect((await call("GET", `${http}/v1/${list}`)).body, list).toEqual([]);
@@ -120,6 +120,6 @@ test("a restart of its node agent does not change an ended allocation, which wou
   await cluster.restart(NODE);
   // A node agent reports in order.
   await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("later") });
-  await watchUntil(`${http}/v1/job/later/allocations`, ([it]) => it?.ClientStatus === "running", WAIT_MS);
+  await watchUntil(`${http}/v1/job/later/allocations`, ([it]) => it?.ClientStatus === "running");
   expect(await ended()).toEqual(before);
 });

@@ -141,7 +141,7 @@ class Region {
   async #heal(): Promise<void> {
     for (const machine of this.members) freeDisk(machine);
     await this.#launchStopped();
-    await untilHealthy(this.members, HEAL_MS);
+    await untilHealthy(this.members);
     this.#hasLostMachine = false;
   }
 

@@ -1,8 +1,9 @@
 // The region's keys over real servers, NATS and a node: what one server encrypts or signs, the others open and check.
 import { Cluster, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { createLocalJWKSet, jwtVerify } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -10,13 +11,13 @@ let us: Region;
 beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 1 });
   us = cluster.region("us");
-}, 60_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 test("a variable that one server encrypted, is read through the other, (2 servers)", async () => {
   const [a, b] = us.servers.map(({ http }) => http);
-  await eventually("the region has keys", 15_000, async () => {
+  await eventually("the region has keys", async () => {
     expect((await call("GET", `${a}/v1/operator/keyring/keys`)).body).toHaveLength(1);
   });
   await call("PUT", `${a}/v1/var/app`, { Items: { word: "shared" } });
@@ -37,9 +38,9 @@ test("a task gets its identities before it starts, (1 node)", async () => {
   const Job = { ID: "who", Name: "who", Type: "batch", Datacenters: ["*"], TaskGroups: [{ Name: "g", Tasks: [Task] }] };
   expect(await call("PUT", `${us.http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
   const isDone = ([first]: Json[]) => first?.ClientStatus === "complete";
-  const { body } = await watchUntil(`${us.http}/v1/job/who/allocations`, isDone, 30_000);
+  const { body } = await watchUntil(`${us.http}/v1/job/who/allocations`, isDone);
   const logs = `${us.http}/v1/client/fs/logs/${body[0].ID}?task=main&type=stdout&plain=true&origin=start`;
-  await eventually("the output is there", 30_000, async () => {
+  await eventually("the output is there", async () => {
     const [own = "", cloud = ""] = (await call("GET", logs)).text.trim().split("\n");
     const keys = createLocalJWKSet((await call("GET", `${us.http}/.well-known/jwks.json`)).body);
     const { payload } = await jwtVerify(cloud, keys, { audience: "cloud.test" });
@@ -65,9 +66,9 @@ test("a task asks the API by its socket: with its identity, and not without, (1 
   const Job = { ID: "asks", Name: "asks", Type: "batch", TaskGroups: [{ Name: "g", Tasks: [Task] }] };
   expect(await call("PUT", `${us.http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
   const isDone = ([first]: Json[]) => first?.ClientStatus === "complete";
-  const { body } = await watchUntil(`${us.http}/v1/job/asks/allocations`, isDone, 30_000);
+  const { body } = await watchUntil(`${us.http}/v1/job/asks/allocations`, isDone);
   const logs = `${us.http}/v1/client/fs/logs/${body[0].ID}?task=main&type=stdout&plain=true&origin=start`;
-  await eventually("the output is there", 30_000, async () => {
+  await eventually("the output is there", async () => {
     expect((await call("GET", logs)).text).toBe("401 403 200\n");
   });
 });

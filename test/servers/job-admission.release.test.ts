@@ -1,8 +1,8 @@
 // Rollbacks and periodic launches make job versions too, with a real leader and scheduler.
-/** @module-tag slow */
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
@@ -30,9 +30,9 @@ beforeAll(async () => {
   cluster = await Cluster.start({ regions: ["eu"], servers: 1, clients: 0, config });
   await put("acl/bootstrap", { BootstrapSecret: SECRET });
   await cluster.add("eu", "client");
-}, 60_000);
+});
 
-afterAll(async () => cluster?.close(), 30_000);
+afterAll(async () => cluster?.close());
 
 test("no rollback restores a version that could not be registered", async () => {
   await put("acl/policy/writer", { Name: "writer", Rules: 'namespace "default" { policy = "write" }' });
@@ -40,9 +40,7 @@ test("no rollback restores a version that could not be registered", async () => 
   await register("web", "exec", {}, { Volumes: { data: { Type: "host", Source: "data" } } });
   await put("job/web/stable", { JobID: "web", JobVersion: 0, Stable: true });
   await register("web", "raw_exec", { Update: { AutoRevert: true, HealthCheck: "manual" } });
-  await eventually("it is placed", 20_000, async () =>
-    expect((await ask("GET", "job/web/allocations")).body).toHaveLength(1),
-  );
+  await eventually("it is placed", async () => expect((await ask("GET", "job/web/allocations")).body).toHaveLength(1));
   const [allocation] = (await ask("GET", "job/web/allocations")).body;
   const DeploymentID = (await ask("GET", "job/web/deployment")).body.ID;
   await disable("exec");
@@ -64,14 +62,14 @@ test("no rollback restores a version that could not be registered", async () => 
     ProgressDeadline: 5e8,
   };
   await register("web", "raw_exec", { Update });
-  await eventually("the deadline fails it", 20_000, async () => {
+  await eventually("the deadline fails it", async () => {
     expect((await ask("GET", "job/web/deployment")).body).toMatchObject({
       Status: "failed",
       StatusDescription: expect.stringContaining('not rolling back to job version 0: used task driver "exec"'),
     });
   });
   expect((await ask("GET", "job/web")).body.Version).toBe(2);
-}, 60_000);
+});
 
 test("a periodic job is not launched while its driver is disabled", async () => {
   const everySecond = {
@@ -81,7 +79,7 @@ test("a periodic job is not launched while its driver is disabled", async () => 
   };
   const launches = async (id: string): Promise<number> => (await ask("GET", `jobs?prefix=${id}/`)).body.length;
   const launched = (id: string, count: number) =>
-    eventually(`${id} is launched`, 20_000, async () => expect(await launches(id)).toBeGreaterThanOrEqual(count));
+    eventually(`${id} is launched`, async () => expect(await launches(id)).toBeGreaterThanOrEqual(count));
   await disable();
   await register("forbidden", "exec", everySecond);
   await disable("exec");
@@ -91,4 +89,4 @@ test("a periodic job is not launched while its driver is disabled", async () => 
   expect(await launches("forbidden")).toBe(before);
   await disable();
   await launched("forbidden", before + 1);
-}, 60_000);
+});

@@ -2,14 +2,13 @@
 import { cp, readdir, readFile, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { filesContaining, loneServer } from "../support/lone-server.ts";
 import { startSteppe } from "../support/steppe.ts";
 
-const LIMIT_MS = 60_000;
-const TEST_MS = 180_000;
 const OLD_KEY = Buffer.alloc(32, "old").toString("base64");
 const NEW_KEY = Buffer.alloc(32, "new").toString("base64");
 
@@ -32,84 +31,71 @@ const read = async (server: Server, path: string): Promise<string> =>
   (await ok(server, "GET", `var/${path}`)).Items.word;
 
 async function expectHealth({ http }: Server, status: number, message: RegExp): Promise<void> {
-  await eventually(`health says ${message}`, LIMIT_MS, async () => {
+  await eventually(`health says ${message}`, async () => {
     const health = await call("GET", `${http}/v1/agent/health?type=server`);
     expect([health.status, JSON.parse(health.text).server.message]).toEqual([status, expect.stringMatching(message)]);
   });
 }
 
-test(
-  "a snapshot restored without its key warns; a reset makes variables writable and destroys none",
-  async () => {
-    const [old, fresh] = [await loneServer(), await loneServer()];
-    const [before, agent] = await Promise.all([old.start(), fresh.start()]);
-    for (const path of ["deleted", "overwritten", "kept"]) await write(before, path, "old");
-    const file = join(old.folder, "snapshot");
-    await operator(before, "snapshot", "save", file);
-    expect((await call("PUT", `${before.http}/v1/operator/keyring/reset`)).text).toContain("needs no reset");
-    await before.process.stop();
+test("a snapshot restored without its key warns; a reset makes variables writable and destroys none", async () => {
+  const [old, fresh] = [await loneServer(), await loneServer()];
+  const [before, agent] = await Promise.all([old.start(), fresh.start()]);
+  for (const path of ["deleted", "overwritten", "kept"]) await write(before, path, "old");
+  const file = join(old.folder, "snapshot");
+  await operator(before, "snapshot", "save", file);
+  expect((await call("PUT", `${before.http}/v1/operator/keyring/reset`)).text).toContain("needs no reset");
+  await before.process.stop();
 
-    expect((await operator(agent, "snapshot", "restore", file)).text).toMatch(/Warning: .*wrapping key.*keyring reset/);
-    await expectHealth(agent, 500, /^variables cannot be read or written/);
-    await ok(agent, "DELETE", "var/deleted");
-    expect(await operator(agent, "keyring", "reset")).toMatchObject({ code: 0 });
-    const conflict = await call("PUT", `${agent.http}/v1/var/overwritten?cas=0`, { Items: { word: "new" } });
-    expect(conflict.status).toBe(409);
-    await write(agent, `overwritten?cas=${JSON.parse(conflict.text).ModifyIndex}`, "new");
-    const { Lock } = await ok(agent, "PUT", "var/kept?lock-acquire", { Lock: { TTL: "1h" } });
-    await ok(agent, "PUT", "var/kept?lock-release", { Lock: { ID: Lock.ID } });
-    await ok(agent, "PUT", "operator/keyring/rotate?full=true");
-    await expectHealth(agent, 200, /^1 variable cannot be read/);
-    expect(await operator(agent, "keyring", "status")).toEqual({
-      code: 1,
-      text: expect.stringMatching(/default +kept$/),
-    });
+  expect((await operator(agent, "snapshot", "restore", file)).text).toMatch(/Warning: .*wrapping key.*keyring reset/);
+  await expectHealth(agent, 500, /^variables cannot be read or written/);
+  await ok(agent, "DELETE", "var/deleted");
+  expect(await operator(agent, "keyring", "reset")).toMatchObject({ code: 0 });
+  const conflict = await call("PUT", `${agent.http}/v1/var/overwritten?cas=0`, { Items: { word: "new" } });
+  expect(conflict.status).toBe(409);
+  await write(agent, `overwritten?cas=${JSON.parse(conflict.text).ModifyIndex}`, "new");
+  const { Lock } = await ok(agent, "PUT", "var/kept?lock-acquire", { Lock: { TTL: "1h" } });
+  await ok(agent, "PUT", "var/kept?lock-release", { Lock: { ID: Lock.ID } });
+  await ok(agent, "PUT", "operator/keyring/rotate?full=true");
+  await expectHealth(agent, 200, /^1 variable cannot be read/);
+  expect(await operator(agent, "keyring", "status")).toEqual({
+    code: 1,
+    text: expect.stringMatching(/default +kept$/),
+  });
 
-    await cp(join(old.dataDir, "server/keyring"), join(fresh.dataDir, "server/keyring"), { recursive: true });
-    await expectHealth(agent, 200, /^ok$/);
-    expect([await read(agent, "kept"), await read(agent, "overwritten")]).toEqual(["old", "new"]);
-    const isRekeyed = (keys: Json[]): boolean => keys.every(({ State }) => State !== "rekeying");
-    const { body: keys } = await watchUntil(`${agent.http}/v1/operator/keyring/keys`, isRekeyed, LIMIT_MS);
-    await ok(agent, "DELETE", `operator/keyring/key/${keys[0].KeyID}`);
-  },
-  TEST_MS,
-);
+  await cp(join(old.dataDir, "server/keyring"), join(fresh.dataDir, "server/keyring"), { recursive: true });
+  await expectHealth(agent, 200, /^ok$/);
+  expect([await read(agent, "kept"), await read(agent, "overwritten")]).toEqual(["old", "new"]);
+  const isRekeyed = (keys: Json[]): boolean => keys.every(({ State }) => State !== "rekeying");
+  const { body: keys } = await watchUntil(`${agent.http}/v1/operator/keyring/keys`, isRekeyed);
+  await ok(agent, "DELETE", `operator/keyring/key/${keys[0].KeyID}`);
+});
 
-test(
-  "a single server whose key was replaced says so, and changes it once both are named",
-  async () => {
-    const server = await loneServer();
-    const block = (key: string, more = ""): string => `keyring "aead" {\n key = "${key}"\n ${more}\n}\n`;
-    await write(await server.start(block(OLD_KEY)), "app", "secret");
-    const replaced = await server.start(block(NEW_KEY));
-    await replaced.process.line(({ msg }) => msg.startsWith("variables cannot be read or written"), LIMIT_MS);
-    const both = await server.start(block(NEW_KEY) + block(OLD_KEY, 'name = "old"\n active = false'));
-    await both.process.line(({ msg }) => msg === "root keys were rewrapped", LIMIT_MS);
-    expect(await read(await server.start(block(NEW_KEY)), "app")).toBe("secret");
-  },
-  TEST_MS,
-);
+test("a single server whose key was replaced says so, and changes it once both are named", async () => {
+  const server = await loneServer();
+  const block = (key: string, more = ""): string => `keyring "aead" {\n key = "${key}"\n ${more}\n}\n`;
+  await write(await server.start(block(OLD_KEY)), "app", "secret");
+  const replaced = await server.start(block(NEW_KEY));
+  await replaced.process.line(({ msg }) => msg.startsWith("variables cannot be read or written"));
+  const both = await server.start(block(NEW_KEY) + block(OLD_KEY, 'name = "old"\n active = false'));
+  await both.process.line(({ msg }) => msg === "root keys were rewrapped");
+  expect(await read(await server.start(block(NEW_KEY)), "app")).toBe("secret");
+});
 
-test(
-  "a key that signed the identity of a running task is removed only by force",
-  async () => {
-    const agent = await (await loneServer()).start("client { enabled = true }");
-    await ok(agent, "PUT", "jobs", { Job: mockTaskJob("web") });
-    await watchUntil(`${agent.http}/v1/job/web/allocations`, ([it]) => it?.ClientStatus === "running", LIMIT_MS);
-    const { body } = await watchUntil(`${agent.http}/v1/operator/keyring/keys`, (keys) => keys.length > 0, LIMIT_MS);
-    await ok(agent, "PUT", "operator/keyring/rotate");
-    const key = `operator/keyring/key/${body[0].KeyID}`;
-    expect((await call("DELETE", `${agent.http}/v1/${key}`)).text).toBe("root key in use, cannot delete");
-    await ok(agent, "DELETE", `${key}?force=true`);
-  },
-  TEST_MS,
-);
+test("a key that signed the identity of a running task is removed only by force", async () => {
+  const agent = await (await loneServer()).start("client { enabled = true }");
+  await ok(agent, "PUT", "jobs", { Job: mockTaskJob("web") });
+  await watchUntil(`${agent.http}/v1/job/web/allocations`, ([it]) => it?.ClientStatus === "running");
+  const { body } = await watchUntil(`${agent.http}/v1/operator/keyring/keys`, (keys) => keys.length > 0);
+  await ok(agent, "PUT", "operator/keyring/rotate");
+  const key = `operator/keyring/key/${body[0].KeyID}`;
+  expect((await call("DELETE", `${agent.http}/v1/${key}`)).text).toBe("root key in use, cannot delete");
+  await ok(agent, "DELETE", `${key}?force=true`);
+});
 
 const dataOf = (cluster: Cluster, { id }: Part): string => join(cluster.folder, id, "data");
 
 test("no disk has the first variable or a configured key; after all server disks are lost, a reset helps (2 servers)", {
   tags: ["slow"],
-  timeout: TEST_MS,
 }, async () => {
   let configured = "us/server-1";
   const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
@@ -134,7 +120,6 @@ test("no disk has the first variable or a configured key; after all server disks
 
 test("an emptied key file is fetched again, and a key is set, changed and unset one server at a time (2 servers)", {
   tags: ["slow"],
-  timeout: TEST_MS,
 }, async () => {
   let key: string | undefined;
   const config = () => (key === undefined ? {} : { keyring: { aead: { key } } });
@@ -151,7 +136,7 @@ test("an emptied key file is fetched again, and a key is set, changed and unset 
       await server.start();
       expect(await read(server, "app")).toBe("secret");
     }
-    await watchUntil(`${a.http}/v1/operator/keyring/keys`, ([it]) => it.ModifyIndex > ModifyIndex, LIMIT_MS);
+    await watchUntil(`${a.http}/v1/operator/keyring/keys`, ([it]) => it.ModifyIndex > ModifyIndex);
   }
   expect(await readFile(a.logFile, "utf8")).toContain("a file in server/keyring is ignored");
   await Promise.all(servers.map((it) => it.stop()));

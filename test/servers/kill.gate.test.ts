@@ -3,8 +3,9 @@
 // the entry, deduplication that forgets, a retry that registers again, a worker whose evaluation
 // is never delivered again.
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { simulateNodes } from "../support/simulate-nodes.ts";
 
@@ -30,7 +31,7 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
 
   async function register(n: number): Promise<void> {
     const id = `job-${n}`;
-    await eventually(`${id} is registered`, 60_000, async () => {
+    await eventually(`${id} is registered`, async () => {
       const server = region.servers[attempts++ % region.servers.length];
       const headers = { "Idempotency-Key": `register-${n}` };
       const answer = await call("PUT", `${server?.http}/v1/job/${id}`, { Job: mockTaskJob(id) }, { headers });
@@ -53,7 +54,7 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
   const http = survivors[0]?.http;
   const jobs = await call("GET", `${http}/v1/jobs?consistent`);
   expect(jobs.body).toHaveLength(JOBS);
-  const evaluations = await eventually("every evaluation has ended", 90_000, async () => {
+  const evaluations = await eventually("every evaluation has ended", async () => {
     const { body } = await call<Json[]>("GET", `${http}/v1/evaluations?consistent`);
     const open = body.filter((it) => it.Status === "pending");
     if (open.length > 0)
@@ -71,4 +72,4 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
   const wanted = allocations.body.filter((it) => it.DesiredStatus === "run");
   expect(new Set(wanted.map((it) => it.Name)).size).toBe(wanted.length);
   expect(wanted).toHaveLength(JOBS);
-}, 240_000);
+});

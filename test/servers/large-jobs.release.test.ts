@@ -1,8 +1,8 @@
 // A job of several megabytes is larger than a record of the log. Catches: pieces that a reader, a start or a snapshot loses.
-/** @module-tag slow */
 import { Cluster } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const TEXT = Buffer.alloc(4_500_000, "a line of a configuration file\n").toString();
@@ -29,17 +29,16 @@ test.each([
     }
 
     const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
-    await watchUntil<Json[]>(`${first}/v1/job/large/allocations`, running, 20_000);
+    await watchUntil<Json[]>(`${first}/v1/job/large/allocations`, running);
 
     const killed = region.servers[0];
     if (killed === undefined) throw new Error("no server");
     await killed.kill();
     await killed.start();
-    await eventually("it serves again", 20_000, async () => {
+    await eventually("it serves again", async () => {
       const { status, text, body } = await call<Json>("GET", `${killed.http}/v1/job/large?consistent`);
       if (status !== 200) throw new Error(text);
       expect(body.Meta.text === TEXT).toBe(true);
     });
   },
-  120_000,
 );

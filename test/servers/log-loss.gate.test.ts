@@ -3,6 +3,7 @@
 // from a log that lacks what was applied, a rebuild from a server that is behind, an index that goes back.
 import { cp, readFile, rm } from "node:fs/promises";
 import type { Part } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import {
   evaluated,
@@ -10,17 +11,15 @@ import {
   killNats,
   numbered,
   register,
-  SETTLED_MS,
   startNats,
   startRegion,
   storeOf,
 } from "../support/acknowledged.ts";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
 test("all NATS nodes stop, one loses its data, then all lose it: no registration is lost, no index goes back (3 servers, 3 NATS nodes)", {
   tags: ["slow"],
-  timeout: 280_000,
 }, async () => {
   await using cluster = await startRegion(3);
   const region = cluster.region("us");
@@ -47,7 +46,6 @@ test("all NATS nodes stop, one loses its data, then all lose it: no registration
 
 test("the stream comes back from an old backup, the servers' journals have what it lacks (3 servers, 1 NATS node)", {
   tags: ["slow"],
-  timeout: 240_000,
 }, async () => {
   await using cluster = await startRegion(1);
   const region = cluster.region("us");
@@ -82,7 +80,7 @@ test("the stream is empty while a server is down, the others serve nothing until
   await rm(storeOf(cluster, region.nats[0] as Part), { recursive: true });
   await startNats(region);
 
-  await eventually("it says why it does not serve", SETTLED_MS, async () => {
+  await eventually("it says why it does not serve", async () => {
     const log = await readFile(a.logFile, "utf8");
     expect(log).toMatch(/not serving: the region's log is missing.*2 of 3 servers .*steppe operator log rebuild/);
   });
@@ -93,4 +91,4 @@ test("the stream is empty while a server is down, the others serve nothing until
 
   await c.start();
   await expectJobs([a, b, c], jobs, index);
-}, 240_000);
+});

@@ -1,20 +1,12 @@
 // Servers that run their own NATS come and go as Nomad's do. The tests mostly wait, so they run side by side.
+
+import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
-import {
-  expectVariables,
-  health,
-  logged,
-  put,
-  SETTLED_MS,
-  startAll,
-  untilHealthy,
-  untilReplicas,
-} from "./replicated.ts";
+import { expectVariables, health, logged, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
-const SLOW = { tags: ["slow"], timeout: 480_000 };
 const NO_CLEANUP = "autopilot { cleanup_dead_servers = false }";
 
 const steppe = ({ http }: Machine, ...args: string[]) => runSteppe(args, { NOMAD_ADDR: http });
@@ -32,7 +24,7 @@ async function join(machines: Machines, name: string, peers: readonly Machine[],
 }
 
 describe.concurrent("a replicated region", () => {
-  test("is formed by hand, and all its servers are replaced by starting one and stopping one", SLOW, async () => {
+  test("is formed by hand, and all its servers are replaced by starting one and stopping one", async () => {
     await using machines = new Machines();
     const three = await machines.three();
     for (const it of three) it.configure("global", 3, []);
@@ -44,7 +36,7 @@ describe.concurrent("a replicated region", () => {
       code: 0,
       output: "Joined 1 servers successfully\n",
     });
-    await eventually("both are listed", SETTLED_MS, async () => {
+    await eventually("both are listed", async () => {
       expect(await statuses(second)).toEqual({ [first.name]: "alive", [second.name]: "alive" });
     });
     expect((await steppe(third, "server", "join", first.gossip)).code).toBe(0);
@@ -62,40 +54,34 @@ describe.concurrent("a replicated region", () => {
     for (const it of servers) await expectVariables(it, ["before", "with/a", "with/b", "with/c", "after"]);
   });
 
-  test(
-    "counts a stopped server until it is forced to leave, which reaches all servers and is stored",
-    SLOW,
-    async () => {
-      await using machines = new Machines();
-      const three = await machines.three("global", NO_CLEANUP);
-      const [first, second, third] = three;
-      await startAll(three);
-      const visitor = await join(machines, "visitor", three);
-      await untilHealthy([...three, visitor]);
-      await visitor.crash();
-      expect(await health(first)).toMatchObject({ Healthy: false, FailureTolerance: 0 });
-      expect((await steppe(first, "operator", "raft", "list-peers")).output).toMatch(/visitor\.global +spare/);
+  test("counts a stopped server until it is forced to leave, which reaches all servers and is stored", async () => {
+    await using machines = new Machines();
+    const three = await machines.three("global", NO_CLEANUP);
+    const [first, second, third] = three;
+    await startAll(three);
+    const visitor = await join(machines, "visitor", three);
+    await untilHealthy([...three, visitor]);
+    await visitor.crash();
+    expect(await health(first)).toMatchObject({ Healthy: false, FailureTolerance: 0 });
+    expect((await steppe(first, "operator", "raft", "list-peers")).output).toMatch(/visitor\.global +spare/);
 
-      // At once, while it is still listed as alive.
-      await call("PUT", `${second.http}/v1/agent/force-leave?node=visitor.global`);
-      await untilHealthy(three);
-      await Promise.all(three.map((it) => it.crash()));
-      await startAll([first, third]);
-      await put(first, "after");
-      for (const it of [first, third]) expect(await statuses(it)).toMatchObject({ visitor: "left" });
-      await call("PUT", `${first.http}/v1/agent/force-leave?node=visitor.global&prune=true`);
-      await eventually("it is pruned", SETTLED_MS, async () =>
-        expect(await statuses(third)).not.toHaveProperty("visitor"),
-      );
+    // At once, while it is still listed as alive.
+    await call("PUT", `${second.http}/v1/agent/force-leave?node=visitor.global`);
+    await untilHealthy(three);
+    await Promise.all(three.map((it) => it.crash()));
+    await startAll([first, third]);
+    await put(first, "after");
+    for (const it of [first, third]) expect(await statuses(it)).toMatchObject({ visitor: "left" });
+    await call("PUT", `${first.http}/v1/agent/force-leave?node=visitor.global&prune=true`);
+    await eventually("it is pruned", async () => expect(await statuses(third)).not.toHaveProperty("visitor"));
 
-      // One that runs contradicts it, and one that was removed is taken back with its old data directory.
-      await Promise.all([second.start(), visitor.launch()]);
-      await call("PUT", `${first.http}/v1/agent/force-leave?node=${third.name}.global`);
-      await untilHealthy([...three, visitor]);
-    },
-  );
+    // One that runs contradicts it, and one that was removed is taken back with its old data directory.
+    await Promise.all([second.start(), visitor.launch()]);
+    await call("PUT", `${first.http}/v1/agent/force-leave?node=${third.name}.global`);
+    await untilHealthy([...three, visitor]);
+  });
 
-  test("says that NATS has no majority to remove a peer", SLOW, async () => {
+  test("says that NATS has no majority to remove a peer", async () => {
     await using machines = new Machines();
     const three = await machines.three("global", NO_CLEANUP);
     await startAll(three);
@@ -104,7 +90,7 @@ describe.concurrent("a replicated region", () => {
     const leader = await untilReplicas(three, [visitor]);
     await Promise.all([visitor.crash(), three.find((it) => it !== leader)?.crash()]);
     await put(leader, "meanwhile");
-    await eventually("the metadata group has no leader", SETTLED_MS, async () => {
+    await eventually("the metadata group has no leader", async () => {
       expect(await health(leader)).toMatchObject({ FailureTolerance: 0, Groups: [{ Name: "metadata", Members: [] }] });
     });
     const removed = await steppe(leader, "operator", "raft", "remove-peer", "-peer-id=visitor.global");
@@ -113,7 +99,6 @@ describe.concurrent("a replicated region", () => {
 
   test.each([3, 5])(
     "of five tolerates the loss of two, with bootstrap_expect = %i, and shrinks again",
-    SLOW,
     async (expected) => {
       await using machines = new Machines();
       const hcl = "leave_on_terminate = true\nserver { snapshot_entries = 10 }";
@@ -144,7 +129,7 @@ describe.concurrent("a replicated region", () => {
     },
   );
 
-  test("warns of two running servers with one name, and promises nothing", SLOW, async () => {
+  test("warns of two running servers with one name, and promises nothing", async () => {
     await using machines = new Machines();
     await using elsewhere = new Machines();
     const key = `server { encrypt = "${Buffer.alloc(32, 7).toString("base64")}" }`;
@@ -156,7 +141,7 @@ describe.concurrent("a replicated region", () => {
     await three[2].launch();
     await logged(three[0], "same name");
     for (const it of [...three, replacement]) {
-      await eventually(`${it.name} promises nothing`, SETTLED_MS, async () => {
+      await eventually(`${it.name} promises nothing`, async () => {
         expect(await health(it)).toMatchObject({ Healthy: false, FailureTolerance: 0 });
       });
     }

@@ -3,10 +3,11 @@ import { once } from "node:events";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { HeapProbes } from "../support/heap.ts";
 import { largeJob, mockTaskJob } from "../support/jobs.ts";
 import { startAgentWith } from "../support/steppe.ts";
@@ -63,7 +64,7 @@ test("purged jobs leave the heap, whatever was written beside them or asked of t
       write("PUT", `${http}/v1/job/batch/dispatch`, { Payload: btoa("payload ".repeat(20)) }),
       write("PUT", `${http}/v1/namespace/team-${n}`, { Name: `team-${n}` }),
     ]);
-    await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete", TIMEOUT_MS);
+    await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete");
     await write("DELETE", `${http}/v1/job/${id}?purge=true`);
   }
   expect((await heapMb()) - atRest).toBeLessThan(KEPT_MB_MAX);
@@ -80,19 +81,19 @@ test("a server whose heap is nearly full refuses new jobs, and takes them again 
     body: expect.stringMatching(/nearly out of memory.*max-old-space-size/),
   });
   expect(stored).toBeGreaterThan(100);
-  await process.line(({ level, msg }) => level === "error" && msg.includes("nearly out of memory"), TIMEOUT_MS);
+  await process.line(({ level, msg }) => level === "error" && msg.includes("nearly out of memory"));
   // A list must not keep its jobs either.
   expect((await call("GET", `${http}/v1/jobs?namespace=*`)).body).toHaveLength(stored);
   for (let n = 0; n < stored; n++) await write("DELETE", `${http}/v1/job/large-${n}?purge=true`);
-  await eventually("a job is taken", TIMEOUT_MS, () => write("PUT", `${http}/v1/jobs`, { Job: largeJob("again") }));
+  await eventually("a job is taken", () => write("PUT", `${http}/v1/jobs`, { Job: largeJob("again") }));
 });
 
 test("a node agent that was away while more jobs were placed on it than one message holds, runs them all", async () => {
   const server = await start(SERVER);
-  const { rpc } = await server.process.line(({ msg }) => msg === "agent started", TIMEOUT_MS);
+  const { rpc } = await server.process.line(({ msg }) => msg === "agent started");
   const client = `client {\n enabled = true\n servers = ["${rpc}"]\n}`;
   const node = await start(client);
-  await watchUntil(`${server.http}/v1/nodes`, ([it]) => it?.Status === "ready", TIMEOUT_MS);
+  await watchUntil(`${server.http}/v1/nodes`, ([it]) => it?.Status === "ready");
   await node.process.kill();
   // 15 jobs of 4.5 MB, nearly all of it in a group that does not run.
   const task = { Templates: [{ DestPath: "local/large", EmbeddedTmpl: "€".repeat(1_500_000) }] };
@@ -102,9 +103,9 @@ test("a node agent that was away while more jobs were placed on it than one mess
     await write("PUT", `${server.http}/v1/jobs`, { Job: { ...job, TaskGroups: [...job.TaskGroups, idle] } });
   }
   const allocations = `${server.http}/v1/allocations`;
-  await watchUntil(allocations, (all) => all.length === 15, TIMEOUT_MS);
+  await watchUntil(allocations, (all) => all.length === 15);
   await start(client, { dataDir: node.dataDir });
-  const { body } = await watchUntil(allocations, (all) => all.every(isRunning), TIMEOUT_MS);
+  const { body } = await watchUntil(allocations, (all) => all.every(isRunning));
   expect(body).toHaveLength(15);
 });
 
@@ -112,7 +113,7 @@ test("exec: input waits at the client until the command reads it", async () => {
   const { http, dataDir, heapMb } = await start(`${SERVER}\nclient { enabled = true }`);
   const config = { command: "/bin/sleep", args: ["600"] };
   await write("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("sleeper", { driver: "raw_exec", config }) });
-  const { body } = await watchUntil(`${http}/v1/allocations`, ([it]) => isRunning(it), TIMEOUT_MS);
+  const { body } = await watchUntil(`${http}/v1/allocations`, ([it]) => isRunning(it));
   const go = join(dataDir, "go");
   const command = JSON.stringify(["/bin/sh", "-c", `until [ -e ${go} ]; do sleep 0.1; done; wc -c`]);
   const query = new URLSearchParams({ task: "task", command, tty: "false" });
@@ -132,5 +133,5 @@ test("exec: input waits at the client until the command reads it", async () => {
   const [code] = await once(socket, "close");
   expect([code, stdout.trim()]).toEqual([1000, String(64 * 2 ** 20)]);
   await write("DELETE", `${http}/v1/job/sleeper`);
-  await watchUntil(`${http}/v1/allocations`, ([it]) => it.ClientStatus === "complete", TIMEOUT_MS);
+  await watchUntil(`${http}/v1/allocations`, ([it]) => it.ClientStatus === "complete");
 });

@@ -1,12 +1,12 @@
 // A NATS node that is cut off from the others of its cluster, and not from its clients, goes on answering: as the log's leader at first.
 // Catches: default reads that believe it, and a server that stays with it though others are in its list.
-/** @module-tag slow */
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Cluster, type Region } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 
 /** NATS runs on real time, and the node believes for up to 20 s that it leads. */
 const CUT_MS = 45_000;
@@ -29,7 +29,7 @@ test("leader's NATS node cut off under writes, its server gives no stale default
     const { status, body } = await call("PUT", variable(second), { Path: "counter", Items: { n: String(n) } });
     if (status === 200) acknowledged = Math.max(acknowledged, body.ModifyIndex);
   };
-  await eventually("writes are taken", 20_000, async () => {
+  await eventually("writes are taken", async () => {
     await write(0);
     expect((await call("GET", variable(first))).status).toBe(200);
   });
@@ -54,7 +54,7 @@ test("leader's NATS node cut off under writes, its server gives no stale default
   expect(written).toBeGreaterThan(10);
   // The cut still holds, so the server has moved to another NATS node.
   expect(reads.at(-1)?.status).toBe(200);
-}, 120_000);
+});
 
 function nodes({ nats }: Region): string[] {
   return nats.map(({ rpc }) => `nats://${rpc}`);
@@ -66,7 +66,7 @@ async function leadBy(region: Region, node: number): Promise<void> {
   try {
     const manager = await jetstreamManager(connection);
     const wanted = region.nats[node]?.name;
-    await eventually(`${wanted} leads`, 60_000, async () => {
+    await eventually(`${wanted} leads`, async () => {
       const { cluster } = await manager.streams.info("STEPPE_us");
       if (cluster?.leader === wanted) return;
       await connection.request("$JS.API.STREAM.LEADER.STEPDOWN.STEPPE_us", "", { timeout: 5000 });

@@ -51,7 +51,7 @@ describe("an agent with volumes and metadata of these names", () => {
     );
     agent = await startAgent("-dev", "-config", config);
     http = agent.http;
-  }, 40_000);
+  });
   afterAll(async () => agent?.process.stop());
 
   test.each(NAMES)(
@@ -61,13 +61,13 @@ describe("an agent with volumes and metadata of these names", () => {
       const url = `${http}/v1/job/${job.ID}`;
       expect((await call("PUT", `${http}/v1/jobs`, { Job: job })).text).toContain("EvalID");
       const running = (list: Json[]) => list.length > 0 && list.every((it) => it.ClientStatus === "running");
-      const [allocation] = (await watchUntil<Json[]>(`${url}/allocations`, running, 15_000)).body;
+      const [allocation] = (await watchUntil<Json[]>(`${url}/allocations`, running)).body;
       expect(allocation.TaskStates[name].State).toBe("running");
       const whole = (await call("GET", `${http}/v1/allocation/${allocation.ID}`)).body;
       expect(whole.AllocatedResources.Tasks[name].Cpu.CpuShares).toBe(20);
       expect(whole.AllocatedResources.Shared.Ports).toMatchObject([{ Label: name }]);
       const done = (it: Json) => it?.Status === "successful";
-      const { body: deployment } = await watchUntil<Json>(`${url}/deployment`, done, 15_000);
+      const { body: deployment } = await watchUntil<Json>(`${url}/deployment`, done);
       expect(deployment.TaskGroups[name]).toMatchObject({ PlacedAllocs: 1, HealthyAllocs: 1 });
       expect((await call("GET", `${url}/summary`)).body.Summary[name]).toMatchObject({ Running: 1 });
       expect((await call("GET", `${url}/scale`)).body.TaskGroups[name]).toMatchObject({ Desired: 1, Running: 1 });
@@ -81,7 +81,7 @@ describe("an agent with volumes and metadata of these names", () => {
       expect(plan.body.Diff.Fields).toMatchObject([{ Name: `Meta[${name}]`, Old: "job", New: "changed" }]);
       const scaled = await call("PUT", `${url}/scale`, { Count: 2, Target: { Group: name } });
       expect(scaled.status).toBe(200);
-      await watchUntil<Json[]>(`${url}/allocations`, (list) => running(list) && list.length === 2, 15_000);
+      await watchUntil<Json[]>(`${url}/allocations`, (list) => running(list) && list.length === 2);
       expect((await call("DELETE", `${url}?purge=true`)).status).toBe(200);
     },
   );
@@ -102,7 +102,7 @@ describe("an agent with volumes and metadata of these names", () => {
 describe("a data folder of 5c748c9, whose server was lost to a group named __proto__", () => {
   afterAll(async () => agent?.process.stop());
 
-  test("is served, and its jobs are there", { timeout: 60_000 }, async () => {
+  test("is served, and its jobs are there", async () => {
     const data = join(folder, "data");
     mkdirSync(join(data, "server"), { recursive: true });
     const log = readFileSync(join(HERE, "fixtures/5c748c9-odd-names/log.db.gz"));

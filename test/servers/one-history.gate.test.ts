@@ -3,8 +3,9 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { startAgent, startSteppe } from "../support/steppe.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "steppe-one-history-"));
@@ -43,9 +44,9 @@ test("bootstrap_expect without a nats-server to run: a new server refuses each t
     "agent started",
     "cannot move to a replicated log; this server continues alone on its embedded log",
   ]) {
-    await process.line(({ msg }) => msg === text, 60_000);
+    await process.line(({ msg }) => msg === text);
   }
-}, 120_000);
+});
 
 test.each(["journal", "log"])(
   "three replicas on one NATS server are refused, with durability %s",
@@ -54,12 +55,10 @@ test.each(["journal", "log"])(
     const file = await configure(durability, { durability }, { nats: { servers: [nats.url], replicas: 3 } });
     await expectRefusal(file, "set nats.replicas = 1");
   },
-  60_000,
 );
 
 test("two NATS servers and an embedded log: no members in common, and another region uses one only", {
   tags: ["slow"],
-  timeout: 120_000,
 }, async () => {
   await using first = await startNats();
   await using second = await startNats();
@@ -72,7 +71,7 @@ test("two NATS servers and an embedded log: no members in common, and another re
   ]);
   for (const { process } of [a, us]) {
     for (const name of ["b.eu", "c.eu"])
-      await process.line(({ msg }) => msg.startsWith(`server ${name} is configured for region`), 30_000);
+      await process.line(({ msg }) => msg.startsWith(`server ${name} is configured for region`));
   }
   for (const { get, rpc } of [a, b, c]) expect(await get("/v1/status/peers")).toEqual([rpc]);
   expect(await us.get("/v1/status/peers?region=eu")).toEqual([a.rpc]);
@@ -81,6 +80,6 @@ test("two NATS servers and an embedded log: no members in common, and another re
   expect(body).toEqual({ num_joined: 0, error: expect.stringContaining("follows a different log") });
 
   await a.process.stop();
-  await eventually("eu is missing", 20_000, async () => expect(await us.get("/v1/regions")).toEqual(["us"]));
+  await eventually("eu is missing", async () => expect(await us.get("/v1/regions")).toEqual(["us"]));
   expect(await call("GET", `${us.http}/v1/jobs?region=eu`)).toMatchObject({ status: 500, text: "No path to region" });
 });

@@ -4,11 +4,12 @@ import { type NatsServer, startNatsCluster } from "@steppe/log/internal";
 import { connectNats, openJetStreamLog } from "@steppe/log/nats";
 import { silentLogger as logger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { NatsLinks } from "../support/nats-links.ts";
-import { logged, put, SETTLED_MS } from "./replicated.ts";
+import { logged, put } from "./replicated.ts";
 
 /** Creates the region's log. Resolves with the position of the node that leads it. */
 async function createLog(urls: readonly string[]): Promise<number> {
@@ -34,9 +35,7 @@ async function serverOn(machines: Machines, name: string, { url }: NatsServer): 
   return machine;
 }
 
-test("a deposed leader gets its followers' delayed answers: no default read is stale", {
-  timeout: 240_000,
-}, async () => {
+test("a deposed leader gets its followers' delayed answers: no default read is stale", async () => {
   using links = new NatsLinks();
   await using nats = await startNatsCluster(3, "outside", await links.routes());
   await using machines = new Machines();
@@ -51,7 +50,7 @@ test("a deposed leader gets its followers' delayed answers: no default read is s
 
   const answers = followers.map((follower) => links.link(follower, leader));
   for (const link of answers) link.hold();
-  await eventually("each follower has answered the log's leader", SETTLED_MS, async () => {
+  await eventually("each follower has answered the log's leader", async () => {
     // The metadata group's answers have such a subject too, once a second.
     for (const { held } of answers) expect(held.split("$NRG.R.").length).toBeGreaterThan(3);
   });
@@ -60,7 +59,7 @@ test("a deposed leader gets its followers' delayed answers: no default read is s
   for (const link of answers) link.release();
 
   // The reader's server refuses until it has moved to another NATS node.
-  const status = await eventually("the reader's server answers", SETTLED_MS, async () => {
+  const status = await eventually("the reader's server answers", async () => {
     const { status, text } = await call("GET", `${reader.http}/v1/var/after`);
     expect([200, 404], text).toContain(status);
     return status;

@@ -1,12 +1,12 @@
 // What the tests of servers that run their own NATS ask of a region.
+
+import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
 
 /** Several of NATS's elections. */
 export const SETTLED_MS = 60_000;
-/** Each request for the region's health tests all its servers. */
-const HEALTH_PAUSE_MS = 250;
 
 export async function startAll(machines: readonly Machine[]): Promise<void> {
   await Promise.all(machines.map((it) => it.start()));
@@ -16,7 +16,7 @@ export async function startAll(machines: readonly Machine[]): Promise<void> {
 export async function put(to: Machine | readonly Machine[], path: string, value = ""): Promise<void> {
   const machines = [to].flat();
   let attempts = 0;
-  await eventually(`${machines.map(({ name }) => name).join(" or ")} takes ${path}`, SETTLED_MS, async () => {
+  await eventually(`${machines.map(({ name }) => name).join(" or ")} takes ${path}`, async () => {
     const { http, name } = machines[attempts++ % machines.length] as Machine;
     const { status, text } = await call("PUT", `${http}/v1/var/${path}`, { Items: { by: name + value } });
     expect(status, text).toBe(200);
@@ -25,7 +25,7 @@ export async function put(to: Machine | readonly Machine[], path: string, value 
 
 /** Reading each also shows that the server has the key to it. */
 export async function expectVariables(machine: Machine, paths: readonly string[]): Promise<void> {
-  await eventually(`${machine.name} has all variables`, SETTLED_MS, async () => {
+  await eventually(`${machine.name} has all variables`, async () => {
     const { body } = await call<Json[]>("GET", `${machine.http}/v1/vars?consistent`);
     expect(body.map(({ Path }) => Path)).toEqual(expect.arrayContaining([...paths]));
     expect((await call("GET", `${machine.http}/v1/var/${paths[0]}`)).status).toBe(200);
@@ -34,7 +34,7 @@ export async function expectVariables(machine: Machine, paths: readonly string[]
 
 /** Waits until exactly these machines hold a current replica of the log; resolves with the one that leads it. */
 export function untilReplicas(machines: readonly Machine[], spares: readonly Machine[] = []): Promise<Machine> {
-  return eventually("the replicas are current", SETTLED_MS, async () => {
+  return eventually("the replicas are current", async () => {
     const { body } = await call("GET", `${machines[0]?.http}/v1/operator/raft/configuration`);
     const current = body.Servers.map(({ Node, Current }: Json) => Current && Node);
     expect(current.sort()).toEqual([...machines, ...spares].map(({ name }) => `${name}.global`).sort());
@@ -43,8 +43,8 @@ export function untilReplicas(machines: readonly Machine[], spares: readonly Mac
   });
 }
 
-export function logged(machine: Machine, text: string, timeoutMs = SETTLED_MS): Promise<unknown> {
-  return machine.process.line(({ msg }) => msg.includes(text), timeoutMs);
+export function logged(machine: Machine, text: string): Promise<unknown> {
+  return machine.process.line(({ msg }) => msg.includes(text));
 }
 
 export async function health({ http }: Machine): Promise<Json> {
@@ -54,24 +54,19 @@ export async function health({ http }: Machine): Promise<Json> {
 }
 
 /** Waits until each of these machines reports a healthy region of exactly these machines. */
-export async function untilHealthy(machines: readonly Machine[], timeoutMs = SETTLED_MS): Promise<void> {
+export async function untilHealthy(machines: readonly Machine[]): Promise<void> {
   const expected = {
     Healthy: true,
     FailureTolerance: machines.length >= 5 ? 2 : 1,
     names: machines.map(({ name }) => `${name}.global`).sort(),
   };
   for (const machine of machines) {
-    await eventually(
-      `${machine.name} reports a healthy region`,
-      timeoutMs,
-      async () => {
-        const body = await health(machine);
-        const { Healthy, FailureTolerance, Servers } = body;
-        const names = Servers.map(({ Name }: Json) => Name).sort();
-        expect({ Healthy, FailureTolerance, names }, describeHealth(body)).toEqual(expected);
-      },
-      HEALTH_PAUSE_MS,
-    ).catch((error: Error) => {
+    await eventually(`${machine.name} reports a healthy region`, async () => {
+      const body = await health(machine);
+      const { Healthy, FailureTolerance, Servers } = body;
+      const names = Servers.map(({ Name }: Json) => Name).sort();
+      expect({ Healthy, FailureTolerance, names }, describeHealth(body)).toEqual(expected);
+    }).catch((error: Error) => {
       throw new Error(`${error.message}: ${error.cause}\n${recentWarnings(machines)}`);
     });
   }

@@ -2,32 +2,20 @@
 // The tests mostly wait for NATS's timers, so they run side by side.
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { dropPackets, type Machine, Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
 import { filesOf, fillDisk, flipBit, freeDisk, LOG_BLOCKS, mountDisk } from "./disk-faults.ts";
 import { playSequence } from "./health-property.ts";
-import {
-  expectVariables,
-  health,
-  logged,
-  put,
-  SETTLED_MS,
-  startAll,
-  untilHealthy,
-  untilReplicas,
-} from "./replicated.ts";
+import { expectVariables, health, logged, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
-const SYSTEM = { tags: ["system"], timeout: 480_000 };
-const SLOW = { tags: ["slow"], timeout: 480_000 };
-const RESET_MS = 180_000;
-/** After a scrub, a server pauses for 200 times as long as it took. On a busy machine that is minutes. */
-const SCRUB_MS = 300_000;
+const SLOW = { tags: ["slow"] };
 const LARGE = "x".repeat(60_000);
 
-const untilUnhealthy = ({ name, http }: Machine, why: string, timeoutMs = SETTLED_MS) =>
-  eventually(`${name} is unhealthy`, timeoutMs, async () => {
+const untilUnhealthy = ({ name, http }: Machine, why: string) =>
+  eventually(`${name} is unhealthy`, async () => {
     expect(await call("GET", `${http}/v1/agent/health`)).toMatchObject({
       status: 500,
       text: expect.stringContaining(why),
@@ -72,7 +60,7 @@ async function ignoreNextLeader({ dataDir, natsPid, process: agent }: Machine): 
   writeFileSync(file, JSON.stringify(config));
   const earlier = new Set(agent.lines);
   process.kill(natsPid as number, "SIGHUP");
-  await agent.line((it) => !earlier.has(it) && it.msg.includes("Reloaded server configuration"), SETTLED_MS);
+  await agent.line((it) => !earlier.has(it) && it.msg.includes("Reloaded server configuration"));
 }
 
 async function keepsPromise(seed: number): Promise<void> {
@@ -80,10 +68,10 @@ async function keepsPromise(seed: number): Promise<void> {
 }
 
 describe.concurrent("three servers", () => {
-  test("health keeps its promise in sequence 1", SYSTEM, () => keepsPromise(1));
+  test("health keeps its promise in sequence 1", () => keepsPromise(1));
   test("health keeps its promise in sequence 3, where a fourth server comes and goes", SLOW, () => keepsPromise(3));
 
-  test("a node that follows the log, but has no route for writes, is restarted", SYSTEM, async () => {
+  test("a node that follows the log, but has no route for writes, is restarted", async () => {
     await using machines = new Machines();
     const three = await machines.three("global", 'log_level = "debug"');
     await startAll(three);
@@ -93,9 +81,9 @@ describe.concurrent("three servers", () => {
     await Promise.all(followers.map(ignoreNextLeader));
     await leader.stop();
     await leader.launch();
-    const restarts = followers.map((it) => it.process.line(({ msg }) => msg === "restarting nats-server", RESET_MS));
+    const restarts = followers.map((it) => it.process.line(({ msg }) => msg === "restarting nats-server"));
     expect((await Promise.any(restarts)).why).toContain("writes have no route");
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     for (const it of three) await put(it, `after/${it.name}`);
   });
 
@@ -106,7 +94,7 @@ describe.concurrent("three servers", () => {
     await put(three[0], "before");
     await loseTheSeal(three, machines.folder);
     // Whether a restart of nats-server is enough, or it takes a reset of the cluster, is up to NATS.
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     for (const it of three) await expectVariables(it, ["before", ...three.map(({ name }) => `restored/${name}`)]);
 
     // The repaired cluster is as good as the first.
@@ -130,7 +118,7 @@ describe.concurrent("three servers", () => {
       fillDisk(full);
       await put(first, `full/${full.name}`, LARGE);
       await untilUnhealthy(full, "the disk is full");
-      await eventually("health names the server", SETTLED_MS, async () => {
+      await eventually("health names the server", async () => {
         const { FailureTolerance, Servers } = await health(first);
         const problems = Servers.flatMap(({ Name, Problem }: Json) => (Problem ? `${Name}: ${Problem}` : []));
         expect([FailureTolerance, problems]).toEqual([0, [`${full.name}.global: the disk is full`]]);
@@ -155,7 +143,7 @@ describe.concurrent("three servers", () => {
       const [whole, replaced] = three.filter((it) => it !== damaged) as [Machine, Machine];
       await replaced.crash();
       flipBit(filesOf(damaged, LOG_BLOCKS)[0]);
-      await untilUnhealthy(damaged, "is damaged at byte", SCRUB_MS);
+      await untilUnhealthy(damaged, "is damaged at byte");
       // Without its replica there would be no majority, so it has to keep it for now.
       await put(whole, "meanwhile");
       expect(filesOf(damaged, "nats/node.json")).toEqual([]);
@@ -188,7 +176,7 @@ describe.concurrent("three servers", () => {
     expect(filesOf(damaged, pattern)).not.toEqual([]);
     for (const file of filesOf(damaged, pattern)) flipBit(file, where);
     await damaged.launch();
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     await others[0].crash();
     await put(damaged, "after");
     await expectVariables(damaged, written);
@@ -207,7 +195,7 @@ describe.concurrent("three servers", () => {
     flipBit(block, { byte: readFileSync(block).readUInt16LE(0) + 11 });
     await damaged.launch();
     await logged(damaged, "nats-server cannot use its store");
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     await expectVariables(damaged, written);
   });
 
@@ -241,9 +229,9 @@ describe.concurrent("three servers", () => {
     for (const it of three.slice(1)) flipBit(filesOf(it, LOG_BLOCKS)[0]);
     await Promise.all(three.map((it) => it.launch()));
     await logged(three[0], "NATS cluster was reset");
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     await spare.launch();
-    await untilHealthy([...three, spare], RESET_MS);
+    await untilHealthy([...three, spare]);
     await expectVariables(spare, written);
   });
 
@@ -254,7 +242,7 @@ describe.concurrent("three servers", () => {
     await loseTheSeal(three, machines.folder);
     await logged(three[0], "has no leader");
     expect(await rebuild(three[0])).toEqual({ code: 0, output: expect.stringContaining("rebuilt the region's log") });
-    await untilHealthy(three, RESET_MS);
+    await untilHealthy(three);
     await expectVariables(three[1], [`restored/${three[0].name}`]);
   });
 
@@ -301,7 +289,7 @@ describe.concurrent("three servers", () => {
     {
       using _ = dropPackets(three);
       // NATS's own default takes a minute or more.
-      await logged(three[0], "Stale Connection", 30_000);
+      await logged(three[0], "Stale Connection");
     }
     await put(three[0], "after");
   });

@@ -4,9 +4,10 @@
 import { copyFile, cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { runSteppe } from "../support/steppe.ts";
@@ -26,7 +27,7 @@ async function register(server: Part, id: string): Promise<number> {
 }
 
 async function expectJobs(server: Part, ids: readonly string[]): Promise<number> {
-  return await eventually(`${server.name} has ${ids.join(" and ")}`, LIMIT_MS, async () => {
+  return await eventually(`${server.name} has ${ids.join(" and ")}`, async () => {
     const jobs = await call<Json[]>("GET", `${server.http}/v1/jobs?consistent`);
     if (jobs.status !== 200) throw new Error(`${jobs.status} ${String(jobs.body)}`);
     expect(jobs.body.map(({ ID }) => ID).sort()).toEqual([...ids].sort());
@@ -72,19 +73,17 @@ test.each([
     // Whoever waited is told, by the change or by 503, to ask again.
     expect([200, 503]).toContain((await waiting).status);
     for (const server of region.servers) expect(await expectJobs(server, ["kept"])).toBeGreaterThan(last);
-    const later = await eventually("it takes writes", LIMIT_MS, () => register(first, "later"));
+    const later = await eventually("it takes writes", () => register(first, "later"));
     expect(later).toBeGreaterThan(last + 1000);
-    await eventually("a worker decides", LIMIT_MS, async () => {
+    await eventually("a worker decides", async () => {
       const { body } = await call<Json[]>("GET", `${first.http}/v1/job/later/evaluations`);
       if (!body.some(({ Status }) => Status === "complete")) throw new Error(JSON.stringify(body));
     });
   },
-  200_000,
 );
 
 test("log rebuild by an operator: too few servers are left, the one that is asked rebuilds (3 servers, 1 NATS node)", {
   tags: ["slow"],
-  timeout: 200_000,
 }, async () => {
   const config = () => ({ server: { bootstrap_expect: 3 } });
   await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
@@ -99,7 +98,7 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
   await nats.start();
 
   const dataDir = join(cluster.folder, a.id, "data");
-  await eventually("its status tells why", LIMIT_MS, async () => {
+  await eventually("its status tells why", async () => {
     expect(await steppe("operator", "log", "status", "-data-dir", dataDir)).toContain("1 of 3 servers");
   });
   await steppe("operator", "log", "rebuild", "-data-dir", dataDir);
@@ -111,7 +110,6 @@ test("log rebuild by an operator: too few servers are left, the one that is aske
 
 test("log rebuild by an operator: NATS has lost the old log's seal, and elects no leader for it (1 server, 3 NATS nodes)", {
   tags: ["slow"],
-  timeout: 300_000,
 }, async () => {
   await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 3, clients: 0 });
   const { servers, nats } = cluster.region("us");
@@ -123,10 +121,10 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
     await Promise.all(nats.map((node) => node.start()));
   };
   await crashNats((node) => cp(metadata(node), join(cluster.folder, node.id, "metadata"), { recursive: true }));
-  await eventually("NATS is back", LIMIT_MS, () => register(server, "before"));
+  await eventually("NATS is back", () => register(server, "before"));
   const file = join(cluster.folder, "us.snapshot");
   for (const verb of ["save", "restore"]) await steppe("operator", "snapshot", verb, "-address", server.http, file);
-  await eventually("the restored log is followed", LIMIT_MS, () => register(server, "kept"));
+  await eventually("the restored log is followed", () => register(server, "kept"));
   await server.kill();
   await crashNats(async (node) => {
     await rm(metadata(node), { recursive: true });
@@ -140,10 +138,7 @@ test("log rebuild by an operator: NATS has lost the old log's seal, and elects n
   await expectJobs(server, ["before", "kept"]);
 });
 
-test("snapshot saved and restored through a server of another region (2 regions)", {
-  tags: ["slow"],
-  timeout: 180_000,
-}, async () => {
+test("snapshot saved and restored through a server of another region (2 regions)", { tags: ["slow"] }, async () => {
   await using cluster = await Cluster.start({
     regions: ["us", "eu"],
     servers: 1,
@@ -152,7 +147,7 @@ test("snapshot saved and restored through a server of another region (2 regions)
   });
   const [near, far] = [cluster.part("us/server-1"), cluster.part("eu/server-1")];
   const file = join(cluster.folder, "eu.snapshot");
-  await eventually("the other region is known", LIMIT_MS, async () => {
+  await eventually("the other region is known", async () => {
     expect((await call("GET", `${near.http}/v1/jobs?region=eu`)).status).toBe(200);
   });
   await register(far, "kept");
@@ -172,7 +167,6 @@ test("snapshot saved and restored through a server of another region (2 regions)
 
 test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", {
   tags: ["slow"],
-  timeout: 180_000,
 }, async () => {
   const config = () => ({ acl: { enabled: true } });
   const options = { regions: ["us"], servers: 1, clients: 0, natsNodes: 0, config } as const;
@@ -193,7 +187,7 @@ test("a snapshot and the keyring's folder, make an empty region of the same name
     expect(written.status, written.text).toBe(200);
     return written.body;
   };
-  await eventually("the region has keys", LIMIT_MS, async () => {
+  await eventually("the region has keys", async () => {
     expect((await call("GET", `${before.http}/.well-known/jwks.json`)).body.keys).toHaveLength(1);
   });
   await write("var/app", { Items: { word: "hidden" } });
@@ -224,7 +218,7 @@ test("a snapshot and the keyring's folder, make an empty region of the same name
   await cp(keyringOf(old), keyringOf(fresh), { recursive: true });
   await after.start();
   await steppe("operator", "snapshot", "restore", "-address", after.http, "-token", secrets[1], file);
-  await eventually("it has what the old one had", LIMIT_MS, async () => expect(await all(after)).toEqual(expected));
+  await eventually("it has what the old one had", async () => expect(await all(after)).toEqual(expected));
   expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(SecretID))).toMatchObject({ status: 200 });
   expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(secrets[1]))).toMatchObject({ status: 403 });
 });

@@ -104,7 +104,7 @@ test("on loopback a route needs a password, too", async () => {
   await expectRefused(machines.folder, one, "authentication error");
 });
 
-const SLOW = { tags: ["slow"], timeout: 300_000 };
+const SLOW = { tags: ["slow"] };
 
 test("with ACLs, a join needs no token only while a new server waits, and only with TLS", SLOW, async () => {
   await using machines = new Machines();

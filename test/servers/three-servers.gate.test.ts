@@ -1,13 +1,14 @@
 // A replicated region from Nomad's own files: each server runs a nats-server beside it.
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
-import { expectVariables, logged, put, SETTLED_MS, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
+import { expectVariables, logged, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
 
-const SLOW = { tags: ["slow"], timeout: 240_000 };
+const SLOW = { tags: ["slow"] };
 
 const isRunning = (pid: number | undefined) => {
   try {
@@ -17,7 +18,7 @@ const isRunning = (pid: number | undefined) => {
   }
 };
 
-test("three servers share one state, lose the leading machine, and replace it", { timeout: 240_000 }, async () => {
+test("three servers share one state, lose the leading machine, and replace it", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   await startAll(three);
@@ -43,7 +44,7 @@ test("three servers share one state, lose the leading machine, and replace it", 
   const fresh = await machines.add("fresh one");
   fresh.configure("global", 3, [one]);
   await fresh.start();
-  await eventually("the peer is removed", SETTLED_MS, async () => {
+  await eventually("the peer is removed", async () => {
     expect(await removePeer(dead)).toEqual({ code: 0, output: `Removed peer with id "${dead.name}.global"\n` });
   });
   await untilReplicas([one, other, fresh]);
@@ -81,11 +82,11 @@ test("nats-server hands over before a stop, is started again, and ends with its 
   // Last, since this may begin an election of NATS's own, during which no leadership can be handed over.
   const killed = one.natsPid as number;
   process.kill(killed, "SIGKILL");
-  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed, SETTLED_MS);
+  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed);
   await put(one, "supervised");
 
   await other.process.kill();
-  await expect.poll(() => isRunning(other.natsPid)).toBe(false);
+  await eventually(() => expect(isRunning(other.natsPid)).toBe(false));
 });
 
 test("one server on its embedded log grows to three without losing a write", SLOW, async () => {
@@ -167,7 +168,7 @@ test(
     for (const machine of now) machine.configure("global", 3, now, open);
     for (const machine of [one, other]) machine.process.signal("SIGHUP");
     await fresh.start();
-    await eventually("the peer is removed", SETTLED_MS, async () => {
+    await eventually("the peer is removed", async () => {
       const { Servers } = (await call("GET", `${one.http}/v1/operator/raft/configuration`)).body;
       const { ID } = Servers.find(({ Node }: Json) => !now.some(({ name }) => Node === `${name}.global`));
       expect(ID).toMatch(/^\w{8}$/);

@@ -1,8 +1,9 @@
 // Registrations that were acknowledged, and whether every server of a region has them: for tests that take away what NATS holds.
 import { join } from "node:path";
 import { Cluster, type Part, type Region } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
-import { call, eventually, type Json } from "./api.ts";
+import { call, type Json } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 
 /** Longer than it takes to notice that a log is lost, to rebuild it, and to start again on it. */
@@ -21,7 +22,7 @@ export async function register(servers: readonly Part[], ids: readonly string[])
   for (const [n, id] of ids.entries()) {
     const server = servers[n % servers.length];
     const headers = { "Idempotency-Key": `register-${id}` };
-    const body = await eventually(`${id} is registered`, SETTLED_MS, async () => {
+    const body = await eventually(`${id} is registered`, async () => {
       const answer = await call("PUT", `${server?.http}/v1/job/${id}`, { Job: mockTaskJob(id) }, { headers });
       if (answer.status !== 200) throw new Error(`${answer.status} ${String(answer.body)}`);
       return answer.body;
@@ -36,7 +37,7 @@ export const numbered = (prefix: string, count: number) => Array.from({ length: 
 /** Every server has exactly these jobs, and its index is past `index`. */
 export async function expectJobs(servers: readonly Part[], ids: readonly string[], index: number): Promise<void> {
   for (const server of servers) {
-    const jobs = await eventually(`${server.name} serves`, SETTLED_MS, async () => {
+    const jobs = await eventually(`${server.name} serves`, async () => {
       const answer = await call<Json[]>("GET", `${server.http}/v1/jobs?consistent`);
       if (answer.status !== 200) throw new Error(`${answer.status} ${String(answer.body)}`);
       return answer;
@@ -60,7 +61,7 @@ export function storeOf(cluster: Cluster, { id }: Part): string {
 }
 
 export async function evaluated({ servers }: Region, jobId: string): Promise<void> {
-  await eventually(`a worker decides on ${jobId}`, SETTLED_MS, async () => {
+  await eventually(`a worker decides on ${jobId}`, async () => {
     const { body } = await call<Json[]>("GET", `${servers[0]?.http}/v1/job/${jobId}/evaluations`);
     if (!body.some(({ Status }) => Status === "complete")) throw new Error(JSON.stringify(body));
   });

@@ -1,5 +1,7 @@
 // Job files on a real agent.
-import { call, eventually, type Json, watchUntil } from "./api.ts";
+
+import { eventually } from "@steppe/runtime/internal";
+import { call, type Json, watchUntil } from "./api.ts";
 
 /** Registers a job file, and returns its allocation once that has the status. Throws its events if it fails instead. */
 export async function runJob(http: string, JobHCL: string, status = "running"): Promise<Json> {
@@ -11,11 +13,7 @@ export async function runJob(http: string, JobHCL: string, status = "running"): 
   } = parsed.status === 200 ? await call("PUT", `${http}/v1/jobs`, { Job: parsed.body }) : parsed;
   if (code !== 200) throw new Error(text);
   const isThere = (it: Json) => it.CreateIndex > body.JobModifyIndex && [status, "failed"].includes(it.ClientStatus);
-  const all = await watchUntil<Json[]>(
-    `${http}/v1/job/${parsed.body.ID}/allocations`,
-    (it) => it.some(isThere),
-    60_000,
-  );
+  const all = await watchUntil<Json[]>(`${http}/v1/job/${parsed.body.ID}/allocations`, (it) => it.some(isThere));
   const { body: allocation } = await call("GET", `${http}/v1/allocation/${all.body.find(isThere).ID}`);
   if (allocation.ClientStatus === status) return allocation;
   const events = Object.values<Json>(allocation.TaskStates).flatMap(({ Events }) =>
@@ -26,7 +24,7 @@ export async function runJob(http: string, JobHCL: string, status = "running"): 
 
 /** The output of the task "main", once it contains `marker`. */
 export function logOf(http: string, { ID }: Json, marker: string, type = "stdout"): Promise<string> {
-  return eventually(`the task has printed ${JSON.stringify(marker)}`, 30_000, async () => {
+  return eventually(`the task has printed ${JSON.stringify(marker)}`, async () => {
     const { text } = await call("GET", `${http}/v1/client/fs/logs/${ID}?task=main&type=${type}&plain=true`);
     if (!text.includes(marker)) throw new Error(text);
     return text;
@@ -40,5 +38,5 @@ export const portOf = ({ AllocatedResources }: Json): number => AllocatedResourc
 export async function stopJob(http: string, id: string): Promise<void> {
   await call("DELETE", `${http}/v1/job/${id}`);
   const isLive = ({ ClientStatus }: Json) => ClientStatus === "pending" || ClientStatus === "running";
-  await watchUntil<Json[]>(`${http}/v1/job/${id}/allocations`, (all) => !all.some(isLive), 60_000);
+  await watchUntil<Json[]>(`${http}/v1/job/${id}/allocations`, (all) => !all.some(isLive));
 }

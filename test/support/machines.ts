@@ -7,8 +7,6 @@ import { freePort, releasePort } from "@steppe/log/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
-const START_MS = 60_000;
-
 /** Starts an agent from its file. */
 export type Launch = (file: string) => Process | Promise<Process>;
 
@@ -81,7 +79,7 @@ export class Machine {
   }
 
   async start(): Promise<void> {
-    await (await this.launch()).line(({ msg }) => msg.includes("agent started"), START_MS);
+    await (await this.launch()).line(({ msg }) => msg.includes("agent started"));
   }
 
   async stop(): Promise<void> {

@@ -1,5 +1,6 @@
 // What `partition` and `degrade` must do to tasks, in every kind of cluster. The regions are us and eu.
-import { type BaseCluster, until } from "@steppe/cluster/testing";
+import type { BaseCluster } from "@steppe/cluster/testing";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterEach, expect, test } from "vitest";
 import type { Peer } from "./network-peers.ts";
 
@@ -56,7 +57,7 @@ export function networkCases(setup: () => Setup): void {
 
     expect(await us.call("udp", eu.address, SILENCE_MS, "inbound")).toBe("timeout");
     expect(await eu.call("udp", us.address, SILENCE_MS, "outbound")).toBe("timeout");
-    await expect.poll(() => us.call("countReceived", "outbound")).toBe(1);
+    await eventually(async () => expect(await us.call("countReceived", "outbound")).toBe(1));
     expect(await eu.call("countReceived", "inbound")).toBe(0);
   });
 
@@ -80,7 +81,7 @@ export function networkCases(setup: () => Setup): void {
     await cluster.degrade("us", "eu", { loss: 0.5 });
     await eu.call("spray", us.address, "lossy", 400);
     // Ten standard deviations either way.
-    await expect.poll(() => us.call("countReceived", "lossy")).toBeGreaterThan(100);
+    await eventually(async () => expect(await us.call("countReceived", "lossy")).toBeGreaterThan(100));
     expect(await us.call("countReceived", "lossy")).toBeLessThan(300);
   });
 
@@ -92,7 +93,7 @@ export function networkCases(setup: () => Setup): void {
 
     await cluster.degrade("us", "eu", { rate: 20_000 });
     await eu.call("sprayBehindHeld", 2 ** 16, us.address, "behind", 10);
-    await expect.poll(() => us.call("countReceived", "behind")).toBeGreaterThan(0);
+    await eventually(async () => expect(await us.call("countReceived", "behind")).toBeGreaterThan(0));
     await cluster.heal();
 
     await cluster.degrade("us", "eu", { rate: 500_000 });
@@ -117,6 +118,6 @@ export function networkCases(setup: () => Setup): void {
     expect(await us.call("countReceived", "")).toBe(before);
     await cluster.heal();
     await cluster.region("eu").request("PUT", `/v1/client/allocation/${late.allocation}/restart`, {});
-    await expect.poll(() => us.call("countReceived", "")).toBeGreaterThan(before);
+    await eventually(async () => expect(await us.call("countReceived", "")).toBeGreaterThan(before));
   });
 }

@@ -2,7 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { type BaseCluster, until } from "@steppe/cluster/testing";
+import type { BaseCluster } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import type { Json } from "./api.ts";
 
 export interface Peer {
@@ -26,7 +27,6 @@ export interface PeerOptions {
 }
 
 const PROGRAM = readFileSync(join(import.meta.dirname, "network-peer.cjs"), "utf8");
-const PATIENT = { timeoutMs: 120_000, pauseMs: 100 };
 
 export async function runPeer(cluster: BaseCluster, region: string, options: PeerOptions = {}): Promise<Peer> {
   const { job = "peer" } = options;
@@ -48,7 +48,7 @@ export async function runPeer(cluster: BaseCluster, region: string, options: Pee
     await call("self");
     return { allocation: ID, address: { host: echo.HostIP, port: echo.Value }, call };
   };
-  return await until(`${job} responds in ${region}`, findPeer, PATIENT);
+  return await until(`${job} responds in ${region}`, findPeer);
 }
 
 function peerJob(program: string, { job = "peer", node, image, first = "true", mode }: PeerOptions): object {

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { LINES_KEPT, type LogLine, parseLine } from "@steppe/cluster/internal";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 
 export interface ProcessOptions {
   readonly env?: NodeJS.ProcessEnv;
@@ -45,7 +46,7 @@ export class Process {
   }
 
   /** The first line, past or future, for which `match` holds. Rejects with the last lines when the process ends or time is up. */
-  line(match: (line: LogLine) => boolean, timeoutMs: number): Promise<LogLine> {
+  line(match: (line: LogLine) => boolean): Promise<LogLine> {
     return new Promise((resolve, reject) => {
       const finish = (act: () => void) => {
         this.#listeners.delete(look);
@@ -64,7 +65,7 @@ export class Process {
         if (found !== undefined) finish(() => resolve(found));
         else if (this.#isOver) fail(`ended (exit ${this.child.exitCode}, signal ${this.child.signalCode})`);
       };
-      const timer = setTimeout(() => fail(`no such line within ${timeoutMs} ms`), timeoutMs);
+      const timer = setTimeout(() => fail(`no such line within ${DEADLINE_MS} ms`), DEADLINE_MS);
       this.#listeners.add(look);
       look();
     });

@@ -3,9 +3,6 @@ import { FOLDER_VARIABLE, type LocalProcess } from "@steppe/cluster/internal";
 import type { Process } from "./process.ts";
 import { startSteppe } from "./steppe.ts";
 
-/** Thousands of nodes take their time on a loaded machine. */
-const NODES_TIMEOUT_MS = 180_000;
-
 /** One process with many nodes of 16,000 MHz and 32 GB that pretend to run what they are given. It ends with the cluster. */
 export function simulateNodes(
   { folder }: Cluster,
@@ -27,7 +24,7 @@ export async function simulateNodesAt(
   const to = addresses.flatMap((address) => ["-servers", address]);
   const nodes = await startSteppe(["simulate-nodes", ...to, "-count", String(count), "-log-json", ...args], env);
   try {
-    await nodes.line(({ msg }) => msg === "simulated nodes registered", NODES_TIMEOUT_MS);
+    await nodes.line(({ msg }) => msg === "simulated nodes registered");
     return nodes;
   } catch (error) {
     await nodes.kill();

@@ -1,10 +1,10 @@
 // A light load that shows when a region stops and resumes its work. Times are from `performance.now()`.
 import { randomUUID } from "node:crypto";
-import { type FailoverClient, until, Writer } from "@steppe/cluster";
+import { type FailoverClient, Writer } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { call } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 import { cutRoutes, type Machine, type Treatment } from "./machines.ts";
-import { STUCK_MS } from "../../tools/bench/nomad/leader.ts";
 
 /** Between a client's writes, so times are exact to this. */
 const PAUSE_MS = 25;
@@ -14,7 +14,6 @@ const TIMEOUT_MS = 15_000;
 const IMPATIENT_MS = 250;
 /** After a start or an election, Steppe's servers grant no read leases for 5 s. A loss is at its worst under those. */
 export const LEASES_MS = 5500;
-const PATIENCE = { timeoutMs: STUCK_MS, pauseMs: 10 };
 
 export interface Registration {
   readonly server: string;
@@ -75,11 +74,11 @@ export class SteadyWrites implements AsyncDisposable {
 
   async #resumedOn(server: string, from: number): Promise<Resumed> {
     const first = () => this.#acknowledged.find((it) => it.start >= from && it.server === server);
-    const { evalId, end } = await until(`${server} acknowledges a write`, first, PATIENCE);
+    const { evalId, end } = await until(`${server} acknowledges a write`, first);
     // Stale, so that the read itself waits for no leader.
     const isComplete = async () =>
       (await call("GET", `${server}/v1/evaluation/${evalId}?stale`)).body.Status === "complete";
-    await until(`${server} sees evaluation ${evalId} complete`, isComplete, PATIENCE);
+    await until(`${server} sees evaluation ${evalId} complete`, isComplete);
     return { writesMs: end - from, schedulingMs: performance.now() - from };
   }
 }

@@ -3,7 +3,6 @@ import { execFile } from "node:child_process";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { Process } from "./process.ts";
 
-const START_TIMEOUT_MS = 60_000;
 const FREE_PORTS = ["-http-port", "0", "-rpc-port", "0"];
 
 export interface Agent {
@@ -39,6 +38,6 @@ export function startAgent(...args: readonly string[]): Promise<Agent> {
 
 export async function startAgentWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<Agent> {
   const process = await startSteppe(["agent", "-log-json", ...FREE_PORTS, ...args], env);
-  const { http } = await process.line(({ msg }) => msg === "agent started", START_TIMEOUT_MS);
+  const { http } = await process.line(({ msg }) => msg === "agent started");
   return { process, http: `http://${http}` };
 }

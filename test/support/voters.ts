@@ -1,5 +1,6 @@
-import { type Cluster, until } from "@steppe/cluster";
+import type { Cluster } from "@steppe/cluster";
 import { apiAt } from "@steppe/cluster/api";
+import { until } from "@steppe/runtime/internal";
 import { mockTaskJob } from "./jobs.ts";
 
 const TIMEOUT_MS = 60_000;
@@ -9,6 +10,6 @@ export async function votersAreReady({ regions }: Cluster): Promise<void> {
   const api = apiAt(regions[0]?.http ?? "", undefined, TIMEOUT_MS);
   const Multiregion = { Regions: regions.map(({ name }) => ({ Name: name })) };
   const Job = mockTaskJob("ready", { count: 0, job: { Meta: { steppe_singleton: "true" }, Multiregion } });
-  await until("a singleton is accepted", () => api.call("PUT /v1/jobs", { body: { Job } }), { timeoutMs: TIMEOUT_MS });
+  await until("a singleton is accepted", () => api.call("PUT /v1/jobs", { body: { Job } }));
   await api.call("DELETE /v1/job/{id}", { id: Job.ID, query: { global: true, purge: true } });
 }

@@ -1,6 +1,6 @@
 // A web server as a job, and what its users see of it.
 import { get } from "node:http";
-import { until } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
@@ -58,7 +58,7 @@ export function serving(api: string, name: string): Promise<Instance> {
     expect(await visit(instance, 5_000)).toBe("answers");
     return instance;
   };
-  return until(`${name} is served`, attempt, { ...PATIENCE, pauseMs: 100 });
+  return until(`${name} is served`, attempt);
 }
 
 /** "answers", "hangs", or the code of the error. */
@@ -84,5 +84,5 @@ export async function checksPass(api: string, { allocation }: Instance): Promise
     expect(Object.values(body)).toMatchObject([{ Status: "success" }]);
     return true;
   };
-  await until("the check passes", attempt, PATIENCE);
+  await until("the check passes", attempt);
 }

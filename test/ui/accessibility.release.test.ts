@@ -1,12 +1,13 @@
 // axe on every page, during a failover. The gate checks the main pages, in page.gate.test.ts.
-import { until } from "@steppe/cluster";
+
+import { until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
+import { fill, registerShop, startCanary } from "../../tools/screenshots/fill.ts";
+import { click } from "../../tools/screenshots/shoot.ts";
 import type { Json } from "../support/api.ts";
 import { seriousViolations } from "./accessibility.ts";
 import { startStage } from "./browser.ts";
-import { fill, registerShop, startCanary } from "../../tools/screenshots/fill.ts";
-import { click } from "../../tools/screenshots/shoot.ts";
 
 const REGIONS = ["us", "eu", "ap"];
 
@@ -18,10 +19,7 @@ async function check(page: Page, text: string | RegExp): Promise<void> {
   }
 }
 
-test("no page has a serious violation, in light or dark, wide or narrow", {
-  tags: ["slow"],
-  timeout: 900_000,
-}, async () => {
+test("no page has a serious violation, in light or dark, wide or narrow", async () => {
   await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
   const eu = stage.cluster.region("eu");
   await fill(eu);

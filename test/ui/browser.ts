@@ -1,5 +1,6 @@
 // A cluster whose faults can be made from the web page, and a browser that shows it.
-import { Cluster, type ClusterOptions, Controls, openControls, type Region, until } from "@steppe/cluster";
+import { Cluster, type ClusterOptions, Controls, openControls, type Region } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { findChromium } from "../support/chromium.ts";
 import { demoJob } from "../support/jobs.ts";

@@ -1,5 +1,6 @@
 // Breaking a cluster from the web page, and mending it from a page whose own server is broken.
 import { formatOperation, OPERATIONS } from "@steppe/cluster/operations";
+import { eventually } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Stage, startStage } from "./browser.ts";
@@ -31,7 +32,7 @@ test("the form offers what this cluster can do, each with its parameters", async
   for (const kind of stage.cluster.operations) {
     await field("Operation").selectOption(kind);
     const labels = OPERATIONS[kind].parameters.map((it) => it.flag ?? it.field);
-    await expect.poll(() => form().locator("label").allTextContents()).toEqual(labels);
+    await eventually(async () => expect(await form().locator("label").allTextContents()).toEqual(labels));
   }
   expect(await notice().count()).toBe(0);
 });
@@ -91,7 +92,7 @@ test.for([
   ["freeze", "frozen", "Resume"],
 ])(
   "%s of the region that served the page is shown, and undone from it",
-  { tags: ["slow"], timeout: 300_000 },
+  { tags: ["slow"] },
   async ([kind, state, remedy]) => {
     await stage.cluster.apply(`${kind} us`);
     await page.getByText(`through us/server-1, which is ${state}`).waitFor();
@@ -114,7 +115,6 @@ test.for([
 
 test("with a network, Partition reaches tasks, and the link shows its latency and faults", {
   tags: ["slow"],
-  timeout: 300_000,
 }, async () => {
   await using own = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0, natsNodes: 0, latency: "20ms" });
   const tab = await own.open("us");

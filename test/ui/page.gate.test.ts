@@ -1,5 +1,6 @@
 // The web page in a real browser, over three regions of real processes.
-import { until } from "@steppe/cluster";
+
+import { eventually, until } from "@steppe/runtime/internal";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
@@ -14,7 +15,7 @@ vi.setConfig({ testTimeout: 300_000 });
 let stage: Stage;
 beforeAll(async () => {
   stage = await startStage({ regions: ["us", { name: "eu", servers: 2 }, "ap"], servers: 1, clients: 1 });
-}, 120_000);
+});
 // The tests share the cluster, so a failed one must leave no partition and no open page to the next.
 afterEach(async ({ task }) => {
   if (task.result?.state !== "fail") return;
@@ -268,7 +269,7 @@ test("a multiregion job is one row, and is stopped in the regions that the user 
   expect(await stopped()).toEqual([false, true, false]);
   expect(await seriousViolations(page)).toEqual([]);
   await confirm(page, "Stop", "In all regions (us, eu, ap)");
-  await expect.poll(stopped).toEqual([true, true, true]);
+  await eventually(async () => expect(await stopped()).toEqual([true, true, true]));
   await page.close();
 });
 
@@ -280,42 +281,42 @@ test("a multiregion job is restarted, reverted, started and purged in one region
   await health(page, "healthy");
   const restarts = () => inEachRegion("acts", ([first]) => first.TaskStates.task.Restarts, "/allocations");
   await confirm(page, "Restart all", "Only in ap");
-  await expect.poll(restarts).toEqual([0, 0, 1]);
+  await eventually(async () => expect(await restarts()).toEqual([0, 0, 1]));
   await health(page, "healthy");
   await confirm(page, "Restart all", "In us, eu and ap");
-  await expect.poll(restarts).toEqual([1, 1, 2]);
+  await eventually(async () => expect(await restarts()).toEqual([1, 1, 2]));
 
   const cpu = () => inEachRegion("acts", ({ TaskGroups }) => TaskGroups[0].Tasks[0].Resources.CPU);
   await registerEverywhere("acts", { cpu: 21, group: { Update: { MinHealthyTime: 1e6, Canary: 1 } } });
   await card(page, "Deployment of version 1").getByRole("row", { name: "group 1 1 1 0 1 of 1 no" }).waitFor();
   await confirm(page, "Promote canaries", "In all regions (us, eu, ap)");
   const deployed = () => inEachRegion("acts", ({ Status }) => Status, "/deployment");
-  await expect.poll(deployed).toEqual(["successful", "successful", "successful"]);
+  await eventually(async () => expect(await deployed()).toEqual(["successful", "successful", "successful"]));
   await page.getByRole("link", { name: "versions" }).click();
   const revert = async (answer: string) => {
     await card(page, "Version 0").getByRole("button", { name: "Revert" }).click();
     await page.getByRole("button", { name: answer }).click();
   };
   await revert("Only in us");
-  await expect.poll(cpu).toEqual([20, 21, 21]);
+  await eventually(async () => expect(await cpu()).toEqual([20, 21, 21]));
   await revert("In all regions");
-  await expect.poll(cpu).toEqual([20, 20, 20]);
+  await eventually(async () => expect(await cpu()).toEqual([20, 20, 20]));
 
   const stopped = () => inEachRegion("acts", ({ Stop }) => Stop);
   for (const region of ["eu", "ap"]) await confirm(page, "Stop", `Only in ${region}`);
   await health(page, "eu, ap stopped");
   await confirm(page, "Start", "Only in ap");
-  await expect.poll(stopped).toEqual([false, true, false]);
+  await eventually(async () => expect(await stopped()).toEqual([false, true, false]));
   for (const [button, expected] of [
     ["Stop", true],
     ["Start", false],
     ["Stop", true],
   ] as const) {
     await confirm(page, button, "In all regions (us, eu, ap)");
-    await expect.poll(stopped).toEqual([expected, expected, expected]);
+    await eventually(async () => expect(await stopped()).toEqual([expected, expected, expected]));
   }
   await confirm(page, "Purge", "In all regions (us, eu, ap)");
-  await expect.poll(stopped).toEqual([undefined, undefined, undefined]);
+  await eventually(async () => expect(await stopped()).toEqual([undefined, undefined, undefined]));
   await page.close();
 });
 
@@ -382,7 +383,7 @@ test("Restart all, restarts one allocation at a time", async () => {
   await call("PUT", `${http}/v1/jobs`, { Job: mockTaskJob("slow", { count: 3, config }) });
   const afterRestarts = (count: number) => {
     const isBack = ({ TaskStates }: Json) => TaskStates?.task.State === "running" && TaskStates.task.Restarts === count;
-    return watchUntil<Json[]>(`${http}/v1/job/slow/allocations`, (all) => all.filter(isBack).length === 3, 60_000);
+    return watchUntil<Json[]>(`${http}/v1/job/slow/allocations`, (all) => all.filter(isBack).length === 3);
   };
   await afterRestarts(0);
   const page = await stage.open("us", "#/jobs/slow@default?region=us");
@@ -439,4 +440,4 @@ test("no multiregion job is on two pages of the list", { tags: ["slow"] }, async
 });
 
 test("300 jobs: one page of rows is shown, and a search asks the servers", () => pagesAndSearches(300));
-test("10,000 jobs: the same", { tags: ["slow"], timeout: 600_000 }, () => pagesAndSearches(10_000));
+test("10,000 jobs: the same", { tags: ["slow"] }, () => pagesAndSearches(10_000));

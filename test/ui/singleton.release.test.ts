@@ -1,4 +1,6 @@
 // A singleton's page in a real browser, through a handover and the loss of its holder.
+
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { votersAreReady } from "../support/voters.ts";
@@ -7,10 +9,7 @@ import { startStage } from "./browser.ts";
 
 const REGIONS = ["us", "eu", "ap"];
 
-test("the page hands a singleton over, and follows it through a crash", {
-  tags: ["slow"],
-  timeout: 300_000,
-}, async () => {
+test("the page hands a singleton over, and follows it through a crash", async () => {
   await using stage = await startStage({ regions: REGIONS, natsNodes: 0 });
   await votersAreReady(stage.cluster);
   const Job = mockTaskJob("one", {
@@ -41,23 +40,25 @@ test("the page hands a singleton over, and follows it through a crash", {
     .waitFor();
 
   // The job counts as moved from ap only if the read replica has seen it run there.
-  await expect
-    .poll(() => stage.cluster.region("us").request("GET", "/v1/job/one/allocations?region=ap&max_stale=1m"))
-    .toMatchObject({ headers: { "steppe-copied-regions": "ap" }, body: [{ ClientStatus: "running" }] });
+  await eventually(async () =>
+    expect(
+      await stage.cluster.region("us").request("GET", "/v1/job/one/allocations?region=ap&max_stale=1m"),
+    ).toMatchObject({ headers: { "steppe-copied-regions": "ap" }, body: [{ ClientStatus: "running" }] }),
+  );
   await stage.cluster.apply({ kind: "crash", target: "ap" });
   await card.getByText("its lease has not expired").waitFor();
   expect(await handOver.isDisabled()).toBe(true);
   await card.getByRole("definition").getByText('the lease of region "ap" expired').waitFor();
   await holder("us");
   // The second lease is known from the read replica of the crashed region.
-  await expect
-    .poll(() => card.getByRole("table").last().getByRole("row").allInnerTexts())
-    .toEqual([
+  await eventually(async () =>
+    expect(await card.getByRole("table").last().getByRole("row").allInnerTexts()).toEqual([
       expect.stringMatching(/^Acquired/i),
       expect.stringMatching(/us\s+\d+\s+the lease of region "ap" expired\s+–$/),
       expect.stringMatching(/ap\s+\d+\s+region "us" released the lease: an operator handed it over/),
       expect.stringMatching(/us\s+\d+\s+it is the job's first region\s+an operator handed it over to region "ap"$/),
-    ]);
+    ]),
+  );
   expect(await seriousViolations(page)).toEqual([]);
   await page.getByRole("link", { name: "Regions", exact: true }).click();
   await page.getByRole("region", { name: "Region ap" }).getByText("one moved to us").waitFor();

@@ -10,7 +10,7 @@ beforeAll(async () => {
   const config = () => ({ acl: { enabled: true }, ui: { label: { text: "with locks" } } });
   stage = await startStage({ regions: ["us"], natsNodes: 0, clients: 0, config });
   await stage.cluster.region("us").request("PUT", "/v1/acl/bootstrap", { BootstrapSecret: SECRET });
-}, 120_000);
+});
 afterAll(() => stage[Symbol.asyncDispose]());
 
 test("a call that needs a right, asks for a token; the right one opens the page", async () => {

@@ -6,11 +6,11 @@ import { gunzipSync } from "node:zlib";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { startNats } from "@steppe/log/internal";
 import { describe, expect, test } from "vitest";
+import { startAll } from "../servers/replicated.ts";
 import { call } from "../support/api.ts";
 import { Machines } from "../support/machines.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 import { AS_MANAGEMENT, api, readBack, type Written, write } from "./written.ts";
-import { startAll } from "../servers/replicated.ts";
 
 const CURRENT = await steppeCommand();
 const SERVER = { server: { enabled: true, bootstrap_expect: 1 }, acl: { enabled: true } };
@@ -41,7 +41,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
     const body = gunzipSync(readFileSync(join(fixtures, "operator-snapshot.gz")));
     const restored = await fetch(`${http}/v1/operator/snapshot`, { method: "PUT", body, headers: AS_MANAGEMENT });
     expect(restored.status).toBe(200);
-    await server.line(({ msg }) => msg === "server restarted", WAIT_MS);
+    await server.line(({ msg }) => msg === "server restarted");
     await readBack(http, written.snapshot);
     expect((await call("GET", `${http}/v1/var/after`, undefined, { headers: AS_MANAGEMENT })).status).toBe(404);
   });

@@ -6,13 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 
 const WRITTEN = join(import.meta.dirname, "fixtures/5c748c9-data");
-const TIMEOUT_MS = 90_000;
 
 let folder = "";
 let agent: Agent | undefined;
@@ -43,7 +43,7 @@ async function expectWhole(http: string): Promise<void> {
     if (status !== 200) throw new Error(`${path}: ${text}`);
     return body;
   };
-  const web = await eventually("it serves", 30_000, () => get("job/web"));
+  const web = await eventually("it serves", () => get("job/web"));
   expect(web).toMatchObject({ Version: 1, Meta: { kept: "version 1" }, TaskGroups: [{ Count: 2 }] });
   expect((await get("job/web/versions")).Versions).toMatchObject([
     { Version: 1 },
@@ -58,13 +58,13 @@ async function expectWhole(http: string): Promise<void> {
   expect([put.status, put.body.EvalID]).toEqual([200, expect.stringMatching(/^[0-9a-f-]{36}$/)]);
 }
 
-test("a data folder on the embedded log, with a snapshot and entries behind it", { timeout: TIMEOUT_MS }, async () => {
+test("a data folder on the embedded log, with a snapshot and entries behind it", async () => {
   const http = await serve(unpacked("embedded"));
   await expectWhole(http);
   expect((await call("GET", `${http}/v1/job/after-snapshot`)).status).toBe(200);
 });
 
-test("an operator's snapshot, restored into a new region", { timeout: TIMEOUT_MS }, async () => {
+test("an operator's snapshot, restored into a new region", async () => {
   const http = await serve(join(folder, "new"));
   const body = gunzipSync(readFileSync(join(WRITTEN, "operator-snapshot.gz")));
   const restored = await fetch(`${http}/v1/operator/snapshot`, { method: "PUT", body });
@@ -72,12 +72,12 @@ test("an operator's snapshot, restored into a new region", { timeout: TIMEOUT_MS
   await expectWhole(http);
 });
 
-test("a journal with the region's log in NATS", { timeout: TIMEOUT_MS }, async () => {
+test("a journal with the region's log in NATS", async () => {
   await using nats = await startNats({ storeDir: unpacked("nats") });
   await expectWhole(await serve(unpacked("journal"), "-nats", nats.url));
 });
 
-test("a journal whose log in NATS is lost", { timeout: TIMEOUT_MS }, async () => {
+test("a journal whose log in NATS is lost", async () => {
   await using nats = await startNats();
   const config = join(folder, "agent.hcl");
   writeFileSync(config, "server { bootstrap_expect = 1 }");

@@ -2,10 +2,11 @@
 // A task that a release stored gets the same values after the upgrade, until it is changed.
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 
 const CONFIG = { server: { enabled: true }, client: { enabled: true, network_interface: "lo" } };
 const ARGS = ["$${COLUMN}", "%%{x}", "${1 + 1}", "${UNSET:-default}", "${NOMAD_PORT_web_ui}"];
@@ -31,7 +32,7 @@ test.for(RELEASES)("from %s", async (release) => {
   const dispatch = async (): Promise<string> => {
     rmSync(file, { force: true });
     await put("job/print/dispatch", {});
-    return await eventually("the task has run", WAIT_MS, async () => readFileSync(file, "utf8"));
+    return await eventually("the task has run", async () => readFileSync(file, "utf8"));
   };
 
   await site.start("a", releaseCommand(release), CONFIG);

@@ -1,10 +1,12 @@
 // Regional failover beside a region of cb24cca, which does not know it, and after that region's upgrade.
+
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { Process } from "../support/process.ts";
 import { CURRENT, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 import { api } from "./written.ts";
 
 const REGIONS = ["us", "eu", "ap"];
@@ -20,7 +22,7 @@ function failoverJob(id: string): object {
 
 /** Both jobs: `new` was registered through this version, and `old` through the release. */
 async function untilRunning(site: Site, counts: Record<string, number>): Promise<void> {
-  await eventually(`running: ${JSON.stringify(counts)}`, WAIT_MS, async () => {
+  await eventually(`running: ${JSON.stringify(counts)}`, async () => {
     for (const [region, count] of Object.entries(counts)) {
       for (const id of ["new", "old"]) {
         const allocations: Json[] = await api(site.http(region), `job/${id}/allocations`);
@@ -44,7 +46,7 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
     nodes.adopt(new Process(`${region} nodes`, old, args), (it) => it.kill());
   }
   const us = site.http("us");
-  await eventually("all have joined", WAIT_MS, async () => expect(await api(us, "regions")).toHaveLength(3));
+  await eventually("all have joined", async () => expect(await api(us, "regions")).toHaveLength(3));
 
   for (const path of ["job/new/plan", "jobs"]) {
     const { Warnings } = await api(us, path, failoverJob("new"));
@@ -53,20 +55,21 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
   }
   await api(site.http("ap"), "jobs", failoverJob("old"));
   await untilRunning(site, { us: 2, eu: 2, ap: 2 });
-  await eventually("the old region's copy follows", WAIT_MS, () =>
-    api(site.http("ap"), "job/old?region=us&max_stale=5s"),
+  await eventually("the old region's copy follows", () => api(site.http("ap"), "job/old?region=us&max_stale=5s"));
+  await eventually(async () =>
+    expect(await api(us, "job/old/regions")).toMatchObject({
+      Status: "healthy",
+      Regions: [{}, {}, { Contact: "reachable", CopyAge: expect.any(Number) }],
+    }),
   );
-  await expect
-    .poll(() => api(us, "job/old/regions"), { timeout: WAIT_MS })
-    .toMatchObject({ Status: "healthy", Regions: [{}, {}, { Contact: "reachable", CopyAge: expect.any(Number) }] });
   const Services = [{ Name: "shop", Provider: "nomad" }];
   await api(site.http("ap"), "jobs", { Job: mockTaskJob("shop", { group: { Services } }) });
-  await expect.poll(() => api(us, "service/shop?nearest"), { timeout: WAIT_MS }).toMatchObject([{ Region: "ap" }]);
+  await eventually(async () => expect(await api(us, "service/shop?nearest")).toMatchObject([{ Region: "ap" }]));
   expect(await api(us, "service/shop?all")).toMatchObject([{ Region: "ap" }]);
   await expect(api(us, "operator/region/eu/drain", {})).rejects.toThrow("has not raised its log version");
 
   await start("ap", CURRENT);
-  await eventually("all take part", WAIT_MS, async () => {
+  await eventually("all take part", async () => {
     expect(await api(us, "operator/regions/status")).toMatchObject(REGIONS.map(() => ({ Problem: "" })));
     expect((await api(us, "job/new/plan", failoverJob("new"))).Warnings).toBe("");
   });
@@ -75,4 +78,4 @@ test("failover waits for a cb24cca region, says so, and works after its upgrade"
   await untilRunning(site, { us: 3, ap: 3 });
   await start("eu", CURRENT);
   await untilRunning(site, { us: 2, eu: 2, ap: 2 });
-}, 300_000);
+});

@@ -1,12 +1,13 @@
 // Failover and rollouts among regions of 3dc1b24a and of this version. The tests share four regions, and run in order.
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import type { Process } from "../support/process.ts";
 import { CURRENT, LOG_VERSIONS, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 import { api, saveSnapshot } from "./written.ts";
 
 const RELEASE = releaseCommand("3dc1b24a");
@@ -44,7 +45,7 @@ async function running(region: string, id: string): Promise<Json[]> {
 
 /** Every job runs two allocations in each region, or three in each survivor if it names the `absent` one. */
 async function untilSpread(absent?: string): Promise<void> {
-  await eventually(`the jobs run without ${absent ?? "a loss"}`, WAIT_MS, async () => {
+  await eventually(`the jobs run without ${absent ?? "a loss"}`, async () => {
     for (const [id, regions] of Object.entries(JOBS)) {
       const survivors = regions.filter((region) => region !== absent);
       for (const region of survivors) {
@@ -56,11 +57,11 @@ async function untilSpread(absent?: string): Promise<void> {
 }
 
 async function raisedTo(agent: Process | undefined, version: number): Promise<void> {
-  await agent?.line((line) => line.msg === "raised the log version" && line.version === version, WAIT_MS);
+  await agent?.line((line) => line.msg === "raised the log version" && line.version === version);
 }
 
 async function untilReplicated(reader: string, region: string, id: string): Promise<void> {
-  await eventually(`${reader}'s read replica of ${region} has ${id}`, WAIT_MS, async () => {
+  await eventually(`${reader}'s read replica of ${region} has ${id}`, async () => {
     const { status, headers } = await call("GET", `${site.http(reader)}/v1/job/${id}?region=${region}&max_stale=5s`);
     expect([status, headers["steppe-copied-regions"]]).toEqual([200, region]);
   });
@@ -72,7 +73,7 @@ beforeAll(async () => {
   await raisedTo(await start("upgraded", RELEASE), LOG_VERSIONS["3dc1b24a"]);
   await start("upgraded");
   await start("fresh");
-  await eventually("all take part", WAIT_MS, async () => {
+  await eventually("all take part", async () => {
     for (const region of REGIONS) {
       const statuses = await api(site.http(region), "operator/regions/status");
       expect(statuses, region).toMatchObject(REGIONS.map(() => ({ Status: "reachable", Problem: "" })));
@@ -104,7 +105,7 @@ test.each([
 ])("%s is drained through %s, and undrained", async (region, through) => {
   await api(site.http(through), `operator/region/${region}/drain`, {});
   await untilSpread(region);
-  await eventually("it is drained", WAIT_MS, async () => {
+  await eventually("it is drained", async () => {
     for (const id of Object.keys(JOBS)) expect(await running(region, id), id).toEqual([]);
     for (const asked of REGIONS) {
       expect(await api(site.http(asked), `operator/region/${region}`), asked).toMatchObject({ Status: "drained" });
@@ -121,7 +122,7 @@ test.each(["old-2", "upgraded", "fresh"])("an update through %s takes one region
   for (const JobVersion of [0, 1]) {
     const job = jobOf(id, order, { version: String(JobVersion), Strategy: { MaxParallel: 1 } });
     await api(site.http(through), "jobs", job);
-    await eventually(`version ${JobVersion} is deployed`, WAIT_MS, async () => {
+    await eventually(`version ${JobVersion} is deployed`, async () => {
       for (const region of order) {
         const deployment = await api(site.http(region), `job/${id}/deployment`);
         expect(deployment, region).toMatchObject({ JobVersion, Status: "successful" });
@@ -191,10 +192,8 @@ test("a singleton is rejected for a region of older node agents, and not placed 
   const older = async () => (await api(site.http("fresh"), "nodes")).filter((it: Json) => it.Name === "older-node");
   for (const { ID } of await api(site.http("fresh"), "nodes")) await api(site.http("fresh"), `node/${ID}/purge`, {});
   await site.start("older-node", RELEASE, client);
-  await eventually("the older node is ready", WAIT_MS, async () =>
-    expect(await older()).toMatchObject([{ Status: "ready" }]),
-  );
-  await eventually("it is rejected", WAIT_MS, async () => {
+  await eventually("the older node is ready", async () => expect(await older()).toMatchObject([{ Status: "ready" }]));
+  await eventually("it is rejected", async () => {
     expect(await rejectionOf("upgraded", "jobs", singletonOf(regions))).toContain(
       'node agents of region "fresh" run an older',
     );
@@ -204,12 +203,12 @@ test("a singleton is rejected for a region of older node agents, and not placed 
   const job = singletonOf(regions) as Json;
   job.Job.TaskGroups[0].Count = 4;
   job.Job.Spreads = [{ Attribute: `\${node.unique.id}` }];
-  await eventually("it is accepted", WAIT_MS, () => api(site.http("upgraded"), "jobs", job));
-  await eventually("it runs", WAIT_MS, async () => {
+  await eventually("it is accepted", () => api(site.http("upgraded"), "jobs", job));
+  await eventually("it runs", async () => {
     expect((await running("fresh", "one")).map((it) => it.NodeName)).toEqual(Array(4).fill("newer-node"));
   });
   await api(site.http("fresh"), "job/one/handover", {});
-  await eventually("it moves", WAIT_MS, async () => expect(await running("old-1", "one")).toHaveLength(4));
+  await eventually("it moves", async () => expect(await running("old-1", "one")).toHaveLength(4));
   await call("DELETE", `${site.http("fresh")}/v1/job/one?global=true`);
-  await eventually("it ends", WAIT_MS, async () => expect(await running("old-1", "one")).toEqual([]));
+  await eventually("it ends", async () => expect(await running("old-1", "one")).toEqual([]));
 });

@@ -6,10 +6,10 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { startAll } from "../servers/replicated.ts";
-import { eventually } from "../support/api.ts";
 import { releaseCommand } from "./releases.ts";
-import { machinesOf, Site, WAIT_MS } from "./site.ts";
+import { machinesOf, Site } from "./site.ts";
 import { api, bootstrap, createVolume, readBack, saveSnapshot, untilKeys, untilRunning, write } from "./written.ts";
 
 const commit = process.argv[2];
@@ -55,7 +55,7 @@ await site.start("far", steppe, {
 for (const { http, dataDir } of three) {
   await readBack(http, replicated.all);
   const stored = () => readFileSync(join(dataDir, "server/membership.json"), "utf8");
-  await eventually("the other region is stored", WAIT_MS, async () => match(stored(), /far/));
+  await eventually("the other region is stored", async () => match(stored(), /far/));
 }
 for (const machine of three) await machine.stop();
 

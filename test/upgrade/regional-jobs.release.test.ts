@@ -1,9 +1,11 @@
 // Multiregion jobs beside a region of 3dc1b24a, which keeps all regions at log version 7, and after its upgrade.
+
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { eventually, type Json } from "../support/api.ts";
+import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { CURRENT, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 import { api } from "./written.ts";
 
 const REGIONS = ["us", "eu", "ap"];
@@ -26,11 +28,11 @@ test("start and a global revert keep each region's values for a job that 3dc1b24
   for (const region of REGIONS.toReversed()) await start(region, releaseCommand("3dc1b24a"));
   const us = site.http("us");
   const untilJoined = () =>
-    eventually("all take part", WAIT_MS, async () => {
+    eventually("all take part", async () => {
       for (const name of REGIONS) await api(us, `operator/region/${name}/undrain`, {});
     });
   const expectValues = (db: string) =>
-    eventually(`all have ${db}`, WAIT_MS, async () => {
+    eventually(`all have ${db}`, async () => {
       const jobs: Json[] = await Promise.all(REGIONS.map((name) => api(site.http(name), "job/web")));
       const values = jobs.map(({ Stop, TaskGroups, Meta }) => [Stop, TaskGroups[0].Count, Meta.db]);
       expect(values).toEqual([
@@ -58,16 +60,16 @@ test("start and a global revert keep each region's values for a job that 3dc1b24
   await api(us, "job/web/revert", { JobID: "web", JobVersion: 0, Global: true });
   await expectValues("old");
   await expect(promote()).rejects.toThrow("requires log version 9");
-  await eventually("the old region's read replica follows", WAIT_MS, async () => {
+  await eventually("the old region's read replica follows", async () => {
     expect(await api(site.http("ap"), "job/web?region=us&max_stale=5s")).toMatchObject({ Version: 4 });
   });
 
   await start("ap", CURRENT);
   await untilJoined();
-  await eventually("the log version is raised", WAIT_MS, promote);
+  await eventually("the log version is raised", promote);
   await site.stop("eu");
   await site.stop("ap");
   await stopAndStart();
   for (const region of ["ap", "eu"]) await start(region, CURRENT);
   await expectValues("old");
-}, 300_000);
+});

@@ -4,11 +4,11 @@ import { silentLogger } from "@steppe/model";
 import { NamespaceUpsertRequest } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { releaseCommand } from "./releases.ts";
 
-const WAIT = { timeout: 60_000, interval: 100 };
 const isOld = (id: string) => /^(eu|sa)\//.test(id);
 
 /** A cluster runs one version, so this has a process replace itself with the release's program. */
@@ -29,14 +29,14 @@ test("an older region is reached through a relay, and is never one itself", asyn
   const ask = (region: string, method: string, path: string, body?: object) =>
     cluster.region(region).requestDirect<{ Members: { Region: string; Tags: object }[] }>(method, `/v1/${path}`, body);
   const register = (id: string) => ask("us", "PUT", "jobs?region=eu", { Job: mockTaskJob(id, { count: 0 }) });
-  await expect
-    .poll(async () => (await ask("us", "GET", "agent/members")).body.Members, WAIT)
-    .toEqual(
+  await eventually(async () =>
+    expect((await ask("us", "GET", "agent/members")).body.Members).toEqual(
       expect.arrayContaining([
         expect.objectContaining({ Tags: expect.objectContaining({ region: "ap", relay: "eu sa us" }) }),
         expect.objectContaining({ Tags: expect.objectContaining({ region: "eu", log_version: "7" }) }),
       ]),
-    );
+    ),
+  );
 
   await cluster.cut("us", { from: "eu" });
   expect((await register("relayed")).status).toBe(200);

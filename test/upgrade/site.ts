@@ -2,9 +2,9 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { freePort } from "@steppe/log/internal";
+import { removeFolder } from "../nomad-parity/systems.ts";
 import { Machines } from "../support/machines.ts";
 import { Process } from "../support/process.ts";
-import { removeFolder } from "../nomad-parity/systems.ts";
 
 export const WAIT_MS = 90_000;
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
@@ -38,7 +38,7 @@ export class Site implements AsyncDisposable {
   /** Replaces the process of that name, and waits until the new one is ready. */
   async start(name: string, steppe: Command, config: object, role: "agent" | "worker" = "agent"): Promise<Process> {
     const started = await this.spawn(name, steppe, config, role);
-    await started.line(({ msg }) => msg === `${role} started`, WAIT_MS);
+    await started.line(({ msg }) => msg === `${role} started`);
     return started;
   }
 

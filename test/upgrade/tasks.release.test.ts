@@ -1,18 +1,18 @@
 // Tasks that a released node agent started, under today's agent.
-/** @module-tag slow */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, lstatSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { findEngine } from "../docker/engine.ts";
 import { docker } from "../docker/sleepers.ts";
 import { importSmallImage } from "../docker/small-image.ts";
-import { call, eventually, type Json, watchUntil } from "../support/api.ts";
+import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 
 const IMAGE = "steppe-test/upgrade:1";
 const PRELUDE = 'cd "$NOMAD_ALLOC_DIR/data"; await() { until [ -e $1 ]; do sleep 0.05; done; }';
@@ -39,7 +39,7 @@ test.each(RELEASES)(
     await using site = new Site();
     const node = () => ({ client: { enabled: true, servers: [site.rpc("server")] } });
     const api = (path: string) => `${site.http("server")}/v1/${path}`;
-    const until = (check: () => unknown) => eventually(String(check), WAIT_MS, async () => check());
+    const until = (check: () => unknown) => eventually(String(check), async () => check());
     await site.start("server", CURRENT, { server: { enabled: true } });
     await site.start("node", releaseCommand(release), node());
     const host = new HostFolder(join(site.folder, "host"), ["done", "checkpoint", "pid", "spool.0"]);
@@ -51,7 +51,7 @@ test.each(RELEASES)(
       const RestartPolicy = { Attempts: 1, Delay: 1e6, Mode: "fail" };
       const group = { Tasks, RestartPolicy, ReschedulePolicy: { Attempts: 0, Unlimited: false } };
       await call("PUT", api("jobs"), { Job: mockTaskJob(ID, { type: "batch", group }) });
-      const id: string = (await watchUntil(api(`job/${ID}/allocations`), ([it]) => it, WAIT_MS)).body[0].ID;
+      const id: string = (await watchUntil(api(`job/${ID}/allocations`), ([it]) => it)).body[0].ID;
       const root = join(site.folder, "node/alloc", id);
       const names: string[] = Tasks.map(({ Name }) => Name);
       const output = async (name: string) =>
@@ -100,7 +100,7 @@ test.each(RELEASES)(
 
     async function exitCodes(id: string): Promise<number[][]> {
       const isOver = ({ ClientStatus }: Json) => ["complete", "failed"].includes(ClientStatus);
-      const { TaskStates } = (await watchUntil(api(`allocation/${id}`), isOver, WAIT_MS)).body;
+      const { TaskStates } = (await watchUntil(api(`allocation/${id}`), isOver)).body;
       const ends = Object.values<Json>(TaskStates).map(({ Events }) =>
         Events.filter((it: Json) => it.Type === "Terminated"),
       );

@@ -3,12 +3,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority } from "@steppe/certificates";
 import { Writer } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { loseLeader } from "../servers/elections.ts";
 import { expectVariables, put, SETTLED_MS, startAll, untilReplicas } from "../servers/replicated.ts";
-import { cutOff } from "../support/steady-writes.ts";
-import { call, eventually } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
+import { cutOff } from "../support/steady-writes.ts";
 import { CURRENT, isOnOlderLog, releaseCommand } from "./releases.ts";
 import { machinesOf } from "./site.ts";
 
@@ -76,10 +77,10 @@ test.each([
   await restart(c, CURRENT);
   if (isOnOlderLog(release)) {
     const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
-    await Promise.any(three.map(({ process }) => process.line(isRaised, SETTLED_MS)));
+    await Promise.any(three.map(({ process }) => process.line(isRaised)));
   }
   for (const { http } of three) {
-    await eventually("the region tolerates a failure", SETTLED_MS, async () => {
+    await eventually("the region tolerates a failure", async () => {
       const { body } = await call("GET", `${http}/v1/operator/autopilot/health`);
       expect(body).toMatchObject({ Healthy: true, FailureTolerance: 1 });
     });

@@ -2,12 +2,12 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type NatsServer, startNats } from "@steppe/log/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { SNAPSHOT_FORMAT } from "@steppe/state";
 import { describe, expect, test } from "vitest";
-import { eventually } from "../support/api.ts";
 import type { Process } from "../support/process.ts";
 import { CURRENT, isOnOlderLog, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
-import { Site, WAIT_MS } from "./site.ts";
+import { Site } from "./site.ts";
 import { api, bootstrap, readBack, saveSnapshot, untilKeys, untilRunning, type Written, write } from "./written.ts";
 
 const RAISED = "raised the log version";
@@ -19,7 +19,7 @@ function serverOn({ url }: NatsServer, acl: boolean, server: object = {}) {
 
 /** Until one of the processes has logged a line that contains the text. */
 async function logged(text: string, ...processes: Process[]): Promise<void> {
-  await Promise.any(processes.map((it) => it.line((line) => JSON.stringify(line).includes(text), WAIT_MS)));
+  await Promise.any(processes.map((it) => it.line((line) => JSON.stringify(line).includes(text))));
 }
 
 async function expectExit(process: Process, reason: string): Promise<void> {
@@ -178,6 +178,6 @@ describe("with 5c748c9 and cb24cca", () => {
 
     await readBack(site.http("a"), written);
     await a.kill();
-    await eventually("the copy answers", WAIT_MS, () => api(site.http("eu"), "job/copied?region=us&stale"));
+    await eventually("the copy answers", () => api(site.http("eu"), "job/copied?region=us&stale"));
   });
 });

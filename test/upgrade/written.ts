@@ -1,8 +1,8 @@
 // Writes jobs, variables and tokens through the API, and checks that they read back.
 import { ok, partialDeepStrictEqual } from "node:assert/strict";
-import { call, eventually, type Json } from "../support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { WAIT_MS } from "./site.ts";
 
 const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 export const AS_MANAGEMENT = { "X-Nomad-Token": MANAGEMENT };
@@ -18,17 +18,17 @@ export async function api(http: string, path: string, put?: unknown): Promise<Js
 }
 
 export async function bootstrap(http: string): Promise<void> {
-  await eventually("the bootstrap", WAIT_MS, () => api(http, "acl/bootstrap", { BootstrapSecret: MANAGEMENT }));
+  await eventually("the bootstrap", () => api(http, "acl/bootstrap", { BootstrapSecret: MANAGEMENT }));
 }
 
 export async function untilKeys(http: string): Promise<void> {
-  await eventually("a root key", WAIT_MS, async () => ok((await api(http, "operator/keyring/keys")).length > 0));
+  await eventually("a root key", async () => ok((await api(http, "operator/keyring/keys")).length > 0));
 }
 
 /** A job and a variable of that name; with `acl`, also a policy and a token. */
 export async function write(http: string, name: string, acl: boolean): Promise<Written> {
   const [Meta, Items] = [{ kept: name }, { user: name, password: `secret of ${name}` }];
-  await eventually("a write", WAIT_MS, () => api(http, "jobs", { Job: mockTaskJob(name, { job: { Meta } }) }));
+  await eventually("a write", () => api(http, "jobs", { Job: mockTaskJob(name, { job: { Meta } }) }));
   await api(http, `var/${name}`, { Items });
   const written = { [`job/${name}`]: { Meta, Version: 0 }, [`var/${name}`]: { Items } };
   if (!acl) return written;
@@ -49,7 +49,7 @@ export async function createVolume(http: string, Name: string): Promise<Written>
 /** Waits for an answer to each read; a wrong answer fails at once. */
 export async function readBack(http: string, written: Written): Promise<void> {
   for (const [path, expected] of Object.entries(written)) {
-    partialDeepStrictEqual(await eventually(path, WAIT_MS, () => api(http, path)), expected);
+    partialDeepStrictEqual(await eventually(path, () => api(http, path)), expected);
   }
 }
 
@@ -61,7 +61,7 @@ export async function saveSnapshot(http: string): Promise<Buffer<ArrayBuffer>> {
 }
 
 export async function untilRunning(http: string, job: string): Promise<Json> {
-  return await eventually(`${job} runs`, WAIT_MS, async () => {
+  return await eventually(`${job} runs`, async () => {
     const [allocation] = await api(http, `job/${job}/allocations`);
     ok(allocation?.ClientStatus === "running");
     return allocation;

@@ -4,7 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
-import { call, eventually } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call } from "../../test/support/api.ts";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { Process } from "../../test/support/process.ts";
 import { atRest } from "./live/rest.ts";
@@ -88,7 +89,7 @@ async function startUpMs(command: readonly string[]): Promise<number> {
 }
 
 function answered(url: string): Promise<void> {
-  return eventually(`${url} answers`, 30_000, async () => {
+  return eventually(`${url} answers`, async () => {
     const { status, text } = await call("GET", url);
     if (status !== 200) throw new Error(text);
   });
@@ -146,7 +147,7 @@ async function startServer(
   };
   writeFileSync(file, JSON.stringify(config));
   const agent = new Process("steppe", command, [...first, "agent", "-log-json", "-config", file], {});
-  const { http } = await agent.line(({ msg }) => msg === "agent started", 60_000);
+  const { http } = await agent.line(({ msg }) => msg === "agent started");
   return {
     http: `http://${http}`,
     pid: agent.pid ?? 0,

@@ -4,7 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { findEngine } from "../../test/docker/engine.ts";
-import { containers, docker, IMAGE, purgeJobs, reattached, runSleepers, SLEEP, startsOf } from "../../test/docker/sleepers.ts";
+import {
+  containers,
+  docker,
+  IMAGE,
+  purgeJobs,
+  reattached,
+  runSleepers,
+  SLEEP,
+  startsOf,
+} from "../../test/docker/sleepers.ts";
 import { importSmallImage } from "../../test/docker/small-image.ts";
 import { startAgent } from "../../test/support/steppe.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";

@@ -1,6 +1,7 @@
 // What copies of other regions cost the server that keeps them, and how soon there is one.
 import { Cluster } from "@steppe/cluster";
-import { call, eventually, type Json, watchUntil } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call, type Json, watchUntil } from "../../test/support/api.ts";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { simulateNodes } from "../../test/support/simulate-nodes.ts";
 import { variableWriter } from "../../test/support/writers.ts";
@@ -65,7 +66,7 @@ async function firstContact(): Promise<Table["rows"]> {
   for (let n = 0; n < JOBS; n++)
     await call("PUT", `${there.directHttp}/v1/jobs`, { Job: mockTaskJob(`job-${n}`, { count: COUNT, cpu: 20 }) });
   const allRun = (jobs: Json[]) => jobs.every(({ JobSummary }) => JobSummary.Summary.group.Running === COUNT);
-  const { index } = await watchUntil(`${there.directHttp}/v1/jobs`, allRun, 300_000);
+  const { index } = await watchUntil(`${there.directHttp}/v1/jobs`, allRun);
   cluster.slow("here", "there", LINE);
   // A copy is kept in memory only: each start is a first contact.
   const { seconds, mb } = await rounds(ROUNDS, async () => {
@@ -82,7 +83,7 @@ async function firstContact(): Promise<Table["rows"]> {
 }
 
 function untilCopied(http: string, least: number): Promise<void> {
-  return eventually("a copy answers", 60_000, async () => {
+  return eventually("a copy answers", async () => {
     const { headers, index, text } = await call("GET", `${http}/v1/jobs?region=there&max_stale=5s&per_page=1`);
     if (headers["steppe-copied-regions"] !== "there" || index < least) throw new Error(text);
   });

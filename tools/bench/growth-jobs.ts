@@ -1,6 +1,6 @@
 // What a replicated region costs with so many jobs.
 import { dirname } from "node:path";
-import { eventually } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { type Machine, Machines } from "../../test/support/machines.ts";
 import { startSteppe } from "../../test/support/steppe.ts";
@@ -12,7 +12,6 @@ import { apiAt, inParallel, registerJob } from "./live/requests.ts";
 const AT_ONCE = 64;
 const READS = 3_000;
 const PAGES = 200;
-const START_MS = 120_000;
 
 /** Spread over the list's order, so that new jobs do not all come at its end. */
 const idOf = (n: number) => `job-${[...String(n)].reverse().join("")}`;
@@ -26,7 +25,7 @@ export async function measureJobs(jobs: number): Promise<Record<string, number>>
   const [{ http }, , last] = servers;
   const pids = servers.map((it) => it.process.pid);
   const api = apiAt(http);
-  await eventually("a leader", START_MS, () => api.call("GET /v1/status/leader"));
+  await eventually("a leader", () => api.call("GET /v1/status/leader"));
 
   const register = (n: number) => registerJob(http, mockTaskJob(idOf(n), { count: 0 }));
   const fillMs = await cpuMsOf(pids, async () => {
@@ -73,7 +72,7 @@ async function restart(server: Machine): Promise<Record<string, number>> {
   await server.stop();
   const fromMs = performance.now();
   await server.start();
-  await eventually("it serves", START_MS, () => apiAt(server.http).call("GET /v1/job/{id}", { id: idOf(0) }));
+  await eventually("it serves", () => apiAt(server.http).call("GET /v1/job/{id}", { id: idOf(0) }));
   const { pid } = server.process;
   return {
     "restart to a read, s": (performance.now() - fromMs) / 1000,

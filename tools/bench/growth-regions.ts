@@ -1,6 +1,6 @@
 // What so many regions cost each other.
 import { setTimeout } from "node:timers/promises";
-import { eventually } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { mockTaskJob } from "../../test/support/jobs.ts";
 import { type Machine, Machines } from "../../test/support/machines.ts";
 import { connections, cpuMsOf, idlePercent, mean, ownResidentMb, processesOf, sentBytes } from "./live/footprint.ts";
@@ -10,7 +10,6 @@ const JOBS = 10;
 const READS = 200;
 /** V8 has then compiled what runs at rest. */
 const WARM_UP_MS = 30_000;
-const TIMEOUT_MS = 120_000;
 
 export async function measureRegions(count: number): Promise<Record<string, number>> {
   await using machines = new Machines();
@@ -70,7 +69,7 @@ async function startRegion(machines: Machines, name: string): Promise<Machine> {
 /** One after the other, so that asking takes little from what is waited for. */
 async function untilAll(servers: readonly Machine[], what: string, holds: (server: Machine) => Promise<boolean>) {
   for (const server of servers) {
-    await eventually(what, TIMEOUT_MS, async () => {
+    await eventually(what, async () => {
       if (!(await holds(server))) throw new Error(`not on ${server.name}`);
     });
   }

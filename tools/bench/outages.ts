@@ -1,11 +1,9 @@
 // How long a region of three machines is out when it starts, loses a machine, or is restarted; often enough to meet rare cases.
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { FreshReads } from "../../test/support/fresh-reads.ts";
 import { type Machine, Machines } from "../../test/support/machines.ts";
-import { percentile } from "./live/rounds.ts";
-import { leaderOf, NEW_LOG_LEADER, ok, replicated, STUCK_MS } from "./nomad/leader.ts";
 import {
   cutOff,
   HUNG,
@@ -16,6 +14,8 @@ import {
   type Registration,
   SteadyWrites,
 } from "../../test/support/steady-writes.ts";
+import { percentile } from "./live/rounds.ts";
+import { leaderOf, NEW_LOG_LEADER, ok, replicated } from "./nomad/leader.ts";
 import { type Cell, figure, median, type Scenario, type Table } from "./scenario.ts";
 import { saveStuckRegion } from "./stuck-region.ts";
 
@@ -185,7 +185,7 @@ function electedAt(servers: readonly Machine[], since: number): number {
 async function countMissing(servers: readonly Machine[], acknowledged: readonly Registration[]): Promise<number> {
   const jobsOf = async ({ name, http }: Machine) => {
     const list = () => ok<{ ID: string }[]>("GET", `${http}/v1/jobs?consistent`);
-    return new Set((await eventually(`${name} lists its jobs`, STUCK_MS, list)).map(({ ID }) => ID));
+    return new Set((await eventually(`${name} lists its jobs`, list)).map(({ ID }) => ID));
   };
   const held = await Promise.all(servers.map(jobsOf));
   return acknowledged.filter(({ jobId }) => !held.every((ids) => ids.has(jobId))).length;

@@ -3,15 +3,13 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
-import { call, eventually, type Json, watchUntil } from "../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { type RealProgram, startConsul } from "../../test/integrations/real-programs.ts";
 import { normalize } from "../../test/nomad-parity/compare.ts";
 import { nomadFrom, removeFolder, steppeFrom } from "../../test/nomad-parity/systems.ts";
+import { call, type Json, watchUntil } from "../../test/support/api.ts";
 import { argumentsOf, variablesOf } from "./needs.ts";
 import { BUSYBOX, IMAGE, readRecord, type TaskRecord } from "./recorder.ts";
-
-const START_MS = 90_000;
-const RUN_MS = 45_000;
 
 export interface Side {
   readonly http: string;
@@ -94,8 +92,8 @@ export async function startSide(name: "Steppe" | "Nomad", engine: string, vault:
     await Promise.all([agent.kill(), consul.process.kill()]);
     removeFolder(folder);
   };
-  await agent.line(({ msg }) => msg.includes("agent started"), START_MS);
-  await watchUntil(`${http}/v1/nodes`, ([it]: Json) => it?.Status === "ready" && it.Drivers.docker?.Healthy, START_MS);
+  await agent.line(({ msg }) => msg.includes("agent started"));
+  await watchUntil(`${http}/v1/nodes`, ([it]: Json) => it?.Status === "ready" && it.Drivers.docker?.Healthy);
   return { http, folder, consul, close };
 }
 
@@ -120,7 +118,7 @@ export async function runOn(side: Side, job: Json): Promise<Outcomes> {
     const collect = async () => {
       if (!(await readOutcomes(side, job, outcomes))) throw new Error("some tasks have not started");
     };
-    await eventually("all tasks have started or failed", RUN_MS, collect, 250).catch(() => undefined);
+    await eventually("all tasks have started or failed", collect).catch(() => undefined);
     // Once more: a task's record includes the files that its siblings have added to the shared directory since.
     await readOutcomes(side, job, outcomes);
   } catch (error) {
@@ -130,7 +128,7 @@ export async function runOn(side: Side, job: Json): Promise<Outcomes> {
     await call("DELETE", `${url(`job/${encodeURIComponent(ID)}`)}&purge=false`);
   }
   const hasEnded = (it: Json) => !["pending", "running"].includes(it.ClientStatus);
-  await watchUntil(url("allocations"), (list: Json[]) => list.every(hasEnded), RUN_MS).catch(() => undefined);
+  await watchUntil(url("allocations"), (list: Json[]) => list.every(hasEnded)).catch(() => undefined);
   return new Map(taskNames(job).map((name) => [name, outcomes.get(name) ?? whyNone]));
 }
 
@@ -168,7 +166,7 @@ async function provideFor(job: Json, side: Side, put: (path: string, body: unkno
   });
   const count = new Set(Services.map((it) => it.Name)).size;
   const listed = `${side.http}/v1/services?namespace=${job.Namespace}`;
-  await watchUntil(listed, (list: Json) => list?.[0]?.Services.length === count, RUN_MS);
+  await watchUntil(listed, (list: Json) => list?.[0]?.Services.length === count);
 }
 
 const PROVIDER = "services-for-templates";

@@ -1,8 +1,6 @@
 // One job on the agent: whether its tasks run, with their templates, artifacts and volumes.
 import { call, type Json, watchUntil } from "../../test/support/api.ts";
 
-const WAIT_MS = 40_000;
-
 /** Resolves with what is missing; empty: nothing. Takes the job away again. */
 export async function tryJob(http: string, job: Json): Promise<string[]> {
   const registered = await call("PUT", `${http}/v1/jobs`, { Job: job });
@@ -13,7 +11,7 @@ export async function tryJob(http: string, job: Json): Promise<string[]> {
     return [...undone.map((it) => it.trim()), ...(await problemsOf(http, url, job))];
   } finally {
     await call("DELETE", `${url}?purge=true`);
-    await watchUntil(`${http}/v1/allocations`, (list: Json[]) => ended(list, job.ID), WAIT_MS).catch(() => undefined);
+    await watchUntil(`${http}/v1/allocations`, (list: Json[]) => ended(list, job.ID)).catch(() => undefined);
   }
 }
 
@@ -28,7 +26,7 @@ async function problemsOf(http: string, url: string, job: Json): Promise<string[
     allocations = list;
     return list.length >= job.TaskGroups.filter((it: Json) => it.Count !== 0).length && list.every(isSettled);
   };
-  await watchUntil(`${url}/allocations`, seen, WAIT_MS).catch(() => undefined);
+  await watchUntil(`${url}/allocations`, seen).catch(() => undefined);
   if (allocations.length === 0) return unplaced((await call("GET", `${url}/evaluations`)).body);
   const waits = allocations.filter((it) => !allRun(it, job)).flatMap(reasonsOf);
   if (waits.length > 0) return waits;

@@ -1,5 +1,6 @@
 import { silentLogger } from "@steppe/model";
 import type { Member } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { startAgent } from "./agent.ts";
 import { devConfig } from "./config/index.ts";
@@ -13,11 +14,11 @@ async function startLoneServer(name: string): Promise<string> {
   return `http://${agent.http}/v1/agent`;
 }
 
-test("health names a server that gives the same region but follows another log", { timeout: 30_000 }, async () => {
+test("health names a server that gives the same region but follows another log", async () => {
   const [a, b] = await Promise.all([startLoneServer("a"), startLoneServer("b")]);
   const get = async (url: string) => await (await fetch(url)).json();
   const expectHealth = (url: string, message: unknown) =>
-    expect.poll(() => get(`${url}/health`), { timeout: 10_000 }).toEqual({ server: { ok: true, message } });
+    eventually(async () => expect(await get(`${url}/health`)).toEqual({ server: { ok: true, message } }));
   await expectHealth(a, "ok");
 
   const { Members } = (await get(`${b}/members`)) as { Members: [Pick<Member, "Tags">] };

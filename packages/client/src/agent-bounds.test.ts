@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Job, type NodeAllocations, TaskGroup } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
-import { countReachable } from "@steppe/runtime/internal";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { countReachable, eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
 import type { Connect } from "./needs.ts";
 import { AllocationStore } from "./runner/allocation-store.ts";
@@ -37,7 +37,7 @@ beforeEach(() => {
 afterEach(async () => {
   await Promise.all([agent?.stop({ drain: true }), clock.advance(10_000)]);
   rmSync(dir, { recursive: true });
-}, 60_000);
+});
 
 async function* copied(messages: AsyncIterable<NodeAllocations>): AsyncGenerator<NodeAllocations> {
   for await (const message of messages) {
@@ -90,8 +90,8 @@ test("ended allocations of large jobs: the oldest go before there are gc_max_all
   const dirs = await runAll(jobsOf(12, 4 * MIB));
   await clock.advance(60_000);
   expect(agent.stats().terminal).toBe(8);
-  await vi.waitFor(() => expect(dirs.map(existsSync)).toEqual(dirs.map((_, n) => n >= 4)), 20_000);
-}, 60_000);
+  await eventually(() => expect(dirs.map(existsSync)).toEqual(dirs.map((_, n) => n >= 4)));
+});
 
 test("ended allocations of one job with large other groups: the job counts once", async () => {
   const agent = await startAgent();
@@ -116,12 +116,12 @@ test("a directory that is slow to remove holds up no other", async () => {
   const { large, others } = await purgeBehindLargeDirectory();
   while (others.some(existsSync)) await nextTurn();
   expect(existsSync(large)).toBe(true);
-}, 60_000);
+});
 
 test("allocations that wait for their files to be removed do not keep their jobs in memory", async () => {
   const { large } = await purgeBehindLargeDirectory();
   expect([received.length, await countReachable(received), existsSync(large)]).toEqual([12, 0, true]);
-}, 60_000);
+});
 
 test("a call to a server leaves nothing behind under a signal that lives on", async () => {
   const pool = new ServerPool(["a"], server.connect, clock, createRandom());

@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AllocationUpdate, Job } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
 import { processStart } from "./drivers/process-table.ts";
 import { assignedTo, jobOf, silent } from "./testing/fixtures.ts";
@@ -41,7 +42,7 @@ async function startAgent(): Promise<NodeAgent> {
 
 const update = (n: number) => server.updates.get(assignedTo(rawJob(""), n).ID) as AllocationUpdate | undefined;
 const status = (n: number) => update(n)?.ClientStatus;
-const until = (check: () => void) => vi.waitFor(check, { timeout: 30_000, interval: 20 });
+const until = (check: () => void) => eventually(check);
 
 function rawJob(script: string): Job {
   return jobOf([{ Driver: "raw_exec", Config: { command: "/bin/sh", args: ["-c", script] } }], { Type: "batch" });
@@ -69,4 +70,4 @@ test("agent: restarted, takes up a process that runs on and learns how one ended
   expect(update(1)?.TaskStates.main?.Events.map((event) => event.DisplayMessage)).toContain("Exit Code: 6");
   await second.stop({ drain: true });
   expect(processStart(pid)).toBeUndefined();
-}, 20_000);
+});

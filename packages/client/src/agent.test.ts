@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { wasStoppedByNode } from "@steppe/model";
 import type { AssignedAllocation, Job } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { createAgent, type NodeAgent } from "./agent.ts";
 import type { ClientConfig } from "./config.ts";
@@ -297,7 +298,7 @@ test("agent: restarted while cut off, still stops what its group does not allow 
   cutOff();
   void startAgent();
   const second = agents[1] as NodeAgent;
-  await vi.waitFor(() => expect(second.stats().running).toBe(1));
+  await eventually(() => expect(second.stats().running).toBe(1));
   await clock.advance(60_000);
   expect(second.stats()).toMatchObject({ running: 0, terminal: 1 });
 });

@@ -4,7 +4,7 @@ import { smallDisk } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { writeAtomic } from "./durable-files.ts";
 
-describe("the node agent's files on a disk of 64 KiB", { tags: ["system"] }, () => {
+describe("the node agent's files on a disk of 64 KiB", () => {
   test.each([true, false])("that fills up (sync %s): the file is as it was, and the error says why", (sync) => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "state.json");

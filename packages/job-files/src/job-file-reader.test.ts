@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, test } from "vitest";
 import { JobFileReader } from "./job-file-reader.ts";
 
@@ -66,7 +67,7 @@ describe("a job file reader", () => {
     reader = new JobFileReader("eu", { idleMs: 1 });
     await reader.read(small);
 
-    await expect.poll(parserPids).toEqual([]);
+    await eventually(() => expect(parserPids()).toEqual([]));
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
   });
 });

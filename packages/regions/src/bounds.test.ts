@@ -8,7 +8,7 @@ import {
   JobGetResponse,
   JobsDefinition,
 } from "@steppe/proto";
-import { countReachable, createStepClock } from "@steppe/runtime/internal";
+import { countReachable, createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterEach, expect, test } from "vitest";
 import { asBuffer, grpcMethods } from "./grpc-definition.ts";
 import { Cleanup, call, caller, connect, deferred, serve, services } from "./testing/world.ts";
@@ -29,9 +29,7 @@ async function channelToServer(clock = createStepClock()) {
   return connect(cleanup, clock).to(`127.0.0.1:${port}`, undefined);
 }
 
-test("responses beyond 256 MiB that wait for one connection fail, and short ones still pass", {
-  tags: ["slow"],
-}, async () => {
+test("responses beyond 256 MiB that wait for one connection fail, and short ones still pass", async () => {
   const channel = await channelToServer();
   const leaving = new AbortController();
   const large = Array.from({ length: 5 }, () => channel.unary(GET, asked(60 * MIB), call({ signal: leaving.signal })));
@@ -42,9 +40,7 @@ test("responses beyond 256 MiB that wait for one connection fail, and short ones
   expect((await channel.unary(GET, asked(17 * MIB), call())).Job?.Name).toHaveLength(17 * MIB);
 });
 
-test("requests beyond 256 MiB that wait for one connection fail, and the room comes back", {
-  tags: ["slow"],
-}, async () => {
+test("requests beyond 256 MiB that wait for one connection fail, and the room comes back", async () => {
   const channel = await channelToServer();
   const large = GET.encodeRequest(JobGetRequest.create({ JobID: "1", Query: { Namespace: "x".repeat(60 * MIB) } }));
   const send = (options = call()) => channel.unary({ ...GET, encodeRequest: () => large }, asked(1), options);
@@ -73,7 +69,7 @@ test("the rest of a long response is not sent once its caller has given up", asy
     pieces.push(...replies);
   }
   expect(pieces.at(-1)?.More).toBe(true);
-}, 60_000);
+});
 
 test("the channel to a server that is gone is forgotten, and one that is held still has its deadlines", async () => {
   const clock = createStepClock();
@@ -91,14 +87,14 @@ test("the channel to a server that is gone is forgotten, and one that is held st
   };
   const forgotten = await callGone();
   await clock.advance(1_000);
-  await expect.poll(() => countReachable([forgotten]), { timeout: 20_000 }).toBe(0);
+  await eventually(async () => expect(await countReachable([forgotten])).toBe(0));
 
   expect(channels.to(held.address, undefined)).toBe(held);
   const failure = held.unary(GET, asked(1), call({ timeoutMs: 200 })).catch((error: Error) => error.message);
   await entered.promise;
   await clock.advance(500);
   expect(await failure).toContain("timed out");
-}, 60_000);
+});
 
 test("the names of regions that do not exist are not remembered", async () => {
   const { forward } = caller(cleanup, [1]);

@@ -1,7 +1,7 @@
 // Guards the one private method of grpc-js that is used (see `credentialsOf`), and its experimental resolver API.
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import { createStepClock, settle } from "@steppe/runtime/internal";
+import { createStepClock, eventually, settle } from "@steppe/runtime/internal";
 import { afterEach, expect, test, vi } from "vitest";
 import manifest from "../package.json" with { type: "json" };
 import { Channel } from "./channel.ts";
@@ -45,9 +45,9 @@ test("a lookup that outlasts the connect timeout serves the next attempt", async
   const channel = new Channel(destination, clock, undefined, new HostLookups(clock, lookUp));
   cleanup.add(() => channel.close());
   channel.warm();
-  await expect.poll(() => lookUp).toHaveBeenCalled();
+  await eventually(() => expect(lookUp).toHaveBeenCalled());
   channel.tick(2_000, 0);
-  await expect.poll(() => channel.state).toBe("down");
+  await eventually(() => expect(channel.state).toBe("down"));
   await clock.advance(2_000);
 
   channel.warm();
@@ -63,5 +63,5 @@ test("a name that does not exist fails the attempt without a timeout", async () 
   const channel = new Channel({ address: "eu.invalid:4647", region: undefined }, clock, undefined, lookups);
   cleanup.add(() => channel.close());
   channel.warm();
-  await expect.poll(() => channel.state).toBe("down");
+  await eventually(() => expect(channel.state).toBe("down"));
 });

@@ -1,5 +1,6 @@
 import { type Call, silentLogger } from "@steppe/model";
 import { JobGetRequest, JobGetResponse, JobsDefinition } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { createGrpcServer } from "./forward-server.ts";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -27,7 +28,7 @@ describe("gRPC server", () => {
     await entered.promise;
     const closed = server.close(60_000);
     // The channel learns by "goaway" that the server is leaving.
-    await expect.poll(() => channel.state).toBe("idle");
+    await eventually(() => expect(channel.state).toBe("idle"));
 
     await expect(channel.unary(get, web, call())).rejects.toMatchObject({ kind: "refused", reached: false });
     release.resolve();

@@ -1,5 +1,5 @@
 import { silentLogger } from "@steppe/model";
-import { recordingLogger } from "@steppe/runtime/internal";
+import { eventually, recordingLogger } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { createDirectory, type Directory } from "./directory.ts";
 import type { GrpcServer } from "./forward-server.ts";
@@ -158,7 +158,7 @@ describe("exchange", () => {
     const eu = await peer("eu", us.server.port);
     const stop = new AbortController();
     const running = eu.exchange.run(stop.signal);
-    await expect.poll(() => regionsOf(us), { timeout: 30_000 }).toEqual(["eu", "us"]);
+    await eventually(() => expect(regionsOf(us)).toEqual(["eu", "us"]));
     stop.abort();
 
     await running;

@@ -10,6 +10,7 @@ import {
   type Member,
   RegionReportRequest,
 } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, expect, it } from "vitest";
 import { createChannels } from "./channels.ts";
 import { createDirectory } from "./directory.ts";
@@ -27,7 +28,6 @@ afterEach(() => cleanup.run());
 const authority = await createAuthority("authority", 1);
 const getWeb = JobGetRequest.create({ JobID: "web" });
 /** Each waits for a ping to time out. */
-const SLOW = { tags: ["slow"], timeout: 15_000 };
 const NO_PATH = { code: "no-path-to-region", message: "No path to region" };
 
 /** A server of `region` that serves `own`, and relays unless told otherwise. */
@@ -48,7 +48,7 @@ async function server(region: string, own = services({}), { isEnabled = true, ce
     directory.merge([member(other, other, { GrpcPort, Heartbeat: 1, Tags })], clock.monotonicMs());
     const channel = channels.to(`127.0.0.1:${GrpcPort}`, other);
     channel.warm();
-    await expect.poll(() => channel.state, { interval: 5 }).not.toBe("connecting");
+    await eventually(() => expect(channel.state).not.toBe("connecting"));
     return channel.state === "ready";
   };
   return { port: grpc.port, forward: createForward(options), meet, seen, close: () => grpc.close(0) };
@@ -85,7 +85,7 @@ it("every method reaches the target with its region and the hop mark, except the
   await expect(us.forward("eu").federation.report(RegionReportRequest.create(), call())).rejects.toMatchObject(NO_PATH);
 });
 
-it("a write whose response is lost is relayed with the same ID and token, in the time that is left", SLOW, async () => {
+it("a write whose response is lost is relayed with the same ID and token, in the time that is left", async () => {
   const arrivals: { id: string; token: string; timeoutMs: number }[] = [];
   let loseResponses = () => {};
   const evaluate = async ({ Write }: JobEvaluateRequest, { timeoutMs }: Call) => {
@@ -107,7 +107,7 @@ it("a write whose response is lost is relayed with the same ID and token, in the
   expect(arrivals[1]?.timeoutMs).toBeLessThan(4_000);
 });
 
-it("input for a node whose response is lost is not sent again, and the next is relayed", SLOW, async () => {
+it("input for a node whose response is lost is not sent again, and the next is relayed", async () => {
   const arrivals: string[] = [];
   let loseResponses = () => {};
   const input = async ({ CallID }: ClientInputRequest) => {
@@ -127,7 +127,7 @@ it("input for a node whose response is lost is not sent again, and the next is r
   expect(arrivals).toEqual(["lost", "next"]);
 });
 
-it("a blocking query whose link fails waits only for the rest of its time", SLOW, async () => {
+it("a blocking query whose link fails waits only for the rest of its time", async () => {
   const waits: number[] = [];
   let cut = () => {};
   const get = async ({ Query }: JobGetRequest) => {

@@ -13,7 +13,7 @@ import {
   JobRegisterResponse,
   JobsDefinition,
 } from "@steppe/proto";
-import { createStepClock } from "@steppe/runtime/internal";
+import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterAll, describe, expect, it } from "vitest";
 import { createChannels } from "./channels.ts";
 import { createGrpcServer } from "./forward-server.ts";
@@ -126,11 +126,11 @@ it("server drops a caller after 15 s without a byte, and not one that sends a fe
     connections.add(socket);
   });
   const callers = [connectTcp(port, "127.0.0.1"), connectTcp(port, "127.0.0.1")];
-  await expect.poll(() => accepted.length).toBe(2);
+  await eventually(() => expect(accepted.length).toBe(2));
 
   await pass(time, 14_000);
   callers[1]?.write("x");
-  await expect.poll(() => accepted.map(({ bytesRead }) => bytesRead)).toEqual([0, 1]);
+  await eventually(() => expect(accepted.map(({ bytesRead }) => bytesRead)).toEqual([0, 1]));
   expect(accepted.map(({ destroyed }) => destroyed)).toEqual([false, false]);
   await pass(time, 1_000);
 

@@ -14,9 +14,7 @@ import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { removeTree } from "./remove-tree.ts";
 
-test("a directory that is swapped for a link during its removal: the link's target stays", {
-  tags: ["system"],
-}, async () => {
+test("a directory that is swapped for a link during its removal: the link's target stays", async () => {
   const dir = mkdtempSync(join(tmpdir(), "steppe-remove-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const [swapped, host] = [join(dir, "tree/swapped"), join(dir, "host")];

@@ -3,7 +3,7 @@ import { oldServerReturns } from "./mutants/mutants.ts";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-test("simulator: one seed run twice, does the same to the last event", { timeout: 300_000 }, async () => {
+test("simulator: one seed run twice, does the same to the last event", async () => {
   const plan = planOf(4);
   const first = await run(plan);
   const second = await run(plan);
@@ -14,7 +14,7 @@ test("simulator: one seed run twice, does the same to the last event", { timeout
 });
 
 // `npm test` runs the first ten, and `npm run sim` any.
-test("simulator: seeds 11 to 50, find nothing wrong", { tags: ["slow"], timeout: 1_200_000 }, async () => {
+test("simulator: seeds 11 to 50, find nothing wrong", { tags: ["slow"] }, async () => {
   const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
   const reports: string[] = [];
   let operations = 0;
@@ -28,7 +28,7 @@ test("simulator: seeds 11 to 50, find nothing wrong", { tags: ["slow"], timeout:
 
 test.each([40, 100_000])(
   "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
-  { tags: ["slow"], timeout: 300_000 },
+  { tags: ["slow"] },
   async (snapshotEntries) => {
     const plan = planOf(1);
     const regions = ["eu", "us"].map((name) => ({ name, servers: 2, workers: 0, nodes: 3 }));

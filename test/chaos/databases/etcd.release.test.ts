@@ -4,10 +4,9 @@ import type { SearchResult } from "../../../packages/chaos/src/schema/search-res
 import { SEED } from "../../support/seed.ts";
 import { chaos, EXAMPLES, ROUNDS, run, violationsOf } from "./example.ts";
 
-const SLOW = { tags: ["slow"], timeout: 600_000 };
 const KINDS = ["partition", "crash", "freeze"];
 
-test.for(ROUNDS)("etcd: serializable reads are stale in round %i", SLOW, async () => {
+test.for(ROUNDS)("etcd: serializable reads are stale in round %i", async () => {
   const violations = violationsOf((await run(3, join(EXAMPLES, "etcd/serializable.hcl"))).result);
   expect(Object.keys(violations)).toEqual(["owner"]);
   const witness = violations.owner?.witness?.map(({ text }) => text);
@@ -16,7 +15,7 @@ test.for(ROUNDS)("etcd: serializable reads are stale in round %i", SLOW, async (
 });
 
 // Each search is one trial, which applies its kind of fault to every member in turn.
-test.for(ROUNDS)("etcd: linearizable reads pass a search in round %i", SLOW, async (round) => {
+test.for(ROUNDS)("etcd: linearizable reads pass a search in round %i", async (round) => {
   const kind = KINDS[round % KINDS.length] ?? "";
   const options = ["-for", "1s", "-kinds", kind, "-seed", `${SEED + round}`];
   const { trials } = await chaos<SearchResult>(0, ["search", ...options, join(EXAMPLES, "etcd/scenario.hcl")]);

@@ -2,16 +2,15 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { acknowledgedIn, EXAMPLES, expectLossInEu, ROUNDS, run, violationsOf } from "./example.ts";
 
-const SLOW = { tags: ["slow"], timeout: 300_000 };
 const SCENARIO = join(EXAMPLES, "postgres/scenario.hcl");
 
-test.for(ROUNDS)("PostgreSQL: promoting an asynchronous standby loses writes in round %i", SLOW, async () => {
+test.for(ROUNDS)("PostgreSQL: promoting an asynchronous standby loses writes in round %i", async () => {
   const done = await run(3, SCENARIO);
   expect(Object.keys(violationsOf(done.result))).toEqual(["orders"]);
   expectLossInEu(done, 2);
 });
 
-test.for(ROUNDS)("PostgreSQL: promoting a synchronous standby loses none in round %i", SLOW, async () => {
+test.for(ROUNDS)("PostgreSQL: promoting a synchronous standby loses none in round %i", async () => {
   const done = await run(0, "-var", "synchronous=true", SCENARIO);
   // The pass is earned: both primaries took writes, and the cut-off one was asked to and did not.
   expect(acknowledgedIn("eu", done)).not.toEqual([]);

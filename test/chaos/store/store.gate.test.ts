@@ -8,10 +8,10 @@ import { NAMES, type VariantName } from "./variants.ts";
 import { surpriseOf } from "./verdicts.ts";
 
 const IN_THE_GATE: VariantName[] = ["read-only-after-failover", "no-rollback", "split-brain-timeouts", "timing-out"];
-const SEARCH = { tags: ["slow"], timeout: 1_200_000 };
+const SEARCH = { tags: ["slow"] };
 
 // Side by side, which keeps the gate short and loads the machine.
-test("runs of three bugs and a correct variant get their verdicts", { timeout: 300_000 }, async () => {
+test("runs of three bugs and a correct variant get their verdicts", async () => {
   const folder = newFolder();
   const results = IN_THE_GATE.map(async (name) => [name, surpriseOf(name, await run(name, join(folder, name)))]);
   expect((await Promise.all(results)).filter(([, surprise]) => surprise !== undefined)).toEqual([]);

@@ -2,12 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ContainerCluster } from "@steppe/cluster/testing";
-import { call, eventually } from "../../support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call } from "../../support/api.ts";
 import { ROOT } from "../engine.ts";
 import { docker } from "../sleepers.ts";
-
-/** Five scrapes for the rates, and a busy machine. */
-const SEEN_TIMEOUT_MS = 120_000;
 
 interface Panel {
   readonly title: string;
@@ -37,7 +35,7 @@ export function dashboardPanels(): readonly Panel[] {
 
 /** The state of each target, like `us-server-1:4646 up`, once these are up. */
 export async function scraped(prometheus: string, expected: readonly string[]): Promise<readonly string[]> {
-  return await eventually("all targets are up", SEEN_TIMEOUT_MS, async () => {
+  return await eventually("all targets are up", async () => {
     const { body } = await call("GET", `${prometheus}/api/v1/targets?state=active`);
     const targets: { labels: { instance: string }; health: string; lastError: string }[] = body.data.activeTargets;
     const missing = expected.filter((name) => !targets.some((it) => it.labels.instance === name && it.health === "up"));
@@ -49,7 +47,7 @@ export async function scraped(prometheus: string, expected: readonly string[]): 
 /** How many series each query of the dashboard has, for all regions, once each has some. */
 export async function seriesOfDashboard(prometheus: string): Promise<ReadonlyMap<string, number>> {
   const queries = dashboardPanels().flatMap(({ targets }) => targets.map(({ expr }) => expr));
-  return await eventually("every query has series", SEEN_TIMEOUT_MS, async () => {
+  return await eventually("every query has series", async () => {
     const counts = new Map<string, number>();
     for (const query of queries) {
       const asked = encodeURIComponent(query.replaceAll("$region", ".*"));

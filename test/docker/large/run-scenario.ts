@@ -2,7 +2,7 @@
 import { type ChaosResult, describeResult, type Probe, runChaos } from "@steppe/chaos";
 import type { Violation } from "@steppe/checkers";
 import { type ContainerCluster, FailoverClient, type Region } from "@steppe/cluster";
-import { eventually } from "../../support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { checkHistory, countWrites, type FaultPeriod, type RegionFigures, regionFigures } from "./figures.ts";
 import { clientOptions, type History, Load, select } from "./load.ts";
 import { describeTargets, type Scenario } from "./scenarios.ts";
@@ -98,7 +98,7 @@ function readProbe(region: Region): Probe {
 
 /** Waits until each region's latest count, made after `from`, has all tasks of the load. */
 async function untilTasksRun({ regions }: ContainerCluster, load: Load, from: number): Promise<void> {
-  await eventually("all tasks run", RECOVERY_MS, async () => {
+  await eventually("all tasks run", async () => {
     const counts = select(load.history, "count-tasks").filter(({ start }) => start >= from);
     for (const { name } of regions) {
       const last = counts.findLast((it) => it.region === name);

@@ -3,13 +3,12 @@
 // What must hold everywhere is asserted: nothing lost, nothing doubled, histories linearizable, everything running
 // again. Times depend on the machine, which may run thirty processes on two cores: they are printed, met
 // or missed, and not asserted.
-/** @module-tag slow */
 
 import type { ContainerCluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../../support/api.ts";
-import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { buildImages, findEngine } from "../engine.ts";
+import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { countWrites } from "./figures.ts";
 import { describeScenario, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";

@@ -1,16 +1,14 @@
 // What is broken, one row a scenario. The region under fault is the caller's choice.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { type ContainerCluster, type Part, type Region, request, until } from "@steppe/cluster/testing";
+import { type ContainerCluster, type Part, type Region, request } from "@steppe/cluster/testing";
+import { until } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
 import { mockTaskJob } from "../../support/jobs.ts";
 import type { RegionFigures } from "./figures.ts";
 import { ask } from "./load.ts";
 
 const run = promisify(execFile);
-const PATIENT = { timeoutMs: 60_000, pauseMs: 200 };
-/** The journal to replay grows while other regions have their turn, and the server shares two cores with all of them. */
-const REPLAY = { ...PATIENT, timeoutMs: 300_000 };
 
 export interface Injected {
   /** What was broken, in words. */
@@ -112,7 +110,7 @@ const anyBut = (parts: readonly Part[], [other]: readonly string[]) =>
   ids(parts)
     .filter((id) => id !== other)
     .slice(0, 1);
-const leader: Choose = async (region) => [await until(`${region.name} has a leader`, () => region.leader(), PATIENT)];
+const leader: Choose = async (region) => [await until(`${region.name} has a leader`, () => region.leader())];
 const streamLeader: Choose = async (region, cluster) => [await findStreamLeader(region, cluster)];
 const followingServer: Choose = async (region, cluster) => anyBut(region.servers, await leader(region, cluster));
 const followingNats: Choose = async (region, cluster) => anyBut(region.nats, await streamLeader(region, cluster));
@@ -215,8 +213,7 @@ function rollingRestart(): Scenario {
       for (const part of [...region.servers, ...region.workers, ...region.nats]) {
         await cluster.restart(part.id);
         if (part.role === "server") await serves(cluster, part);
-        if (part.role === "nats")
-          await until(`${part.id} is healthy`, () => monitor(cluster, part, "/healthz"), PATIENT);
+        if (part.role === "nats") await until(`${part.id} is healthy`, () => monitor(cluster, part, "/healthz"));
       }
       return {
         what: `restarted the servers, workers and NATS nodes of ${region.name}, one by one`,
@@ -243,7 +240,7 @@ function drain(): Scenario {
 export async function serves({ token = "" }: ContainerCluster, { id, http }: Part): Promise<void> {
   const options = { headers: { "X-Nomad-Token": token }, timeoutMs: 2_000 };
   const list = () => request("GET", `${http}/v1/jobs?prefix=none`, undefined, options);
-  await until(`${id} serves`, async () => (await list()).status === 200, REPLAY);
+  await until(`${id} serves`, async () => (await list()).status === 200);
 }
 
 /** What NATS tells of itself, on a port that only its own container reaches. Rejects for any status but 200. */
@@ -259,7 +256,7 @@ function findStreamLeader({ name, nats }: Region, cluster: ContainerCluster): Pr
     if (found === undefined) throw new Error(`${node.id} knows of none`);
     return found.id;
   };
-  return until(`${name}'s stream has a leader`, () => Promise.any(nats.map(askNode)), PATIENT);
+  return until(`${name}'s stream has a leader`, () => Promise.any(nats.map(askNode)));
 }
 
 /** One line a target: met or missed, and by how much. */

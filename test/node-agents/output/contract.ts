@@ -15,8 +15,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../../support/api.ts";
 import { mockTaskJob } from "../../support/jobs.ts";
 import { type Agent, startAgent } from "../../support/steppe.ts";
@@ -33,7 +34,7 @@ const CONFIG = `plugin "docker" {
 const NOISE = createHash("shake256", { outputLength: 1.5 * MIB }).digest();
 const PRELUDE = 'cd "$NOMAD_ALLOC_DIR/data"; await() { until [ -e $1 ]; do sleep 0.05; done; }; await start';
 
-const until = (check: () => unknown) => vi.waitFor(check, { timeout: 90_000, interval: 25 });
+const until = (check: () => unknown) => eventually(check);
 const bytes = (...parts: readonly (string | Buffer)[]) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const seq = (count: number) => Array.from({ length: count }, (_, i) => `${i + 1}\n`).join("");
 /** Keeps a failure's message short. */
@@ -56,7 +57,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
   afterAll(async () => {
     for (let n = 0; n < jobCount; n += 1) await call("DELETE", `${agent.http}/v1/job/output-${n}`);
     const isIdle = (list: Json[]) => list.every((it) => it.ClientStatus !== "running");
-    await watchUntil(`${agent.http}/v1/allocations`, isIdle, 30_000).finally(() => agent.process.stop(30_000));
+    await watchUntil(`${agent.http}/v1/allocations`, isIdle).finally(() => agent.process.stop(30_000));
     removeTreeSync(dir);
   });
 
@@ -69,7 +70,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
     job.TaskGroups[0].Tasks[0].LogConfig.MaxFiles = filesMax;
     expect(await call("PUT", `${agent.http}/v1/jobs`, { Job: job })).toMatchObject({ status: 200 });
     const reaches = (state: string) =>
-      watchUntil(`${agent.http}/v1/job/${job.ID}/allocations`, ([it]) => it?.TaskStates?.task?.State === state, 90_000);
+      watchUntil(`${agent.http}/v1/job/${job.ID}/allocations`, ([it]) => it?.TaskStates?.task?.State === state);
     const id: string = (await reaches("running")).body[0].ID;
     const root = join(dir, "data/alloc", id);
     const logs = (query: string) => fetch(`${agent.http}/v1/client/fs/logs/${id}?task=task&plain=true&${query}`);

@@ -1,4 +1,3 @@
-/** @module-tag system */
 import { outputContract } from "./contract.ts";
 
 const shell = (script: string) => ({ command: "/bin/sh", args: ["-c", script] });

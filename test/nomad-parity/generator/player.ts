@@ -1,15 +1,12 @@
 // Plays a drawn job on one system, as its operator would. Every step waits for a state, never for a time.
 import { join } from "node:path";
-import { until } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import { jobText } from "./job-text.ts";
 import { observeDeployment, observeOutcome, observeServices, observeTasks } from "./observe.ts";
 import type { JobPlan, Release } from "./plan.ts";
 import { Records } from "./records.ts";
-
-/** Only ends a job that hangs, so it allows for three allocations in a row on a busy machine. */
-const WAIT = { timeoutMs: 240_000, pauseMs: 600 };
 
 const hasEnded = ({ ClientStatus, TaskStates }: Json): boolean =>
   ["complete", "failed"].includes(ClientStatus) &&
@@ -132,7 +129,7 @@ export class Player {
       all = await this.#allocations();
       return (await done(all)) && all;
     };
-    return await until(what, attempt, WAIT).catch((error: Error) => {
+    return await until(what, attempt).catch((error: Error) => {
       throw new Error([error.message, error.cause ?? "", ...all.map(describe)].join("\n"));
     });
   }

@@ -1,6 +1,6 @@
 // How a task's process is started, what it is confined to, and what remains of it.
 import { readFile } from "node:fs/promises";
-import { until } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { jobFile, NO_RETRY, STDOUT, taskBlock, templateBlock } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
 
@@ -63,10 +63,7 @@ export const scenarios: Scenarios = {
     await s.api("DELETE", "/v1/job/app");
     await s.allocations({ complete: 1 });
     const commandLine = () => readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
-    s.observe(
-      "ended",
-      await until("the child has ended", async () => (await commandLine()) === "", { timeoutMs: 10_000 }),
-    );
+    s.observe("ended", await until("the child has ended", async () => (await commandLine()) === ""));
   },
 
   async "restart-hooks"(s) {

@@ -3,9 +3,9 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@steppe/cluster";
-import type { Json } from "../../support/api.ts";
+import { until } from "@steppe/runtime/internal";
 import { serve } from "../../integrations/loopback.ts";
+import type { Json } from "../../support/api.ts";
 import { jobFile, quoted } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
 import { observeRendered } from "./templates.ts";
@@ -45,7 +45,7 @@ export const scenarios: Scenarios = {
       const results: Json[] = Object.values(await s.api("GET", `/v1/client/allocation/${ID}/checks`));
       return results.length === checks.length && results.every((it) => it.StatusCode > 0) && results;
     };
-    for (const it of await until("every check has an answer", answered, { timeoutMs: 30_000 }))
+    for (const it of await until("every check has an answer", answered))
       s.observe(it.Check, `${it.Status} ${it.StatusCode}`);
   },
 

@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // What templates render, and when they render again.
-import { eventually } from "../../support/api.ts";
+
+import { eventually } from "@steppe/runtime/internal";
 import { jobFile, NO_RETRY, STDOUT, taskBlock, templateBlock } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
@@ -40,7 +41,7 @@ export const scenarios: Scenarios = {
     await consul.api("PUT", "agent/service/register", { ...db, ID: "up", Tags: ["v1.2"], Meta: { zone: "a" } });
     await consul.api("PUT", "agent/service/register", { ...db, ID: "down", Check: { TTL: "1h" } });
     for (const key of ["a/x", "a/y", "b/z"]) await consul.api("PUT", `kv/app/${key}`, key);
-    await eventually("Consul's catalog has both", 10_000, async () => {
+    await eventually("Consul's catalog has both", async () => {
       if ((await consul.api("GET", "health/service/db")).length < 2) throw new Error("not yet");
     });
     await observeRendered(s, [

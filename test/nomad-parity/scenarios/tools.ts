@@ -2,7 +2,7 @@
 // What dashboards and scripts rely on. Here each system is used through its own command.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@steppe/cluster";
+import { until } from "@steppe/runtime/internal";
 import { call, type Json } from "../../support/api.ts";
 import { jobFile, ON_FIRST_NODE, STDOUT } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
@@ -88,7 +88,7 @@ export const scenarios: Scenarios = {
         const { Gauges } = (await call("GET", `${http}/v1/metrics`)).body;
         return Gauges.some(holds) && Gauges;
       };
-      return await until("the gauges are there", read, { timeoutMs: 45_000, pauseMs: 500 });
+      return await until("the gauges are there", read);
     };
     const gauges = await gaugesOf(s.system.nodeHttp, isOurs);
     const wanted = gauges.filter((it) => DASHBOARD_METRICS.test(it.Name) && (isOurs(it) || !it.Labels.alloc_id));

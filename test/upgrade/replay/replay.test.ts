@@ -6,9 +6,6 @@ import { apply, decodeSnapshot, encodeSnapshot, State, tableDigests } from "@ste
 import { describe, expect, test } from "vitest";
 import { type Recording, read, recordedCommits } from "./recording.ts";
 
-/** Seconds of work on a machine that others use too. */
-const TIMEOUT_MS = 60_000;
-
 /** Applies what follows; the index of the first entry whose digest is another than was recorded. */
 function replay(state: State, { entries }: Recording): number | undefined {
   for (const { payload, digest } of entries.slice(state.index)) {
@@ -22,16 +19,13 @@ describe.each(recordedCommits())("written by %s", (commit) => {
   const recording = read(commit);
   const whole = new State();
 
-  test("the log replayed from its beginning, has the digest it had after each entry", { timeout: TIMEOUT_MS }, () => {
+  test("the log replayed from its beginning, has the digest it had after each entry", () => {
     expect(replay(whole, recording)).toBeUndefined();
     expect(whole.index).toBe(recording.entries.length);
   });
 
   test.each([...recording.snapshots.keys()])(
     "snapshot %i and the log behind it, lead to the state of the whole log",
-    {
-      timeout: TIMEOUT_MS,
-    },
     (index) => {
       const restored = decodeSnapshot(recording.snapshots.get(index) as Uint8Array);
       expect(restored.index).toBe(index);
@@ -43,17 +37,11 @@ describe.each(recordedCommits())("written by %s", (commit) => {
   );
 
   // c6656a3's own snapshots lost the order of system jobs at the second of these.
-  test.each([0.35, 0.73])(
-    "a snapshot of this version, %d of the way, is the state it was made of",
-    {
-      timeout: TIMEOUT_MS,
-    },
-    (part) => {
-      const entries = recording.entries.slice(0, Math.floor(part * recording.entries.length));
-      const state = new State();
-      replay(state, { ...recording, entries });
-      const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(state)]));
-      expect(replay(restored, recording)).toBeUndefined();
-    },
-  );
+  test.each([0.35, 0.73])("a snapshot of this version, %d of the way, is the state it was made of", (part) => {
+    const entries = recording.entries.slice(0, Math.floor(part * recording.entries.length));
+    const state = new State();
+    replay(state, { ...recording, entries });
+    const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(state)]));
+    expect(replay(restored, recording)).toBeUndefined();
+  });
 });

@@ -7,7 +7,12 @@ import { parseArgs } from "node:util";
 import { chooser, dealer } from "@steppe/chaos";
 import type { ContainerCluster } from "@steppe/cluster";
 import { buildImages, findEngine } from "../../../test/docker/engine.ts";
-import { describeScenario, describeWrites, runScenario, type ScenarioResult } from "../../../test/docker/large/run-scenario.ts";
+import {
+  describeScenario,
+  describeWrites,
+  runScenario,
+  type ScenarioResult,
+} from "../../../test/docker/large/run-scenario.ts";
 import { SCENARIOS, type Scenario } from "../../../test/docker/large/scenarios.ts";
 import { REGIONS, startRegions } from "../../../test/docker/large/three-regions.ts";
 

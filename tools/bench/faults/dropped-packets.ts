@@ -1,9 +1,9 @@
 // Three servers that run their own NATS cannot reach each other for a while: how soon after that each takes a write.
 import { setTimeout as sleep } from "node:timers/promises";
 import { percentile } from "@steppe/checkers";
-import { replicated } from "../nomad/leader.ts";
-import { SteadyWrites } from "../../../test/support/steady-writes.ts";
 import { dropPackets, Machines } from "../../../test/support/machines.ts";
+import { SteadyWrites } from "../../../test/support/steady-writes.ts";
+import { replicated } from "../nomad/leader.ts";
 
 export async function droppedPackets(rounds: number, partitionMs: number): Promise<void> {
   await using machines = new Machines();

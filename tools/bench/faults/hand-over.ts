@@ -2,7 +2,7 @@
 
 import { percentile } from "@steppe/checkers";
 import { Cluster, type Region, until } from "@steppe/cluster";
-import { eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { evaluationWriter } from "../../../test/support/writers.ts";
 
 const OBSERVED_MS = 12_000;
@@ -38,7 +38,7 @@ async function one(region: Region, way: Way, whom: "the leader" | "a worker"): P
     "probe",
     others.map(({ directHttp }) => directHttp),
   );
-  await eventually("evaluations are dealt with", 30_000, async () => {
+  await eventually("evaluations are dealt with", async () => {
     if (prober.acknowledged.length < 20) throw new Error(`${prober.acknowledged.length}`);
   });
   const from = performance.now();

@@ -6,8 +6,9 @@
 
 import { percentile } from "@steppe/checkers";
 import { Cluster, type Writer } from "@steppe/cluster";
+import { eventually } from "@steppe/runtime/internal";
 import { readProcessStat } from "@steppe/runtime/process-stat";
-import { call, eventually } from "../../../test/support/api.ts";
+import { call } from "../../../test/support/api.ts";
 import { variableWriter } from "../../../test/support/writers.ts";
 
 const NAMES = ["us", "eu"] as const;
@@ -32,7 +33,7 @@ export async function neighbourCut(rounds: number, phaseMs: number): Promise<voi
   await using cluster = await Cluster.start({ regions: NAMES, servers: 2, workers: 1, clients: 0 });
   const urls = NAMES.map((name) => cluster.region(name).servers.map(({ directHttp }) => directHttp));
   await using asking = askAcross(urls);
-  await eventually("the regions know each other", 30_000, async () => {
+  await eventually("the regions know each other", async () => {
     if (asking.failing()) throw new Error("not yet");
   });
   await using inUs = variableWriter(urls[0] as string[], WRITES_PER_SECOND);
@@ -67,7 +68,7 @@ export async function neighbourCut(rounds: number, phaseMs: number): Promise<voi
           `p50 ${all((it) => it.p50)}, longest ${all((it) => it.most)}, CPU of its servers ${used.map((it) => `${it.toFixed(0)} ms/s`).join(" -> ")}\n`,
       );
     }
-    await eventually("the regions know each other again", 30_000, async () => {
+    await eventually("the regions know each other again", async () => {
       if (asking.failing()) throw new Error("not yet");
     });
   }

@@ -3,11 +3,11 @@
 
 import { percentile } from "@steppe/checkers";
 import type { ContainerCluster } from "@steppe/cluster";
-import { scraped, seriesOfDashboard, startPrometheus } from "../../../test/docker/large/dashboard.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { buildImages, findEngine } from "../../../test/docker/engine.ts";
+import { scraped, seriesOfDashboard, startPrometheus } from "../../../test/docker/large/dashboard.ts";
 import { SCENARIOS, type Scenario } from "../../../test/docker/large/scenarios.ts";
 import { startRegions } from "../../../test/docker/large/three-regions.ts";
-import { eventually } from "../../../test/support/api.ts";
 import { evaluationWriter, jobWriter } from "../../../test/support/writers.ts";
 
 const REGION = "us";
@@ -60,7 +60,7 @@ async function one(cluster: ContainerCluster, scenario: Scenario, n: number): Pr
   const writers = urls.map((_, first) => jobWriter(`writer-${first}-${n}`, urls, { first }));
   await using prober = evaluationWriter(`probe-${n}`, urls);
   try {
-    await eventually("all write", 30_000, async () => {
+    await eventually("all write", async () => {
       if (writers.some(({ acknowledged }) => acknowledged.length < 20) || prober.acknowledged.length < 5)
         throw new Error("not yet");
     });

@@ -8,7 +8,7 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { percentile } from "@steppe/checkers";
 import { Cluster, type Region, type Writer } from "@steppe/cluster";
-import { eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { jobWriter } from "../../../test/support/writers.ts";
 
 const REGION = "us";
@@ -81,7 +81,7 @@ async function one(how: "dies" | "hangs", region: Region, nodes: NatsConnection[
   await using anywhere = jobWriter(`any-${n}`, urls);
   const alone = urls.map((url, i) => jobWriter(`server-${i}-${n}`, [url]));
   const all = [anywhere, ...alone];
-  await eventually("all write", 30_000, async () => {
+  await eventually("all write", async () => {
     if (all.some(({ acknowledged }) => acknowledged.length < 20))
       throw new Error(all.map((it) => it.acknowledged.length).join(" "));
   });
@@ -98,7 +98,7 @@ async function one(how: "dies" | "hangs", region: Region, nodes: NatsConnection[
   const round = { electedMs, bareMs, writesMs: gap(anywhere), serversMs: alone.map(gap) };
   for (const writer of alone) await writer.stop();
   await leading[how === "dies" ? "start" : "resume"]();
-  await eventually("all copies are current", 60_000, async () => {
+  await eventually("all copies are current", async () => {
     for (const stream of [STREAM, BARE]) {
       const { cluster } = await info(stream, left[0], 1_000);
       if (!cluster.replicas.every((it) => it.current && !it.offline)) throw new Error(JSON.stringify(cluster));
@@ -124,7 +124,7 @@ async function info(stream: string, node: NatsConnection, timeoutMs: number): Pr
 }
 
 async function leaderOf(stream: string, nodes: readonly NatsConnection[]): Promise<string> {
-  return await eventually(`${stream} has a leader`, 30_000, async () => {
+  return await eventually(`${stream} has a leader`, async () => {
     const { cluster } = await info(stream, nodes[0] as NatsConnection, 1_000);
     if (!cluster.leader) throw new Error("nobody");
     return cluster.leader;
@@ -133,7 +133,7 @@ async function leaderOf(stream: string, nodes: readonly NatsConnection[]): Promi
 
 /** Elections of chance, until the one comes up that is wanted. */
 async function moveLeader(stream: string, wanted: string, nodes: readonly NatsConnection[]): Promise<void> {
-  await eventually(`${wanted} leads ${stream}`, 60_000, async () => {
+  await eventually(`${wanted} leads ${stream}`, async () => {
     const leader = await leaderOf(stream, nodes);
     if (leader === wanted) return;
     await nodes[0]?.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, "", { timeout: 2_000 });

@@ -65,10 +65,8 @@ export const BURDENS: readonly Burden[] = [
     prepare: (http) => runGroups(http, 1_000),
     async request(http) {
       await call("DELETE", `${http}/v1/job/wide?purge=true`);
-      await watchUntil<{ ClientStatus: string }[]>(
-        `${http}/v1/allocations`,
-        (list) => list.every(({ ClientStatus }) => ClientStatus === "complete"),
-        60_000,
+      await watchUntil<{ ClientStatus: string }[]>(`${http}/v1/allocations`, (list) =>
+        list.every(({ ClientStatus }) => ClientStatus === "complete"),
       );
     },
   },
@@ -122,10 +120,8 @@ async function runGroups(http: string, count: number): Promise<void> {
   interface Summary {
     readonly Summary: Record<string, { Running: number }>;
   }
-  await watchUntil<Summary>(
-    `${http}/v1/job/wide/summary`,
-    ({ Summary }) => Object.values(Summary).every(({ Running }) => Running === 1),
-    60_000,
+  await watchUntil<Summary>(`${http}/v1/job/wide/summary`, ({ Summary }) =>
+    Object.values(Summary).every(({ Running }) => Running === 1),
   );
 }
 

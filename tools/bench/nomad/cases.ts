@@ -1,13 +1,14 @@
 // What both systems are given to do.
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, type Json, watchUntil } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { type Json, watchUntil } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
+import { HUNG, KILLED, LEASES_MS, type Loss, loseUnderLoad } from "../../../test/support/steady-writes.ts";
 import { proportionalMb } from "../live/processes.ts";
 import { wrk } from "../live/wrk.ts";
 import { figure, median } from "../scenario.ts";
-import { ok, STUCK_MS } from "./leader.ts";
+import { ok } from "./leader.ts";
 import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
-import { HUNG, KILLED, LEASES_MS, type Loss, loseUnderLoad } from "../../../test/support/steady-writes.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
 export const SECONDS = Number(process.env.BENCH_SECONDS ?? 3);
@@ -104,9 +105,7 @@ export const STAGES: readonly Stage[] = [
       await region.start(3);
       const { http, ports } = await region.leader();
       // Nomad refuses nodes until it has a key to sign their identities with, which also encrypts variables.
-      await eventually("the keyring is ready", STUCK_MS, () =>
-        ok("PUT", `${http}/v1/var/ready`, { Items: { a: "b" } }),
-      );
+      await eventually("the keyring is ready", () => ok("PUT", `${http}/v1/var/ready`, { Items: { a: "b" } }));
       await region.system.registerNodes(ports.rpc, REGION, NODES);
       const ready = (await ok<Json[]>("GET", `${http}/v1/nodes`)).filter(({ Status }) => Status === "ready").length;
       if (ready !== NODES) throw new Error(`${region.system.name} has ${ready} of ${NODES} nodes ready`);
@@ -166,7 +165,7 @@ async function startTasks(region: Region): Promise<number[]> {
     const Job = mockTaskJob(`task-${n}`, { driver: "raw_exec", config: { command: "/bin/sleep", args: ["600"] } });
     const from = Date.now();
     await ok("PUT", `${http}/v1/jobs`, { Job });
-    const { body } = await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs, STUCK_MS);
+    const { body } = await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs);
     reported.push(Date.now() - from);
     started.push(Date.parse(body[0].TaskStates.task.StartedAt) - from);
   }
@@ -191,7 +190,7 @@ async function placeLarge(region: Region): Promise<number[]> {
   const { http } = await region.leader();
   const place = async (id: string) => {
     await ok("PUT", `${http}/v1/jobs`, { Job: mockTaskJob(id, { count, type: "batch" }) });
-    await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count, STUCK_MS);
+    await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count);
   };
   await place("large-warm");
   await region.rest();

@@ -5,12 +5,11 @@ import { join } from "node:path";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { startNatsCluster } from "@steppe/log/internal";
-import { eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
 import { Process } from "../../../test/support/process.ts";
 import { wrk } from "../live/wrk.ts";
 import { CONNECTIONS, SECONDS, WARM_UP_SECONDS } from "./cases.ts";
-import { STUCK_MS } from "./leader.ts";
 
 const STREAM = "floor";
 
@@ -42,7 +41,7 @@ export async function measureFloors(floors: typeof FLOORS): Promise<number[]> {
 /** Resolves with the URL of its leader. */
 async function createStream(urls: readonly string[]): Promise<string> {
   await using connection = await connect({ servers: [...urls] });
-  return await eventually("the stream has a leader", STUCK_MS, async () => {
+  return await eventually("the stream has a leader", async () => {
     const { streams } = await jetstreamManager(connection, { timeout: 1_000 });
     const leader = (await streams.add({ name: STREAM, num_replicas: 3 })).cluster?.leader;
     const url = urls.find((_, n) => leader === `${STREAM}-${n + 1}`);
@@ -53,6 +52,6 @@ async function createStream(urls: readonly string[]): Promise<string> {
 
 async function startBareServer(args: readonly string[]): Promise<AsyncDisposable & { http: string; grpc: string }> {
   const server = new Process("bare server", process.execPath, [join(import.meta.dirname, "bare-server.ts"), ...args]);
-  const { http, grpc } = await server.line(({ msg }) => msg === "started", STUCK_MS);
+  const { http, grpc } = await server.line(({ msg }) => msg === "started");
   return { http: String(http), grpc: String(grpc), [Symbol.asyncDispose]: () => server.stop() };
 }

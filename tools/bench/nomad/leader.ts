@@ -1,4 +1,5 @@
-import { call, eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { call } from "../../../test/support/api.ts";
 import type { Machine } from "../../../test/support/machines.ts";
 
 /** A region that takes longer to start, to elect or to catch up is stuck. */
@@ -25,7 +26,7 @@ export async function ok<Body>(method: string, url: string, content?: unknown): 
 
 /** Waits until every server answers and has a current replica of the log; resolves with the replica that leads. */
 export function replicated(servers: readonly Machine[]): Promise<Replica> {
-  return eventually("all replicas are current", STUCK_MS, async () => {
+  return eventually("all replicas are current", async () => {
     const ask = ({ http }: Machine) => ok<{ Servers: Replica[] }>("GET", `${http}/v1/operator/raft/configuration`);
     const [{ Servers = [] } = {}] = await Promise.all(servers.map(ask));
     const current = Servers.filter(({ Voter, Current = true }) => Voter && Current);
@@ -40,7 +41,7 @@ export function replicated(servers: readonly Machine[]): Promise<Replica> {
  * and its loss is the worst case.
  */
 export function leaderOf(servers: readonly Machine[]): Promise<Machine> {
-  return eventually("one machine leads", STUCK_MS, async () => {
+  return eventually("one machine leads", async () => {
     const { Node } = await replicated(servers);
     const leader = servers.find(({ name }) => Node.startsWith(`${name}.`));
     if (leader === undefined) throw new Error(`${Node} is none of the servers`);

@@ -1,12 +1,13 @@
 // A region of either system, from the same agent files.
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { eventually, type Json, watchUntil } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
+import { nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../../../test/nomad-parity/systems.ts";
+import { type Json, watchUntil } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
 import { type Launch, type Machine, Machines } from "../../../test/support/machines.ts";
-import { nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../../../test/nomad-parity/systems.ts";
 import { cpuMs } from "../live/processes.ts";
-import { leaderOf, ok, STUCK_MS } from "./leader.ts";
+import { leaderOf, ok } from "./leader.ts";
 import { registerWithNomad, registerWithSteppe } from "./silent-nodes.ts";
 
 export const REGION = "here";
@@ -77,7 +78,7 @@ export class Region implements AsyncDisposable {
     await ok("PUT", `${other.http}/v1/agent/join?address=127.0.0.1:${ports[this.system.joinAt]}`);
     for (const { name, http } of this.servers) {
       const read = () => ok("GET", `${http}/v1/job/${JOB}?region=${OTHER_REGION}`);
-      await eventually(`${name} reaches the other region`, STUCK_MS, read);
+      await eventually(`${name} reaches the other region`, read);
     }
   }
 
@@ -94,7 +95,7 @@ export class Region implements AsyncDisposable {
     this.#others.push(node);
     await node.start();
     const isReady = ({ Status, Drivers }: Json) => Status === "ready" && Drivers.raw_exec?.Healthy;
-    await watchUntil<Json[]>(`${leader.http}/v1/nodes`, (nodes) => nodes.some(isReady), STUCK_MS);
+    await watchUntil<Json[]>(`${leader.http}/v1/nodes`, (nodes) => nodes.some(isReady));
   }
 
   /** Waits, for ten seconds at most, until evaluations and snapshots that earlier load left behind are done. */
@@ -122,6 +123,6 @@ export class Region implements AsyncDisposable {
 /** Registers a job, and waits until its evaluation is complete. Rejects if it found no room. */
 export async function evaluate({ http }: Machine, Job: object): Promise<void> {
   const { EvalID } = await ok<{ EvalID: string }>("PUT", `${http}/v1/jobs`, { Job });
-  const { body } = await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete", STUCK_MS);
+  const { body } = await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete");
   if (body.BlockedEval) throw new Error(`not all was placed: ${JSON.stringify(body.FailedTGAllocs)}`);
 }

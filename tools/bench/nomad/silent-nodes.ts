@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { startSteppe } from "../../../test/support/steppe.ts";
-import { STUCK_MS } from "./leader.ts";
 
 const CPU_MHZ = 16_000;
 const MEMORY_MB = 32_768;
@@ -19,7 +18,7 @@ export async function registerWithSteppe(rpcPort: number, _region: string, count
   const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
   const nodes = await startSteppe(["simulate-nodes", "-log-json", ...args]);
   try {
-    await nodes.line(({ msg }) => msg === "simulated nodes registered", 3 * STUCK_MS);
+    await nodes.line(({ msg }) => msg === "simulated nodes registered");
   } finally {
     await nodes.kill();
   }

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { ApiClient } from "@steppe/api-client";
-import { eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import { HeapProbes } from "../../../test/support/heap.ts";
 import { type Machine, Machines } from "../../../test/support/machines.ts";
 import { startSteppe } from "../../../test/support/steppe.ts";
@@ -42,7 +42,7 @@ export class Site implements AsyncDisposable {
     this.other.configure(OTHER_REGION, 1, [], serverSettings(token, this.servers, garbageSeconds));
     await Promise.all([...this.servers, this.other].map((it) => it.start()));
     const [first, ...others] = this.servers;
-    await eventually("a leader", TIMEOUT_MS, () => apiAt(first.http).call("GET /v1/status/leader"));
+    await eventually("a leader", () => apiAt(first.http).call("GET /v1/status/leader"));
     await apiAt(first.http).call("PUT /v1/acl/bootstrap", { body: { BootstrapSecret: token } });
     const apiOf = ({ http }: Machine) => apiAt(http).with({ token, timeoutMs: TIMEOUT_MS });
     this.apis = [apiOf(first), ...others.map(apiOf)];
@@ -118,7 +118,7 @@ export function rpcAddress({ ports }: Machine): string {
 }
 
 function untilReplicaAnswers(api: ApiClient, region: string): Promise<void> {
-  return eventually("a read replica answers", 2 * TIMEOUT_MS, async () => {
+  return eventually("a read replica answers", async () => {
     const { copied } = await api.reply("GET /v1/jobs", { region, query: { max_stale: "10s" } });
     if (copied.length === 0) throw new Error("the region itself answered");
   });

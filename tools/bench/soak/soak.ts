@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import type { LogLine } from "@steppe/cluster/internal";
-import { eventually } from "../../../test/support/api.ts";
+import { eventually } from "@steppe/runtime/internal";
 import type { Machine } from "../../../test/support/machines.ts";
 import { mean, peakResidentMb } from "../live/footprint.ts";
 import { percentile } from "../live/rounds.ts";
@@ -19,7 +19,6 @@ const SLICE_MS = (MINUTES * 60_000) / SLICES;
 const SAMPLES = Math.min(7, Math.ceil(SLICE_MS / 30_000));
 /** What ended is garbage after a tenth of the time, so that there is a level for it to stay at. */
 const GARBAGE_SECONDS = Math.ceil(MINUTES * 6);
-const COLLECT_TIMEOUT_MS = 300_000;
 
 /** A figure is flat if the last quarter's mean exceeds the third quarter's by no more than this share, or its `NOISE`. */
 const GROWTH_MAX = 0.05;
@@ -95,7 +94,7 @@ async function collectAll(site: Site): Promise<Table> {
       left = Object.entries(ofJobs).filter(([, count]) => count > 0);
       if (left.length > 0) throw new Error("not yet");
     };
-    await eventually("an empty state", COLLECT_TIMEOUT_MS, collect, 2_000).catch(() => undefined);
+    await eventually("an empty state", collect).catch(() => undefined);
     rows.push([region, left.map(([kind, count]) => `${count} ${kind}`).join(", "), verdict(left.length === 0)]);
   }
   return { title: "After all jobs were stopped and collected", columns: ["region", "left", "empty"], rows };

@@ -2,6 +2,7 @@
 import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { DigestMismatchError } from "@steppe/state";
 import { expect, test, vi } from "vitest";
 import type { Server } from "./server.ts";
@@ -23,7 +24,7 @@ function keeper() {
 async function fail(it: ServerKeeper, starts: readonly StartNeeds[], error: Error): Promise<void> {
   const count = starts.length;
   starts.at(-1)?.onFatal(error);
-  await expect.poll(() => starts.length > count && it.server !== undefined, { timeout: 10_000 }).toBe(true);
+  await eventually(() => expect(starts.length > count && it.server !== undefined).toBe(true));
 }
 
 test("the log was lost, starts again knowing why", async () => {

@@ -63,7 +63,7 @@ beforeAll(async () => {
     if (leaked(request, (await as(management, ...request)).text).length > 0) telling.push(request);
   }
   await put("/v1/var/last?namespace=mine", { Items: { a: "b" } });
-}, 60_000);
+});
 
 afterAll(() => region.close());
 
@@ -96,7 +96,7 @@ test("no answer tells of another namespace", async () => {
     }
   };
   await fc.assert(fc.asyncProperty(RULES, holds), { seed: 25, numRuns: 30 });
-}, 60_000);
+});
 
 const ALL_BUT_DEFAULT = `namespace "*" {\npolicy = "write"\n${VARIABLES}\n}\nnamespace "default" { policy = "deny" }`;
 

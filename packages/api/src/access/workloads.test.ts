@@ -3,10 +3,11 @@
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, WorkloadIdentity } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { EXTRA_CLAIMS_LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { createLocalJWKSet, decodeJwt, generateKeyPair, jwtVerify, SignJWT } from "jose";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 
 const NODE = { ID: "n1", SecretID: "node-secret" };
 const CLOUD = WorkloadIdentity.create({
@@ -53,7 +54,7 @@ beforeAll(async () => {
   for (const path of ["nomad/jobs/shop", "nomad/jobs/shop/web/web", "nomad/jobs/bank", "other"]) {
     await as(management, "PUT", `/v1/var/${path}`, { Items: { path } });
   }
-  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+  await eventually(() => expect(region.replica.view.rootKeys.active).toBeDefined());
 });
 afterAll(() => region.close());
 

@@ -5,8 +5,9 @@ import { packReports, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
+import { eventually } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { createNodeAgents, type NodeAgentNeeds } from "./node-agents.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStreams } from "./node-streams.ts";
@@ -135,7 +136,7 @@ describe("a new node", () => {
   beforeEach(async () => {
     guarded = await openHttpRegion({ keyring: true });
     onTestFinished(() => guarded.close());
-    await vi.waitFor(() => expect(guarded.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+    await eventually(() => expect(guarded.replica.view.rootKeys.active).toBeDefined());
   });
 
   test("where introductions are asked for, is refused without one for its pool and name, and known from then on", async () => {

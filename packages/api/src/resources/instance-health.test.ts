@@ -2,6 +2,7 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, MultiregionRegion, RegisterCopy, Service, UpdateStrategy } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, expect, test } from "vitest";
 
@@ -58,7 +59,7 @@ async function openRegion(name: string, MinHealthyTime = 0, other?: HttpRegion) 
     async block(path: string, where = region) {
       const before = await read(path);
       const response = read(`${path}${path.includes("?") ? "&" : "?"}index=${before.index}&wait=5m`);
-      await expect.poll(() => where.replica.watches.waiting).toBeGreaterThan(0);
+      await eventually(() => expect(where.replica.watches.waiting).toBeGreaterThan(0));
       return { before, response };
     },
   };

@@ -6,6 +6,7 @@ import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { createReader } from "@steppe/server";
 import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
@@ -83,7 +84,7 @@ async function blocked(query: string, where = us) {
   const { index } = await lookUp(query);
   const before = where.replica.watches.waiting;
   const answer = lookUp(`${query}&index=${index}&wait=5m`);
-  await expect.poll(() => where.replica.watches.waiting).toBeGreaterThan(before);
+  await eventually(() => expect(where.replica.watches.waiting).toBeGreaterThan(before));
   return { answer };
 }
 
@@ -210,7 +211,7 @@ describe("nearest", () => {
       await change();
       expect((await answer).regions).toBe(regions);
     }
-    await expect.poll(() => [us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]);
+    await eventually(() => expect([us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]));
   });
 
   test("a blocking lookup that finds none wakes for the first anywhere, or ends after its wait", async () => {
@@ -293,7 +294,7 @@ describe("all", () => {
       const { answer } = await blocked("all");
       await change();
       expect(await answer).toMatchObject(expected);
-      await expect.poll(() => [us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]);
+      await eventually(() => expect([us, eu, ap].map((it) => it.replica.watches.waiting)).toEqual([0, 0, 0]));
     }
   });
 

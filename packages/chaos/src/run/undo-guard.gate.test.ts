@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Program } from "../target/program.ts";
 import { Programs } from "../target/programs.ts";
@@ -19,7 +20,7 @@ function start(command: string) {
   /** Once the guard has ended. */
   const log = async (): Promise<string> => {
     const guard: Program = await started.mock.results[0]?.value;
-    await expect.poll(() => guard.signalCode, { timeout: 30_000 }).toBe("SIGKILL");
+    await eventually(() => expect(guard.signalCode).toBe("SIGKILL"));
     return readFileSync(join(dir, "log"), "utf8");
   };
   return { applied, stop, log, hasBegun: () => existsSync(join(dir, "log")) };
@@ -39,7 +40,7 @@ test("a command that fails is not undone", async () => {
 
 test("a command that an interruption cuts short is undone", async () => {
   const { applied, stop, log, hasBegun } = start(": >>log; sleep 600");
-  await expect.poll(hasBegun, { timeout: 30_000 }).toBe(true);
+  await eventually(() => expect(hasBegun()).toBe(true));
   stop.abort(new Error("interrupted"));
   await expect(applied).rejects.toThrow("interrupted");
   expect(await log()).toBe("undo\n");

@@ -46,7 +46,7 @@ test("a file with CRLF that a command only reads is accepted", async () => {
 });
 
 // In quadratic time, this would take minutes.
-test("50,000 steps are read, timed and rehearsed", { timeout: 120_000 }, async () => {
+test("50,000 steps are read, timed and rehearsed", async () => {
   const pair = 'step {\n  do = "crash eu"\n}\nstep {\n  do = "restart eu"\n}\n';
   const planned = await plan(`duration = "1h"\n${pair.repeat(25_000)}`);
   checkForNewCluster(planned);

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Task, TaskArtifact } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { PrestartError, PrestartRequest, RunningTask } from "../task/prestart.ts";
 import { type ArtifactServer, serveArtifacts } from "../testing/artifact-server.ts";
@@ -66,7 +67,7 @@ test("artifacts: fetched by a process of its own, variables filled in; those tha
 test("artifact: given up when the task is killed, with its process", async () => {
   const killed = new AbortController();
   const fetching = stepOf({ GetterSource: "${SERVER}/silent" }).run(request(killed.signal));
-  await expect.poll(() => server.requests.length, { timeout: 20_000 }).toBe(1);
+  await eventually(() => expect(server.requests.length).toBe(1));
   killed.abort();
   await expect(fetching).rejects.toThrow();
   expect(existsSync(join(dir, "task/local/silent"))).toBe(false);

@@ -1,5 +1,4 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: of a shell script
-/** @module-tag system */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {

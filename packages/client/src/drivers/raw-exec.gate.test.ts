@@ -4,7 +4,8 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { contextOf, silent, startRequest } from "../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "./driver.ts";
 import { bootId, identityOf, processStart } from "./process-table.ts";
@@ -42,7 +43,7 @@ async function start(given: TaskContext): Promise<TaskHandle> {
 
 const sh = (script: string, env: Record<string, string> = {}) => start(context("/bin/sh", ["-c", script], env));
 const output = (stream = "stdout") => readFileSync(join(dir, "logs", `t.${stream}.0`), "utf8");
-const until = (check: () => void) => vi.waitFor(check, { timeout: 60_000, interval: 10 });
+const until = (check: () => void) => eventually(check);
 const ready = () => until(() => expect(output()).toContain("ready"));
 
 test("raw_exec: exit codes are the command's", async () => {
@@ -138,23 +139,19 @@ test("raw_exec: an option that it does not have is refused for good", async () =
   });
 });
 
-test("raw_exec: as another user", { tags: ["system"] }, async () => {
+test("raw_exec: as another user", async () => {
   const given = { ...context("/bin/sh", ["-c", "id -un; id -Gn >/dev/stdout; exit 3"]), user: "nobody" };
   expect(await (await start(given)).exited).toMatchObject({ exitCode: 3 });
   expect(output()).toBe("nobody\nnogroup\n");
 });
 
-test.for([true, false])(
-  "raw_exec: with enforce_limits %s, a task outgrows its memory",
-  { tags: ["system"] },
-  async (enforce_limits) => {
-    const limiting = createRawExecDriver({ clock: createClock(), logger: silent }, { enforce_limits });
-    const given = context("/bin/sh", ["-c", "head -c 60000000 /dev/zero | tail >/dev/null"]);
-    const handle = await limiting.start({ ...given, resources: { ...given.resources, memoryMb: 16 } }, startRequest());
-    handles.push(handle);
-    expect((await handle.exited).exitCode).toBe(enforce_limits ? 137 : 0);
-  },
-);
+test.for([true, false])("raw_exec: with enforce_limits %s, a task outgrows its memory", async (enforce_limits) => {
+  const limiting = createRawExecDriver({ clock: createClock(), logger: silent }, { enforce_limits });
+  const given = context("/bin/sh", ["-c", "head -c 60000000 /dev/zero | tail >/dev/null"]);
+  const handle = await limiting.start({ ...given, resources: { ...given.resources, memoryMb: 16 } }, startRequest());
+  handles.push(handle);
+  expect((await handle.exited).exitCode).toBe(enforce_limits ? 137 : 0);
+});
 
 test("raw_exec: started by an earlier release with its log file open, it is recovered and rotated", async () => {
   const log = openSync(join(dir, "logs/t.stdout.0"), "a");

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { FENCING_DRIVERS, wasStoppedByNode } from "@steppe/model";
 import { type AssignedAllocation, type Job, type Task, Template } from "@steppe/proto";
 import { createRandom } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { createAgent, type NodeAgent } from "../agent.ts";
 import { AllocationStore } from "../runner/allocation-store.ts";
@@ -85,7 +86,7 @@ test("singleton: says what it waits for, and starts with the epoch, which the jo
   await clock.advance(60_000);
   expect([status(), events()?.slice(2)]).toEqual(["pending", ["Waiting for the singleton's lease: no majority"]]);
   server.lease = granted;
-  await vi.waitFor(() => clock.advance(200).then(() => expect(status()).toBe("running")), { timeout: 10_000 });
+  await eventually(() => clock.advance(200).then(() => expect(status()).toBe("running")));
   expect(readFileSync(join(dir, "alloc", ID, "main/local/e"), "utf8")).toBe("41 at-41");
 });
 

@@ -1,5 +1,5 @@
 // Real processes on the machine's clock. Each test has a node of its own, and spends most of its time waiting.
-/** @module-tag slow */
+import { eventually } from "@steppe/runtime/internal";
 import { describe, type TestContext, test } from "vitest";
 import type { ClientConfig } from "../config.ts";
 import { SingletonNode, STUBBORN_SCRIPT } from "../testing/singleton-node.ts";
@@ -22,13 +22,13 @@ async function running(context: TestContext, Driver = "raw_exec", config = {}, t
   );
   context.onTestFinished(() => node.remove());
   node.startAgent();
-  await context.expect.poll(() => [node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
+  await eventually(() => context.expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]));
   return node;
 }
 
 /** Call it when renewals have just ended. */
 async function expectFenced({ expect }: TestContext, node: SingletonNode): Promise<void> {
-  await expect.poll(() => node.taskProcesses(), { timeout: TTL_MS, interval: 100 }).toEqual([]);
+  await eventually(() => expect(node.taskProcesses()).toEqual([]));
   expect(node.log).toEqual([STARTED, "TERM"]);
 }
 
@@ -37,16 +37,16 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, driver
     const node = await running(context, driver, config);
     node.tell("cut off");
     await expectFenced(context, node);
-    await context.expect.poll(() => [node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]);
+    await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
   });
 
   test("is killed in time with the agent dead, and the next agent does not start it", async (context) => {
     const node = await running(context, driver, config);
     await node.signalAgent("SIGKILL");
     await expectFenced(context, node);
-    await context.expect.poll(() => node.watchdogs()).toEqual([]);
+    await eventually(() => context.expect(node.watchdogs()).toEqual([]));
     node.startAgent();
-    await context.expect.poll(() => node.isToBeReplaced).toBe(true);
+    await eventually(() => context.expect(node.isToBeReplaced).toBe(true));
     context.expect(node.log).toEqual([STARTED, "TERM"]);
   });
 
@@ -55,7 +55,7 @@ describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, driver
     await node.signalAgent("SIGSTOP");
     await expectFenced(context, node);
     await node.signalAgent("SIGCONT");
-    await context.expect.poll(() => [node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]);
+    await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
     context.expect(node.log).toEqual([STARTED, "TERM"]);
   });
 });
@@ -65,7 +65,7 @@ describe.concurrent("the watchdog", () => {
     const node = await running(context);
     const [first = 0] = node.watchdogs();
     process.kill(first, "SIGKILL");
-    await context.expect.poll(() => node.watchdogs().filter((pid) => pid !== first)).toHaveLength(1);
+    await eventually(() => context.expect(node.watchdogs().filter((pid) => pid !== first)).toHaveLength(1));
     await node.signalAgent("SIGKILL");
     await expectFenced(context, node);
   });
@@ -78,12 +78,12 @@ describe.concurrent("the watchdog", () => {
     await node.signalAgent("SIGKILL");
     const oldLeaseEndsMs = performance.now() + ttlMs;
     node.startAgent();
-    await expect.poll(() => node.watchdogs().map((pid) => pid === first)).toEqual([false]);
-    await expect.poll(() => performance.now()).toBeGreaterThan(oldLeaseEndsMs);
-    await expect.poll(() => node.update).toBeDefined();
+    await eventually(() => expect(node.watchdogs().map((pid) => pid === first)).toEqual([false]));
+    await eventually(() => expect(performance.now()).toBeGreaterThan(oldLeaseEndsMs));
+    await eventually(() => expect(node.update).toBeDefined());
     expect([node.update?.ClientStatus, node.log]).toEqual(["running", [STARTED]]);
     await node.signalAgent("SIGKILL");
-    await expect.poll(() => node.taskProcesses(), { timeout: ttlMs }).toEqual([]);
+    await eventually(() => expect(node.taskProcesses()).toEqual([]));
   });
 
   test("goes when the task is stopped, whose end is reported once its daemon is gone too", async (context) => {
@@ -95,10 +95,10 @@ describe.concurrent("the watchdog", () => {
     const node = new SingletonNode(task, TTL_MS, { driverOptions: { raw_exec: { no_cgroups: true } } });
     context.onTestFinished(() => node.remove());
     node.startAgent();
-    await context.expect.poll(() => node.log).toEqual([STARTED]);
+    await eventually(() => context.expect(node.log).toEqual([STARTED]));
     node.tell("stop");
-    await context.expect.poll(() => node.update?.ClientStatus).toBe("complete");
+    await eventually(() => context.expect(node.update?.ClientStatus).toBe("complete"));
     context.expect(node.taskProcesses()).toEqual([]);
-    await context.expect.poll(() => node.watchdogs()).toEqual([]);
+    await eventually(() => context.expect(node.watchdogs()).toEqual([]));
   });
 });

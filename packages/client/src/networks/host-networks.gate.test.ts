@@ -1,11 +1,11 @@
 // Real networks of this machine, which only root can make.
-/** @module-tag system */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
 import { CniNetworks } from "./cni-networks.ts";
 import { hostNetworks } from "./host-networks.ts";
@@ -32,7 +32,7 @@ async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string):
   const server = spawn("nsenter", args, { stdio: "ignore" });
   try {
     const status = async () => (await fetch(`http://${ADDRESS}:${port}/`)).status;
-    await vi.waitFor(async () => expect(await status()).toBe(404), { timeout: 10_000 });
+    await eventually(async () => expect(await status()).toBe(404));
     expect(await again.open(requestFor(id, mode, port))).toEqual(made);
   } finally {
     server.kill("SIGKILL");

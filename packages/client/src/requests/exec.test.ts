@@ -42,7 +42,7 @@ test("a caller that reads slowly holds the command back, and gets all of its out
   }
   expect(taken).toBe(16 * MIB);
   expect(aheadMax).toBeLessThan(2 * MIB);
-}, 60_000);
+});
 
 test("a caller that leaves while the command is held back: the command ends", async () => {
   const { command, caller, pieces } = exec("cat /dev/zero");
@@ -60,9 +60,7 @@ test("a caller that leaves while the command is held back: the command ends", as
   expect(await command.exited).toEqual({ exitCode: 128 });
 });
 
-test("a command that leaves more than 256 MiB of input unread is ended, and the caller is told why", {
-  tags: ["slow"],
-}, async () => {
+test("a command that leaves more than 256 MiB of input unread is ended, and the caller is told why", async () => {
   const message = Buffer.from(JSON.stringify({ stdin: { data: Buffer.alloc(4 * MIB).toString("base64") } }));
   const { pieces } = exec("sleep 600", async function* () {
     for (let n = 0; n < 66; n++) yield message;

@@ -15,7 +15,8 @@ import {
   WorkloadIdentity,
 } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { ConsulApi } from "../consul/consul-api.ts";
 import { ConsulRegistry } from "../consul/registry.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
@@ -99,7 +100,7 @@ const template = (EmbeddedTmpl: string): Template =>
     Wait: WaitConfig.create({ Min: 1e6, Max: 1e9 }),
   });
 const file = (path = "local/out") => readFileSync(join(runner.root, "main", path), "utf8");
-const until = (check: () => void) => vi.waitFor(check, { timeout: 20_000, interval: 10 });
+const until = (check: () => void) => eventually(check);
 
 test("Consul: a template has its keys and services, and follows them", async () => {
   consul.setKey("app/web/port", "80");

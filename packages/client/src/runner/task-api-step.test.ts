@@ -14,6 +14,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { text } from "node:stream/consumers";
+import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { PrestartRequest, RunningTask } from "../task/prestart.ts";
 import { contextOf, silent } from "../testing/fixtures.ts";
@@ -71,7 +72,7 @@ test("task API: without /proc, as on macOS, a long path works too, and nothing i
   symlinkSync(secrets, join(dir, "s"));
   expect(await text(connect(join(dir, "s/api.sock")))).toBe("served");
   step.close();
-  await vi.waitFor(() => expect([holders(), readdirSync(secrets)]).toEqual([before, []]));
+  await eventually(() => expect([holders(), readdirSync(secrets)]).toEqual([before, []]));
 });
 
 test("task API: secrets that lead out of the task's directory, the task runs without it and says so", async () => {

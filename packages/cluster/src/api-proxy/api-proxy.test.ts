@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse, request as sen
 import { type AddressInfo, connect, createServer as createTcpServer, type Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
+import { eventually } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type RequestOptions, request } from "../http/request.ts";
 import { ApiProxy, type ApiWrite, type RequestRule } from "./api-proxy.ts";
@@ -79,7 +80,7 @@ test("no fault: a client that gives up ends the agent's request, and its write h
   const response = await held();
   client.destroy();
   await once(response, "close");
-  await expect.poll(writes).toMatchObject([{ status: undefined, delivered: false }]);
+  await eventually(async () => expect(await writes()).toMatchObject([{ status: undefined, delivered: false }]));
 });
 
 test("no fault: an agent that dies breaks off its response", async () => {
@@ -187,7 +188,7 @@ test("delay: holds a request for its time, or until it is removed", async () => 
   expect(performance.now() - begun).toBeGreaterThan(48);
   const id = await inject("delay", { latencyMs: 3_600_000, count: 1 });
   const outcome = call("GET", "/b");
-  await expect.poll(() => proxy.isActive(id)).toBe(false);
+  await eventually(() => expect(proxy.isActive(id)).toBe(false));
   expect(seen).toEqual(["GET /a"]);
   await proxy.remove(id);
   expect(await outcome).toBe(200);

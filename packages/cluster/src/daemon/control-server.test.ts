@@ -1,3 +1,4 @@
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { request } from "../http/request.ts";
 import { openControls } from "./control-server.ts";
@@ -24,5 +25,5 @@ test("the chaos lock has one holder, and is free once that one's connection is g
 
   expect([await lock(holder.signal), await lock()]).toEqual([200, 409]);
   holder.abort();
-  await expect.poll(() => lock()).toBe(200);
+  await eventually(async () => expect(await lock()).toBe(200));
 });

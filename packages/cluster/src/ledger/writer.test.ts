@@ -4,6 +4,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { formatHistory, parseHistory } from "@steppe/checkers";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { Entries } from "./entries.ts";
 import { FailoverClient } from "./failover-client.ts";
@@ -56,7 +57,7 @@ test.each([
 test("a paced writer holds few connections to a server that hangs, and stops", async () => {
   let requests = 0;
   const writer = new Writer({ servers: [await serve(() => requests++)], write, perSecond: 10_000, timeoutMs });
-  await expect.poll(() => requests).toBe(32);
+  await eventually(() => expect(requests).toBe(32));
   await writer.stop(0);
   expect(writer.writes.map(({ outcome }) => outcome)).toEqual(Array(32).fill("unknown"));
 });

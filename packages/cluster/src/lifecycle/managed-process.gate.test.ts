@@ -2,9 +2,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { LocalBackend, LocalProcess } from "../backends/process/local-process.ts";
-import { until } from "../until.ts";
 
 const READY = "echo ready; exec sleep 600";
 const IGNORES_SIGTERM = `trap '' TERM; ${READY}`;

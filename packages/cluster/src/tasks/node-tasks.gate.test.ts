@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { readWithTools } from "../host/process-table.ts";
 import { NodeTasks } from "./node-tasks.ts";
@@ -47,18 +48,16 @@ test("a task counts as frozen only while the system shows it as stopped", async 
   const { dataDir, child } = await leader();
   const tasks = new NodeTasks(dataDir);
   await tasks.freeze();
-  await expect.poll(() => tasks.list()).toMatchObject([{ state: "frozen" }]);
+  await eventually(async () => expect(await tasks.list()).toMatchObject([{ state: "frozen" }]));
   expect(tasks.survivors()).toEqual([]);
 
   child.kill("SIGCONT");
 
-  await expect.poll(() => tasks.list()).toMatchObject([{ state: "running" }]);
+  await eventually(async () => expect(await tasks.list()).toMatchObject([{ state: "running" }]));
   expect(tasks.survivors()).toEqual([`the task web.v2 (PID ${child.pid})`]);
 });
 
-test("tasks are listed, frozen and killed without /proc, and their secrets are unmounted", {
-  tags: ["system"],
-}, async () => {
+test("tasks are listed, frozen and killed without /proc, and their secrets are unmounted", async () => {
   const { dataDir, child } = await leader();
   const program = `import { NodeTasks } from ${JSON.stringify(join(import.meta.dirname, "node-tasks.ts"))};
     const tasks = new NodeTasks(${JSON.stringify(dataDir)});
@@ -76,7 +75,7 @@ test("tasks are listed, frozen and killed without /proc, and their secrets are u
   expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
 });
 
-test("ps and lsof show a process's parent, group and mark", { tags: ["system"] }, async () => {
+test("ps and lsof show a process's parent, group and mark", async () => {
   const { dataDir, child } = await leader();
   expect(readWithTools().find(({ pid }) => pid === child.pid)).toMatchObject({
     parent: process.pid,

@@ -134,4 +134,4 @@ test("drains in any order with anything, never fewer than count - max_parallel h
     }),
     { numRuns: RUNS },
   );
-}, 120_000);
+});

@@ -2,7 +2,7 @@
 
 import { type GuardedRegion, type HttpRegion, openGuardedRegion, openHttpRegion } from "@steppe/agent/internal";
 import { silentLogger } from "@steppe/model";
-import { createStepClock, seededRandom } from "@steppe/runtime/internal";
+import { createStepClock, eventually, seededRandom } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { checkFirstBootstrap } from "./bootstrap.ts";
 import { runAclDuties } from "./duties.ts";
@@ -81,11 +81,11 @@ test("a global token and its deletion are replicated before any time passes", as
   );
   const tokens = () => copy.replica.view.acl.tokens.size;
   try {
-    await expect.poll(tokens).toBe(1);
+    await eventually(() => expect(tokens()).toBe(1));
     const { AccessorID } = (await source.put("/v1/acl/token", { Type: "management", Global: true })).json;
-    await expect.poll(tokens).toBe(2);
+    await eventually(() => expect(tokens()).toBe(2));
     await source.as(source.management, "DELETE", `/v1/acl/token/${AccessorID}`);
-    await expect.poll(tokens).toBe(1);
+    await eventually(() => expect(tokens()).toBe(1));
   } finally {
     over.abort();
     await running;

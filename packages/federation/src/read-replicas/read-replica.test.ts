@@ -9,9 +9,10 @@ import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model"
 import { mockJob } from "@steppe/model/internal";
 import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
+import { eventually, until } from "@steppe/runtime/internal";
 import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply } from "@steppe/state";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { createFeed, type Feed } from "./feed.ts";
 import { ReadReplica } from "./read-replica.ts";
 import { Recorder } from "./recorder.ts";
@@ -63,7 +64,7 @@ async function openWorld() {
     return (await writer.write(undefined, call, { $case: "RegisterJob", value })).Index;
   };
   const replicated = () => readReplica.serving?.replica.state;
-  const follows = (index: number) => vi.waitFor(() => expect(replicated()?.index).toBeGreaterThanOrEqual(index), WAIT);
+  const follows = (index: number) => eventually(() => expect(replicated()?.index).toBeGreaterThanOrEqual(index));
   const ofRegion = { ...deps, config, region: config.region, federation };
   const record = (clock: Clock = deps.clock) => {
     const recorder = new Recorder({ ...ofRegion, clock });
@@ -81,8 +82,6 @@ async function openWorld() {
   };
   return { replica, snapshots, link, digests, readReplica, register, replicated, follows, record, restore };
 }
-
-const WAIT = { timeout: 10_000, interval: 5 };
 
 test("a region under writes whose link is cut time and again: its replica never goes back, and has its digest at each index", async () => {
   const { register, link, replicated, digests, follows } = await openWorld();
@@ -109,7 +108,7 @@ test("its age: grows while the link is cut, and reads report it", async () => {
   await follows(await register("web"));
   link.isCut = true;
   const before = link.asked;
-  await vi.waitFor(() => expect(link.asked).toBeGreaterThan(before + 2), WAIT);
+  await eventually(() => expect(link.asked).toBeGreaterThan(before + 2));
   expect(readReplica.ageMs).toBeGreaterThan(100);
   const request = JobListRequest.create({ Query: { AllowStale: true } });
   const reader = readReplica.serving && createReader(readReplica.serving.replica, createClock(), () => 0);
@@ -143,7 +142,7 @@ test("megabytes were written while the link was cut: more than the log reads, an
   expect(replicated()?.digest.value).toBe(digests.get(replicated()?.index ?? 0));
 });
 
-const recordingOf = (recorder: Recorder) => vi.waitUntil(() => recorder.recording, WAIT);
+const recordingOf = (recorder: Recorder) => until("a recording", () => recorder.recording);
 const FILLING = { filling: "x".repeat(800_000) };
 
 test("a recording of a snapshot and entries: the replica is built while the link is cut, keeps its age, and resumes", async () => {
@@ -159,7 +158,7 @@ test("a recording of a snapshot and entries: the replica is built while the link
   expect([state?.index, state?.digest.value]).toEqual([index, digests.get(index)]);
   expect(restored.ageMs).toBeGreaterThanOrEqual(60_000);
   link.isCut = false;
-  await vi.waitFor(() => expect(state?.index).toBe(later), WAIT);
+  await eventually(() => expect(state?.index).toBe(later));
 });
 
 test("a recording that cannot be applied: the replica is built from the region instead", async () => {
@@ -167,7 +166,7 @@ test("a recording that cannot be applied: the replica is built from the region i
   const index = await register("web");
   const recording = await recordingOf(record().recorder);
   const restored = await restore({ ...recording, snapshot: { index: 1, data: Uint8Array.of(1, 2, 3) } });
-  await vi.waitFor(() => expect(restored.serving?.replica.state.index).toBe(index), WAIT);
+  await eventually(() => expect(restored.serving?.replica.state.index).toBe(index));
 });
 
 test("a recorder gives up on a snapshot that is too large", async () => {
@@ -190,5 +189,5 @@ test("a recording that is full after an hour is replaced by one of the newest sn
   for (let n = 0; n < 3; n++) await register("web", FILLING);
   const index = await snapshots.take();
   link.isCut = false;
-  await vi.waitFor(() => expect(recorder.recording?.snapshot?.index).toBe(index), WAIT);
+  await eventually(() => expect(recorder.recording?.snapshot?.index).toBe(index));
 });

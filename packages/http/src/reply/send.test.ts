@@ -3,6 +3,7 @@ import { type IncomingMessage, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { gunzipSync, inflateSync } from "node:zlib";
 import { Job, JobGetResponse, JobListResponse, JobListStub } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createWorld, META, META_HEADERS } from "../testing/world.ts";
 
@@ -149,7 +150,7 @@ describe("a list of 1,000", () => {
     const url = await app.listen({ host: "127.0.0.1", port: 0 });
     onTestFinished(() => app.close());
     await once(request(`${url}/v1/jobs`).end(), "error");
-    await expect.poll(() => served).toHaveLength(1);
+    await eventually(() => expect(served).toHaveLength(1));
     expect([waiting.requests, logged.map(({ message }) => message)]).toEqual([0, ["client went away"]]);
   });
 });

@@ -6,7 +6,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { Objm } from "@nats-io/obj";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
-import { recordingLogger } from "@steppe/runtime/internal";
+import { eventually, recordingLogger, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { AppendError, LogGapError, type LogRecord, type RegionLog } from "../log.ts";
 import {
@@ -21,7 +21,6 @@ import {
   readAll,
 } from "../testing/log-contract.ts";
 import { freePort, type NatsCluster, type NatsServer, startNats, startNatsCluster } from "../testing/nats-server.ts";
-import { poll } from "../testing/poll.ts";
 import { type JetStreamLogOptions, openJetStreamLog } from "./jetstream-log.ts";
 import { connectNats } from "./nats-connection.ts";
 import { regionNames } from "./region-name.ts";
@@ -110,7 +109,7 @@ describe("JetStream log under faults (1 server)", () => {
     const { server, log } = await alone();
     await log.append(payload(1));
     await server.kill();
-    await poll("the loss is noticed", 5000, () => log.silenceMs() > 0 || "in touch");
+    await until("the loss is noticed", () => log.silenceMs() > 0);
     await expect(log.append(payload(2))).rejects.toSatisfy(
       (error) => error instanceof AppendError && error.outcome === "refused",
     );
@@ -231,9 +230,9 @@ describe("JetStream log under faults (1 server)", () => {
   test("silence: grows while the server is paused, and ends with it", async () => {
     const { server, log } = await alone();
     await server.pause();
-    await poll("silence is noticed", 10_000, () => log.silenceMs() > 2000 || `${log.silenceMs()} ms`);
+    await until("silence is noticed", () => log.silenceMs() > 2000);
     server.resume();
-    await poll("in touch again", 10_000, () => log.silenceMs() === 0 || `${log.silenceMs()} ms`);
+    await until("in touch again", () => log.silenceMs() === 0);
   });
 
   test("last index: the server is paused, is refused in bounded time", async () => {
@@ -241,7 +240,7 @@ describe("JetStream log under faults (1 server)", () => {
     await server.pause();
     await expect(log.lastIndex()).rejects.toThrow("No cluster leader");
     server.resume();
-    await poll("answers again", 10_000, async () => (await endOf(log)) === 0 || "other");
+    await until("answers again", async () => (await endOf(log)) === 0);
   });
 
   test("open: by ten at once, all see one stream", async () => {
@@ -266,7 +265,7 @@ describe("JetStream log under faults (1 server)", () => {
     const warned = recordingLogger();
     const options = { connection, region: "late", replicas: 1, clock };
     const waiting = openJetStreamLog({ ...options, logger: warned, create: false, openTimeoutMs: 60_000 });
-    await expect.poll(() => JSON.stringify(warned.lines)).toContain("stream not found");
+    await eventually(() => expect(JSON.stringify(warned.lines)).toContain("stream not found"));
     for (const log of [await openJetStreamLog({ ...options, logger }), await waiting]) await log.close();
   });
 
@@ -342,10 +341,10 @@ async function leaderOf({ servers }: NatsCluster, log: RegionLog): Promise<NatsS
 }
 
 async function allCurrent(log: RegionLog): Promise<void> {
-  await poll("all copies are current", 60_000, async () => {
+  await until("all copies are current", async () => {
     const copies = (await log.replicas?.().catch(() => [])) ?? [];
     const current = copies.filter((copy) => copy.current && !copy.offline);
-    return (copies.length === 3 && current.length === 3) || JSON.stringify(copies);
+    return copies.length === 3 && current.length === 3;
   });
 }
 
@@ -353,9 +352,9 @@ describe("JetStream log under faults (3 servers)", () => {
   test("last index: follows another process's appends without asking for the stream's state, and stores nothing", async () => {
     const { cluster, log } = await onThree({ holdsReadLeases: () => true });
     const other = await connectTo(cluster.urls);
-    await poll("the leader is believed", 30_000, async () => {
+    await until("the leader is believed", async () => {
       await appendSurely(log, 0);
-      return (await log.lastIndex()) !== undefined || "it is not";
+      return (await log.lastIndex()) !== undefined;
     });
     const asked = other.subscribe("$JS.API.STREAM.INFO.>", { callback: () => undefined });
     let last = 0;
@@ -418,12 +417,12 @@ describe("JetStream log under faults (3 servers)", () => {
     await Promise.all([second.kill(), third.kill()]);
     await expect(log.append(payload(2))).rejects.toBeInstanceOf(AppendError);
     const tail = follow(log, 0);
-    await poll("it counts as cut off", 30_000, async () => {
+    await until("it counts as cut off", async () => {
       await log.append(payload(2)).catch(() => undefined);
-      return log.silenceMs() > 10_000 || `${log.silenceMs()} ms`;
+      return log.silenceMs() > 10_000;
     });
     await Promise.all([second.restart(), third.restart()]);
-    await poll("it is in touch again", 30_000, () => log.silenceMs() === 0 || `${log.silenceMs()} ms`);
+    await until("it is in touch again", () => log.silenceMs() === 0);
     await tail.until(await endOf(log));
     await tail.stop();
     await appendSurely(log, 3);
@@ -448,9 +447,9 @@ describe("JetStream log whose copies differ (3 servers)", () => {
     const unacknowledged = range(1001, 1006).map(payload);
     for (const it of unacknowledged) alone.publish(regionNames("eu").logSubject, it);
     const theirs = unacknowledged.reduce((sum, it) => sum + it.length, 0);
-    await poll("they are on the leader's disk", 10_000, async () => {
+    await until("they are on the leader's disk", async () => {
       const grown = (await bytesIn(led.storeDir)) - had;
-      return grown >= theirs || `${grown} of ${theirs} bytes`;
+      return grown >= theirs;
     });
     await Promise.all(cluster.servers.map((server) => server.kill()));
     await alone.close();
@@ -468,7 +467,7 @@ describe("JetStream log whose copies differ (3 servers)", () => {
     for (const records of readers) {
       for (const [index, n] of acknowledged) expect(numberOf(records[index - 1] as LogRecord)).toBe(n);
     }
-  }, 120_000);
+  });
 });
 
 async function bytesIn(folder: string): Promise<number> {
@@ -490,9 +489,9 @@ describe("NATS connection", () => {
       await Promise.all(some.map((server) => server[Symbol.asyncDispose]()));
     });
     const at = (connection: NatsConnection, expected: (port: number) => boolean) =>
-      poll("it is connected there", 10_000, () => {
+      until("it is connected there", () => {
         const port = connection.isClosed() ? 0 : (connection.info?.port ?? 0);
-        return expected(port) || `at ${port}`;
+        return expected(port);
       });
     return { some, at };
   }
@@ -550,7 +549,7 @@ describe("NATS connection", () => {
     for (const node of nodes) onTestFinished(() => node[Symbol.asyncDispose]());
     const options = { servers: nodes.map(({ url }) => url), user: "steppe", name: "test", logger };
     await using right = await connectNats({ ...options, pass: "right" });
-    await expect.poll(() => right.info?.connect_urls?.length).toBe(3);
+    await eventually(() => expect(right.info?.connect_urls?.length).toBe(3));
 
     await expect(connectNats({ ...options, pass: "wrong" })).rejects.toThrow(/cannot reach NATS at .*Authorization/i);
   });
@@ -571,9 +570,9 @@ describe("NATS connection", () => {
     };
 
     await restartWith("other");
-    await expect.poll(() => server.output().split("authentication error").length).toBeGreaterThan(4);
+    await eventually(() => expect(server.output().split("authentication error").length).toBeGreaterThan(4));
     await restartWith("right");
 
-    await expect.poll(() => connection.rtt()).toBeTypeOf("number");
+    await eventually(async () => expect(await connection.rtt()).toBeTypeOf("number"));
   });
 });

@@ -1,3 +1,4 @@
+import { until } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import {
   AppendError,
@@ -7,7 +8,6 @@ import {
   type RegionLog,
   type ReplicatedLog,
 } from "../log.ts";
-import { poll } from "./poll.ts";
 
 /** Where a log lives, for one test: it can be opened, left, and opened again. */
 export interface LogWorld extends AsyncDisposable {
@@ -321,17 +321,10 @@ export async function endOf(log: ReplicatedLog): Promise<number> {
 
 /** Appends until it is acknowledged, however often it must be sent. */
 export async function appendSurely(log: ReplicatedLog, n: number): Promise<number> {
-  let index = 0;
-  await poll(`append ${n}`, 30_000, async () => {
-    try {
-      index = await log.append(payload(n));
-      return true;
-    } catch (error) {
-      if (!(error instanceof AppendError)) throw error;
-      return `${error.outcome}: ${error.message}`;
-    }
-  });
-  return index;
+  const unlessRefused = (error: unknown) => (error instanceof AppendError ? undefined : { error });
+  const outcome = await until(`append ${n}`, () => log.append(payload(n)).catch(unlessRefused));
+  if (typeof outcome !== "number") throw outcome.error;
+  return outcome;
 }
 
 /** The first `count` records after `after`. */

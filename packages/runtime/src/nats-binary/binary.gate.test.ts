@@ -240,7 +240,10 @@ test.each([
   stubApt("file:/srv/debian/", ofDebian);
   const target = join(folder, "own");
 
-  await promisify(execFile)(process.execPath, [join(import.meta.dirname, "../../../../scripts/lib/setup-nats.ts"), target]);
+  await promisify(execFile)(process.execPath, [
+    join(import.meta.dirname, "../../../../scripts/lib/setup-nats.ts"),
+    target,
+  ]);
 
   expect(String(execFileSync(target))).toContain(expected);
 });

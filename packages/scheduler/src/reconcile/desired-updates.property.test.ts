@@ -9,8 +9,6 @@ import { schedule } from "../schedule.ts";
 import { World } from "../testing/world.ts";
 
 const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
-/** More runs may take longer, also on a busy machine. */
-const PATIENCE_MS = 60_000 + 300 * RUNS;
 
 interface Shape {
   readonly type: "service" | "batch" | "system";
@@ -80,28 +78,24 @@ function lived({ before, reports, down, seed }: History): World {
 }
 
 describe("a planned registration", () => {
-  it(
-    "any history: changes nothing, and says what the registration then does",
-    () => {
-      fc.assert(
-        fc.property(history, (given) => {
-          const world = lived(given);
-          const job = jobOf(given.next);
-          const before = [world.state.digest.value, world.state.index];
-          const dry = planned(world, job, given.seed);
-          expect([world.state.digest.value, world.state.index]).toEqual(before);
-          const evaluation = world.register(job);
-          const real = schedule(world.state, evaluation, { now: world.now, random: seededRandom(given.seed) });
-          world.apply(real);
-          expect(dry.Result?.QueuedAllocations).toEqual(real.Result?.QueuedAllocations);
-          expect(Object.keys(dry.Result?.FailedTGAllocs ?? {})).toEqual(Object.keys(real.Result?.FailedTGAllocs ?? {}));
-          expect(counted(dry)).toEqual(effects(world, real));
-        }),
-        { numRuns: RUNS },
-      );
-    },
-    PATIENCE_MS,
-  );
+  it("any history: changes nothing, and says what the registration then does", () => {
+    fc.assert(
+      fc.property(history, (given) => {
+        const world = lived(given);
+        const job = jobOf(given.next);
+        const before = [world.state.digest.value, world.state.index];
+        const dry = planned(world, job, given.seed);
+        expect([world.state.digest.value, world.state.index]).toEqual(before);
+        const evaluation = world.register(job);
+        const real = schedule(world.state, evaluation, { now: world.now, random: seededRandom(given.seed) });
+        world.apply(real);
+        expect(dry.Result?.QueuedAllocations).toEqual(real.Result?.QueuedAllocations);
+        expect(Object.keys(dry.Result?.FailedTGAllocs ?? {})).toEqual(Object.keys(real.Result?.FailedTGAllocs ?? {}));
+        expect(counted(dry)).toEqual(effects(world, real));
+      }),
+      { numRuns: RUNS },
+    );
+  });
 });
 
 function planned(world: World, job: Job, seed: number): Plan {

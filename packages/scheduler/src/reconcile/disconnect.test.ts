@@ -7,8 +7,6 @@ import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
 const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
-/** More runs may take longer, also on a busy machine. */
-const PATIENCE_MS = 60_000 + 300 * RUNS;
 const started = (at: number): Record<string, TaskState> => ({
   web: TaskStates.create({ State: "running", StartedAt: at }),
 });
@@ -163,59 +161,55 @@ const step = fc.record({
 });
 
 describe("any history of nodes that come and go", () => {
-  it(
-    "never two that hold one name, and in the end the count of them, each known",
-    () => {
-      const given = fc.record({
-        seed: fc.nat(),
-        steps: fc.array(step, { maxLength: 25 }),
-        strategy: fc.constantFrom("best_score", "keep_original", "keep_replacement", "longest_running"),
-        replace: fc.boolean(),
-      });
-      fc.assert(
-        fc.property(given, ({ seed, steps, strategy, replace }) => {
-          const world = new World(seed);
-          const ids = [0, 1, 2, 3, 4].map((n) => mockNode({}, n).ID);
-          world.addNodes(...ids.map((_, n) => mockNode({}, n)));
-          const job = withDisconnect(mockJob(), { Reconcile: strategy, Replace: replace }, 5);
-          for (const group of job.TaskGroups) group.Update = { ...group.Update, MaxParallel: 0 } as never;
-          world.register(job);
+  it("never two that hold one name, and in the end the count of them, each known", () => {
+    const given = fc.record({
+      seed: fc.nat(),
+      steps: fc.array(step, { maxLength: 25 }),
+      strategy: fc.constantFrom("best_score", "keep_original", "keep_replacement", "longest_running"),
+      replace: fc.boolean(),
+    });
+    fc.assert(
+      fc.property(given, ({ seed, steps, strategy, replace }) => {
+        const world = new World(seed);
+        const ids = [0, 1, 2, 3, 4].map((n) => mockNode({}, n).ID);
+        world.addNodes(...ids.map((_, n) => mockNode({}, n)));
+        const job = withDisconnect(mockJob(), { Reconcile: strategy, Replace: replace }, 5);
+        for (const group of job.TaskGroups) group.Update = { ...group.Update, MaxParallel: 0 } as never;
+        world.register(job);
+        world.settle();
+        const reachable = (it: { NodeID: string }) => world.state.nodes.get(it.NodeID)?.Status === "ready";
+        const speak = () => {
+          for (const it of world.live(job)) {
+            if (reachable(it) && it.ClientStatus !== "running") world.report(it, "running");
+          }
+        };
+        for (const { kind, which } of steps) {
+          const node = ids[which % ids.length] as string;
+          const live = world.live(job);
+          const allocation = live[which % live.length];
+          if (kind === "back") speak();
+          else if (kind === "failed")
+            allocation !== undefined && reachable(allocation) && world.report(allocation, kind);
+          else if (kind === "pass") world.now += (which % 4) * 25 * SECOND;
+          else if (kind === "update") world.register({ ...job, Meta: { changed: String(which) } });
+          else world.setStatus(node, kind);
           world.settle();
-          const reachable = (it: { NodeID: string }) => world.state.nodes.get(it.NodeID)?.Status === "ready";
-          const speak = () => {
-            for (const it of world.live(job)) {
-              if (reachable(it) && it.ClientStatus !== "running") world.report(it, "running");
-            }
-          };
-          for (const { kind, which } of steps) {
-            const node = ids[which % ids.length] as string;
-            const live = world.live(job);
-            const allocation = live[which % live.length];
-            if (kind === "back") speak();
-            else if (kind === "failed")
-              allocation !== undefined && reachable(allocation) && world.report(allocation, kind);
-            else if (kind === "pass") world.now += (which % 4) * 25 * SECOND;
-            else if (kind === "update") world.register({ ...job, Meta: { changed: String(which) } });
-            else world.setStatus(node, kind);
-            world.settle();
-            expect(violations(world.state)).toEqual([]);
-          }
-          for (const id of ids) world.setStatus(id, "ready");
-          for (let round = 0; round < 3; round++) {
-            speak();
-            world.now += 3_600 * SECOND;
-            world.settle();
-            world.unblock();
-          }
           expect(violations(world.state)).toEqual([]);
-          expect(world.live(job).every(({ UnknownSince }) => UnknownSince === 0)).toBe(true);
-          const spent = world.allocations(job).filter((it) => it.ClientStatus === "failed" && it.NextAllocation === "");
-          expect(world.live(job).length + spent.length).toBeGreaterThanOrEqual(5);
-          expect(world.live(job).length).toBeLessThanOrEqual(5);
-        }),
-        { numRuns: RUNS },
-      );
-    },
-    PATIENCE_MS,
-  );
+        }
+        for (const id of ids) world.setStatus(id, "ready");
+        for (let round = 0; round < 3; round++) {
+          speak();
+          world.now += 3_600 * SECOND;
+          world.settle();
+          world.unblock();
+        }
+        expect(violations(world.state)).toEqual([]);
+        expect(world.live(job).every(({ UnknownSince }) => UnknownSince === 0)).toBe(true);
+        const spent = world.allocations(job).filter((it) => it.ClientStatus === "failed" && it.NextAllocation === "");
+        expect(world.live(job).length + spent.length).toBeGreaterThanOrEqual(5);
+        expect(world.live(job).length).toBeLessThanOrEqual(5);
+      }),
+      { numRuns: RUNS },
+    );
+  });
 });

@@ -9,8 +9,6 @@ import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
 const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
-/** More runs may take longer, also on a busy machine. */
-const PATIENCE_MS = 60_000 + 300 * RUNS;
 
 interface Shape {
   readonly count: number;
@@ -162,41 +160,37 @@ const event = fc.record({
 });
 
 describe("any rollout on nodes that are cut off, drain and come back", () => {
-  it(
-    "never two that hold one name but a canary; in the end all are healthy and of the new version",
-    () => {
-      const given = fc.record({
-        seed: fc.nat(),
-        count: fc.integer({ min: 1, max: 6 }),
-        canaries: fc.integer({ min: 0, max: 3 }),
-        Reconcile: fc.constantFrom("best_score", "keep_original", "keep_replacement", "longest_running"),
-        Replace: fc.boolean(),
-        events: fc.array(event, { maxLength: 30 }),
-      });
-      fc.assert(
-        fc.property(given, ({ seed, count, canaries, Reconcile, Replace, events }) => {
-          const { world, job } = begun({ seed, count, canaries, strategy: { Reconcile, Replace } });
-          for (const { kind, which } of events) {
-            happen(world, job, kind, which);
-            world.settle();
-            expect(violations(world.state)).toEqual([]);
-          }
-          for (const node of nodesOf(world)) world.setStatus(node, "ready");
-          for (let round = 0; round < 40; round++) {
-            world.now += 10 * SECOND;
-            finish(world, job);
-          }
+  it("never two that hold one name but a canary; in the end all are healthy and of the new version", () => {
+    const given = fc.record({
+      seed: fc.nat(),
+      count: fc.integer({ min: 1, max: 6 }),
+      canaries: fc.integer({ min: 0, max: 3 }),
+      Reconcile: fc.constantFrom("best_score", "keep_original", "keep_replacement", "longest_running"),
+      Replace: fc.boolean(),
+      events: fc.array(event, { maxLength: 30 }),
+    });
+    fc.assert(
+      fc.property(given, ({ seed, count, canaries, Reconcile, Replace, events }) => {
+        const { world, job } = begun({ seed, count, canaries, strategy: { Reconcile, Replace } });
+        for (const { kind, which } of events) {
+          happen(world, job, kind, which);
+          world.settle();
           expect(violations(world.state)).toEqual([]);
-          // Where more canaries than the count were tried, the names that stay may be any of theirs.
-          const standing = world.live(job).filter(({ holdsName }) => holdsName);
-          expect(standing.map(({ Job }) => Job.Version)).toEqual(Array(count).fill(1));
-          expect([world.live(job).length, world.deployment(job).Status]).toEqual([count, "successful"]);
-        }),
-        { numRuns: RUNS },
-      );
-    },
-    PATIENCE_MS,
-  );
+        }
+        for (const node of nodesOf(world)) world.setStatus(node, "ready");
+        for (let round = 0; round < 40; round++) {
+          world.now += 10 * SECOND;
+          finish(world, job);
+        }
+        expect(violations(world.state)).toEqual([]);
+        // Where more canaries than the count were tried, the names that stay may be any of theirs.
+        const standing = world.live(job).filter(({ holdsName }) => holdsName);
+        expect(standing.map(({ Job }) => Job.Version)).toEqual(Array(count).fill(1));
+        expect([world.live(job).length, world.deployment(job).Status]).toEqual([count, "successful"]);
+      }),
+      { numRuns: RUNS },
+    );
+  });
 });
 
 const nodesOf = (world: World) => [...world.state.nodes.slotOf.keys()].sort();

@@ -8,6 +8,7 @@ import { silentLogger as logger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { createFiles } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import type { State } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
@@ -131,7 +132,7 @@ test("snapshot: its process is killed, it fails and says so", { tags: ["system"]
   const failed = expect(made).rejects.toThrow("process exited with SIGKILL");
   await begun;
   // Linux shows a process's arguments only some time after `fork` has returned.
-  await expect.poll(() => processesOf(folder)).toHaveLength(1);
+  await eventually(() => expect(processesOf(folder)).toHaveLength(1));
   for (const pid of processesOf(folder)) process.kill(pid, "SIGKILL");
   await failed;
 });

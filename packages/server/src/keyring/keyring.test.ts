@@ -3,8 +3,9 @@ import { createLocalBus } from "@steppe/log";
 import { silentLogger, toJson } from "@steppe/model";
 import { WriteVariable } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
+import { eventually } from "@steppe/runtime/internal";
 import { decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type KeyringDutyNeeds, keepKeys } from "./duties.ts";
 import { Keyring } from "./keyring.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
@@ -17,7 +18,7 @@ beforeAll(async () => {
   // As a version without a keyring wrote it.
   const old = { Namespace: "default", Path: "old", Items: { user: "ann", word: "in the clear" } };
   await region.replica.proposer.propose({ $case: "WriteVariable", value: WriteVariable.create({ Variable: old }) }, {});
-  await vi.waitFor(() => expect(state().rootKeys.active).toBeDefined(), { timeout: 30_000 });
+  await eventually(() => expect(state().rootKeys.active).toBeDefined());
 });
 afterAll(() => region.close());
 
@@ -60,12 +61,12 @@ test("a full rotation, has all variables encrypted again without a change to be 
   expect(await region.call("DELETE", `/v1/operator/keyring/key/${rotated.json.Key.KeyID}`)).toMatchObject({
     text: "active root key cannot be deleted - call rotate first",
   });
-  await vi.waitFor(async () => expect(await keysByState()).toEqual(["active", "inactive"]), { timeout: 15_000 });
+  await eventually(async () => expect(await keysByState()).toEqual(["active", "inactive"]));
   expect(await region.call("GET", "/v1/var/old")).toMatchObject({ json: before.json });
   expect(bytesOfAll().includes("in the clear")).toBe(false);
   expect(await region.call("DELETE", `/v1/operator/keyring/key/${old}`)).toMatchObject({ status: 200 });
   expect(await keysByState()).toEqual(["active"]);
-}, 20_000);
+});
 
 test("keys, are in snapshots and shown to nobody but for their public part", async () => {
   const restored = decodeSnapshot(bytesOfAll());
@@ -96,7 +97,7 @@ test("a wrapping key of one server, is soon on the disk of the other, and is kno
   expect(a.areHolders(["server-1"], key.name)).toBe(false);
   void a.run(signal);
   void b.run(signal);
-  await vi.waitFor(() => expect(a.areHolders(["server-1"], key.name)).toBe(true), { timeout: 30_000 });
+  await eventually(() => expect(a.areHolders(["server-1"], key.name)).toBe(true));
   expect([...(await ofB.read())]).toEqual([[key.name, key.key]]);
   expect(await b.preferred(key.name)).toEqual(key);
 });

@@ -1,5 +1,6 @@
 import type { Clock } from "@steppe/model";
 import { SnapshotPiece } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { SnapshotUploads } from "./snapshot-uploads.ts";
 
@@ -50,8 +51,10 @@ test("snapshot upload, a piece that comes twice, ends it and restores nothing", 
 test("snapshot upload, whose sender is gone, is given up after a while", async () => {
   const { files, timers, take } = world();
   const { UploadID } = await take("", 0, "abc");
-  await expect.poll(() => timers.length).toBeGreaterThan(0);
+  await eventually(() => expect(timers.length).toBeGreaterThan(0));
   timers.at(-1)?.();
-  await expect.poll(() => take(UploadID, 3, "d").catch((error: Error) => error.message)).toMatch(/not found|timed out/);
+  await eventually(async () =>
+    expect(await take(UploadID, 3, "d").catch((error: Error) => error.message)).toMatch(/not found|timed out/),
+  );
   expect(files).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { earlyElections, lateAnswers, MUTANTS, type Mutant } from "./mutants.ts"
 
 /** Seeds tried until one finds it. */
 const SEEDS_MAX = 40;
-const SLOW = { tags: ["slow"], timeout: 1_200_000 };
+const SLOW = { tags: ["slow"] };
 
 /** One for each promise in docs/architecture.md that has a mutant, and for the lease, garbage collection, failover and singletons. */
 const IN_THE_GATE = [
@@ -43,7 +43,7 @@ test.each([1, 2, 3])("simulator: in an outside NATS, late answers leave no read 
 
 for (const mutant of MUTANTS) {
   const options = IN_THE_GATE.includes(mutant.name) ? {} : { tags: ["slow"] };
-  test(`simulator, where ${mutant.name}, notices`, { ...options, timeout: 1_200_000 }, () => expectCaught(mutant));
+  test(`simulator, where ${mutant.name}, notices`, { ...options }, () => expectCaught(mutant));
 }
 
 async function expectCaught({ parts, caughtBy, plan }: Mutant): Promise<void> {

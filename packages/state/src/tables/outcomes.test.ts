@@ -93,5 +93,5 @@ describe("OutcomeTable", () => {
     expect(table.size).toBe(REMEMBER_MAX);
     expect(table.get(`${count - REMEMBER_MAX - 1}`)).toBeUndefined();
     expect(idsOf(table)[0]).toBe(`${count - REMEMBER_MAX}`);
-  }, 20_000);
+  });
 });

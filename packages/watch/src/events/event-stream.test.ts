@@ -1,5 +1,6 @@
 import { type Clock, SteppeError } from "@steppe/model";
 import { Event, EventBatch } from "@steppe/proto";
+import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { type EntryEvents, EventRing } from "./event-ring.ts";
 import { eventStream, topicFilter } from "./event-stream.ts";
@@ -68,7 +69,7 @@ describe("event stream", () => {
     const { next, timers } = world();
     await next();
     const waiting = next();
-    await expect.poll(() => timers.length).toBe(1);
+    await eventually(() => expect(timers.length).toBe(1));
     timers[0]?.();
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
   });
@@ -77,10 +78,10 @@ describe("event stream", () => {
     const { add, next, time } = world({ wanted: () => false });
     await next();
     const waiting = next();
-    await expect.poll(() => time.waits).toEqual([30_000]);
+    await eventually(() => expect(time.waits).toEqual([30_000]));
     time.ms = 20_000;
     add(11);
-    await expect.poll(() => time.waits).toEqual([30_000, 10_000]);
+    await eventually(() => expect(time.waits).toEqual([30_000, 10_000]));
     time.ms = 30_000;
     add(12);
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 13 });
@@ -141,7 +142,7 @@ describe("event stream", () => {
     const { ring, next, reader } = world();
     await next();
     const waiting = next();
-    await expect.poll(() => ring.readers).toBe(1);
+    await eventually(() => expect(ring.readers).toBe(1));
     reader.abort();
     expect(await waiting).toBeUndefined();
     expect(ring.readers).toBe(0);

@@ -2,8 +2,9 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from "jose";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 
 const CALLBACK = "http://localhost:4649/oidc/callback";
 
@@ -61,7 +62,7 @@ beforeAll(async () => {
   for (const Name of ["readers", "team-infra"]) {
     await as(management, "PUT", `/v1/acl/policy/${Name}`, { Name, Rules: 'node { policy = "read" }' });
   }
-  await vi.waitFor(() => expect(region.replica.view.rootKeys.active).toBeDefined(), { timeout: 30_000 });
+  await eventually(() => expect(region.replica.view.rootKeys.active).toBeDefined());
 });
 afterAll(async () => {
   await region.close();

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { createStepClock } from "../../testing/step-clock.ts";
 import type { DriverStanding } from "../driver.ts";
 import { Engine } from "./engine.ts";
@@ -40,13 +41,10 @@ test("docker health: undetected at first, well while an engine answers, ill when
   const options = compileDockerOptions({ endpoint: `unix://${path}` });
   void watchEngine(new Engine(options.endpoint, {}), options, clock, (it) => told.push(it), closing.signal);
   const until = (count: number) =>
-    vi.waitFor(
-      async () => {
-        await clock.advance(3000);
-        expect(told).toHaveLength(count);
-      },
-      { timeout: 30_000 },
-    );
+    eventually(async () => {
+      await clock.advance(3000);
+      expect(told).toHaveLength(count);
+    });
   await until(1);
   await startEngine(path);
   await until(2);

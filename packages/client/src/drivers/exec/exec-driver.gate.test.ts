@@ -3,7 +3,8 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { contextOf, silent } from "../../testing/fixtures.ts";
 import type { TaskContext, TaskHandle } from "../driver.ts";
 import { ExecDriver } from "./exec-driver.ts";
@@ -48,7 +49,7 @@ async function sh(script: string, fields?: Partial<TaskContext>): Promise<TaskHa
 
 const output = () => readFileSync(join(dir, "alloc/logs/t.stdout.0"), "utf8");
 
-describe("exec", { tags: ["system"] }, () => {
+describe("exec", () => {
   test("a root of its own: its directories, the host's programs, nothing of the host's files or processes", async () => {
     const look = "id -un; ls /; ls /proc | grep -c '^[0-9]'; echo x >/local/f; touch /usr/no 2>/dev/null || exit 7";
     expect(await (await sh(look)).exited).toMatchObject({ exitCode: 7, signal: 0 });
@@ -109,7 +110,7 @@ describe("exec", { tags: ["system"] }, () => {
   test("signals and a command beside it reach the task", async () => {
     const script = "trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done";
     const handle = await sh(script);
-    const until = (text: string) => vi.waitFor(() => expect(output()).toContain(text), { timeout: 60_000 });
+    const until = (text: string) => eventually(() => expect(output()).toContain(text));
     await until("up");
     await handle.signal("SIGUSR1");
     await until("usr");

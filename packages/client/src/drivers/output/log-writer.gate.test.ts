@@ -1,4 +1,3 @@
-/** @module-tag system */
 // The script under each shell that is some system's /bin/sh. Busybox brings its own dd, head, ls, mv and tail.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -6,7 +5,8 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { eventually } from "@steppe/runtime/internal";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { logNumbers, logPath } from "./log-files.ts";
 import { LOG_WRITER_SCRIPT, LogWriter, TOOL_ENV } from "./log-writer.ts";
 
@@ -75,7 +75,7 @@ describe.each(["sh", "bash", "busybox"])("log writer under %s", (shell) => {
     for (const piece of ["x".repeat(910), "password: ", "\n"]) {
       child.stdin?.write(piece);
       written += piece;
-      await vi.waitFor(() => expect(kept()).toEqual([[0, Buffer.from(written)]]), { timeout: 20_000 });
+      await eventually(() => expect(kept()).toEqual([[0, Buffer.from(written)]]));
     }
     child.stdin?.end("next\n");
     await once(child, "exit");
@@ -102,7 +102,7 @@ test("a restarted task begins a new file if the newest has its last line", async
   const [writer, input] = [new LogWriter(join(dir, "writer")), openSync(join(dir, "input"), "r")];
   await writer.start(input, { dir, name, filesMax: 2, fileBytesMax: 1000, lineBytesMax: 100 });
   closeSync(input);
-  await vi.waitFor(() => expect(writer.finishedAtMs).toBeDefined(), { timeout: 20_000 });
+  await eventually(() => expect(writer.finishedAtMs).toBeDefined());
   expect(kept()).toEqual([full, "again\n"].map((it, n) => [n, Buffer.from(it)]));
 });
 

@@ -5,22 +5,21 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
 const VITEST = join(import.meta.dirname, "../../../node_modules/vitest/vitest.mjs");
-const CONFIG = `import { SummaryReporter } from ${JSON.stringify(join(import.meta.dirname, "summary-reporter.ts"))};
-export default { test: { globals: true, tags: [{ name: "rare" }], reporters: [new SummaryReporter()] } };`;
+const CONFIG = `import { SkipReporter } from ${JSON.stringify(join(import.meta.dirname, "skip-reporter.ts"))};
+export default { test: { globals: true, reporters: [new SkipReporter()] } };`;
 
-test("a skipped test fails the run, unless a tag filter left it out", () => {
+test("a skipped test fails the run", () => {
   const cwd = mkdtempSync(join(tmpdir(), "steppe-skips-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, "vitest.config.mjs"), CONFIG);
   writeFileSync(
     join(cwd, "a.test.js"),
     `test("runs", () => {});
-     test("tagged", { tags: ["rare"] }, () => {});
      test.runIf(false)("by condition", () => {});
      test("midway", (context) => context.skip());`,
   );
 
-  const { status, stderr } = spawnSync(process.execPath, [VITEST, "run", "--tags-filter=!rare"], {
+  const { status, stderr } = spawnSync(process.execPath, [VITEST, "run"], {
     cwd,
     encoding: "utf8",
   });
