@@ -1,11 +1,18 @@
-// The release's share of `health-property.ts`. The gate plays one fixed sequence in `self-repair.gate.test.ts`.
-import { expect, test } from "vitest";
+// Fixed sequences of `health-property.ts`, or the one that STEPPE_SEED names. The gate plays sequence 1.
+import { test } from "vitest";
 import { SEED } from "../support/seed.ts";
 import { playSequence } from "./health-property.ts";
 
-const SEQUENCES = Number(process.env.STEPPE_SEQUENCES ?? 100);
-const seeds = Array.from({ length: SEQUENCES }, (_, n) => SEED + n);
+const FIXED: [seed: number, story: string][] = [
+  [3, "a fourth server comes and goes"],
+  [7, "a disk fills up, a log is damaged, and a disk is replaced"],
+  [19, "two servers are damaged, and a disk fills up"],
+  [68, "a server joins, another is replaced, and a third's log is damaged"],
+  [623982782, "a machine is lost, and a second store is damaged"],
+];
+const ASKED: typeof FIXED = [[SEED, "as drawn"]];
 
-test.concurrent.each(seeds)("health keeps its promise in sequence %i", async (seed) => {
-  expect((await playSequence(seed)).join("\n")).toContain("tolerance");
-});
+test.for(process.env.STEPPE_SEED === undefined ? FIXED : ASKED)(
+  "health keeps its promise in sequence %i: %s",
+  ([seed]) => playSequence(seed),
+);

@@ -3,7 +3,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom } from "@steppe/runtime/internal";
+import { DEADLINE_MS, seededRandom } from "@steppe/runtime/internal";
+import { expect } from "vitest";
 import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { filesOf, fillDisk, flipBit, freeDisk, LOG_BLOCKS, mountDisk } from "./disk-faults.ts";
@@ -12,13 +13,11 @@ import { expectVariables, health, put, recentWarnings, startAll, untilHealthy } 
 const STEPS = 3;
 /** Health is watched for up to this long after each step, so the promise is tested at all stages of a repair. */
 const WATCH_MS = 12_000;
-/** Enough for a reset of the whole NATS cluster. */
-const HEAL_MS = 180_000;
 /** Small snapshots, so that there are some to damage and to start from. */
 const CONFIG = "server { snapshot_entries = 20 }";
 
-/** Resolves with what happened, one step a line. */
-export async function playSequence(seed: number): Promise<string[]> {
+/** A failure lists what happened, one step a line. */
+export async function playSequence(seed: number): Promise<void> {
   await using machines = new Machines();
   await using disks = new AsyncDisposableStack();
   const region = new Region(seed, machines, disks);
@@ -29,7 +28,7 @@ export async function playSequence(seed: number): Promise<string[]> {
       cause,
     });
   }
-  return region.history;
+  expect(region.history.join("\n")).toContain("tolerance");
 }
 
 class Region {
@@ -66,7 +65,7 @@ class Region {
     }
     await this.#heal();
     // Every sequence has to test the promise, and on a busy machine a healed region's tolerance can drop again for a while.
-    if (!this.history.some((it) => it.includes("tolerance"))) await this.#testPromise(HEAL_MS);
+    if (!this.history.some((it) => it.includes("tolerance"))) await this.#testPromise(DEADLINE_MS);
     await this.#heal();
     for (const machine of this.members) await expectVariables(machine, this.#written);
   }

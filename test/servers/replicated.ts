@@ -23,6 +23,12 @@ export async function put(to: Machine | readonly Machine[], path: string, value 
   });
 }
 
+export async function putMany(to: Machine, count: number, value = ""): Promise<string[]> {
+  const paths = Array.from({ length: count }, (_, n) => `many/${n}`);
+  for (const path of paths) await put(to, path, value);
+  return paths;
+}
+
 /** Reading each also shows that the server has the key to it. */
 export async function expectVariables(machine: Machine, paths: readonly string[]): Promise<void> {
   await eventually(`${machine.name} has all variables`, async () => {
