@@ -1,8 +1,7 @@
+import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { type Answer, call, type Json } from "../support/api.ts";
 import { type Expected, type Request, type Row, requestOf, type Step } from "./row.ts";
-
-const UNTIL_MS = 20_000;
 
 type Variables = Record<string, string>;
 
@@ -21,20 +20,15 @@ async function take(address: string, step: Step, known: Variables): Promise<void
   for (const [name, path] of Object.entries(step.save ?? {})) known[name] = String(valueAt(body, path));
 }
 
-async function untilMatches(address: string, step: Step, known: Variables): Promise<Answer<Json>> {
-  const end = performance.now() + UNTIL_MS;
+function untilMatches(address: string, step: Step, known: Variables): Promise<Answer<Json>> {
+  const separator = step.line.includes("?") ? "&" : "?";
   let index = 0;
-  for (;;) {
-    const separator = step.line.includes("?") ? "&" : "?";
+  return eventually(step.line, async () => {
     const answer = await send(address, { ...step, line: `${step.line}${separator}index=${index}&wait=2s` }, known);
-    try {
-      expect(answer.body).toMatchObject(filled(step.until, known) as object);
-      return answer;
-    } catch (error) {
-      if (performance.now() > end) throw error;
-      index = answer.index;
-    }
-  }
+    index = answer.index;
+    expect(answer.body).toMatchObject(filled(step.until, known) as object);
+    return answer;
+  });
 }
 
 function send(address: string, request: Request, known: Variables): Promise<Answer<Json>> {

@@ -1,13 +1,12 @@
 // `steppe region` and the plan of a job with failover, with access control. The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { simulateNodes } from "../support/simulate-nodes.ts";
 import { startSteppe } from "../support/steppe.ts";
 
-const WAIT_MS = 40_000;
 const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 /** Each node has room for four instances. */
 const NODES = { us: 1, eu: 1, ap: 2 };
@@ -47,7 +46,7 @@ async function steppe(line: string, NOMAD_TOKEN = MANAGEMENT): Promise<string> {
 
 /** The stream from its start, up to the first event of that type. */
 async function eventsUpTo(type: string, query: string, token: string): Promise<string> {
-  const signal = AbortSignal.timeout(WAIT_MS);
+  const signal = AbortSignal.timeout(DEADLINE_MS);
   const { body } = await fetch(url(`event/stream?index=1&${query}`), { ...as(token), signal });
   let text = "";
   for await (const piece of body?.pipeThrough(new TextDecoderStream()) ?? []) {

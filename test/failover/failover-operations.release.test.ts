@@ -1,138 +1,27 @@
 // Ordinary commands and partial outages during regional failover, on real servers, node agents and task processes.
-import { rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { Cluster, type ClusterOptions } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
-import { mockTaskJob } from "../support/jobs.ts";
-import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
-
-const REGIONS = ["us", "eu", "ap"];
-const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "3s" };
-/** A broken task runs for a second, as one does that cannot reach its database. That is under `min_healthy_time`. */
-const SCRIPT = 'while [ "$VERSION" != bad ] && [ ! -e "$BROKEN-$NOMAD_REGION" ]; do sleep 1; done; sleep 1; exit 1';
-
-let cluster: Cluster;
-
-async function start(options: ClusterOptions = {}) {
-  const config = ({ role, id }: { role: string; id: string }) => {
-    if (role === "server") return { ...NO_READ_REPLICAS, server: FAST_HEARTBEATS };
-    // A second node has room for one instance.
-    return id.endsWith("client-2") ? { client: { memory_total_mb: 30 } } : {};
-  };
-  cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, config, ...options });
-  // Rejected until the region has raised its log version.
-  for (const { name } of cluster.regions)
-    await eventually(`${name} is ready`, () => api(name, "PUT", `operator/region/${name}/undrain`));
-}
-
-async function api(region: string, method: string, path: string, body?: object): Promise<Json> {
-  const response = await cluster.region(region).requestDirect<Json>(method, `/v1/${path}`, body);
-  expect(response.status, response.text).toBe(200);
-  return response.body;
-}
-
-const brokenFile = (region: string) => join(cluster.folder, `broken-${region}`);
-const breakIn = (region: string) => writeFile(brokenFile(region), "");
-const mendIn = (region: string) => rm(brokenFile(region), { force: true });
-
-interface Web {
-  version?: string;
-  counts?: Record<string, number>;
-  meta?: Record<string, string>;
-  maxParallel?: number;
-  update?: object;
-}
-
-function register(region: string, { version = "1", counts = { us: 2, eu: 2, ap: 2 }, ...web }: Web = {}) {
-  const Job = mockTaskJob("web", {
-    count: 0,
-    driver: "raw_exec",
-    config: { command: "/bin/sh", args: ["-c", SCRIPT] },
-    group: {
-      RestartPolicy: { Attempts: 1000, Interval: 3600e9, Delay: 5e8, Mode: "delay" },
-      Update: { MaxParallel: 2, MinHealthyTime: 2e9, ...web.update },
-    },
-    job: {
-      Meta: { steppe_failover_after: "3s", steppe_failback_after: "2s", ...web.meta },
-      Multiregion: {
-        Strategy: { MaxParallel: web.maxParallel ?? 0 },
-        Regions: Object.entries(counts).map(([Name, Count]) => ({ Name, Count })),
-      },
-    },
-  });
-  Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, {
-    Env: { VERSION: version, BROKEN: join(cluster.folder, "broken") },
-  });
-  return api(region, "PUT", "jobs", { Job });
-}
-
-/** Allocations that are meant to run, oldest first. */
-async function placed(region: string): Promise<Json[]> {
-  const all: Json[] = await api(region, "GET", "job/web/allocations");
-  return all
-    .filter((it) => it.DesiredStatus === "run" && ["pending", "running"].includes(it.ClientStatus))
-    .sort((a, b) => a.CreateIndex - b.CreateIndex);
-}
-
-const placedIds = async (region: string) => (await placed(region)).map(({ ID }) => ID).sort();
-const versions = async (region: string) => (await placed(region)).map(({ JobVersion }) => JobVersion).join("");
-
-/** Until the operating system shows so many tasks in each of these regions. */
-function untilLive(wanted: Record<string, number>) {
-  const countIn = async (name: string) => [name, (await cluster.liveAllocations(name)).length];
-  return eventually(async () =>
-    expect(Object.fromEntries(await Promise.all(Object.keys(wanted).map(countIn)))).toEqual(wanted),
-  );
-}
-
-function untilDeployment(region: string, JobVersion: number, Status: string, text = "") {
-  const expected = { JobVersion, Status, StatusDescription: expect.stringContaining(text) };
-  return eventually(async () => expect(await api(region, "GET", "job/web/deployment")).toMatchObject(expected));
-}
-
-async function deploy(web: Web = {}): Promise<void> {
-  await register("us", web);
-  for (const name of Object.keys(web.counts ?? { us: 2, eu: 2, ap: 2 })) await untilDeployment(name, 0, "successful");
-}
-
-/** Until the region's first allocation has restarted so often. Each restart takes over 1.5 s, so this outlasts timers. */
-function untilRestarts(region: string, count: number) {
-  const restarts = async () => Math.max(...(await placed(region)).map((it) => it.TaskStates?.task.Restarts ?? 0));
-  return eventually(async () => expect(await restarts()).toBeGreaterThanOrEqual(count));
-}
-
-const regionStatus = async (name: string, from = "us") => (await api(from, "GET", `operator/region/${name}`)).Status;
+import {
+  api,
+  breakIn,
+  cluster,
+  deploy,
+  mendIn,
+  placedIds,
+  REGIONS,
+  regionStatus,
+  register,
+  shareThreeRegions,
+  start,
+  untilDeployment,
+  untilLive,
+  untilRestarts,
+  versions,
+} from "./failover-cluster.ts";
 
 describe("three regions", () => {
-  beforeAll(() => start());
-  afterAll(() => cluster?.close());
-  afterEach(async () => {
-    for (const { id } of cluster.faults.toReversed()) await cluster.undo(id);
-    await cluster.ready();
-    for (const name of REGIONS) await api(name, "DELETE", "job/web?purge=true&global=true");
-    await untilLive({ us: 0, eu: 0, ap: 0 });
-    for (const name of REGIONS) await mendIn(name);
-  });
-
-  const withStandby = { counts: { us: 2, eu: 2 }, meta: { steppe_failover_standby: "us" } };
-
-  test("a drain stops nothing for replacements that crash, and restarts what stays unhealthy elsewhere", async () => {
-    await deploy(withStandby);
-    const original = await placedIds("eu");
-    await breakIn("us");
-    await cluster.apply("drain eu");
-    await untilRestarts("us", 4);
-    expect([await placedIds("eu"), await regionStatus("eu")]).toEqual([original, "draining"]);
-
-    await mendIn("us");
-    await eventually(async () => expect(await regionStatus("eu")).toBe("drained"));
-    await untilLive({ eu: 0 });
-    await breakIn("us");
-    await untilLive({ eu: 2 });
-    expect(await regionStatus("eu")).toBe("draining");
-  });
+  shareThreeRegions();
 
   test("a crashing version does not pass a bad link, and a good one is rolled out round it", async () => {
     await deploy({ maxParallel: 1 });
@@ -146,21 +35,6 @@ describe("three regions", () => {
 
     await register("us", { version: "2", maxParallel: 1 });
     for (const name of REGIONS) await untilDeployment(name, 2, "successful");
-  });
-
-  test("a reverted version is not delivered, and the service fails back to the one before", async () => {
-    await deploy();
-    await cluster.crash("eu");
-    await untilLive({ us: 3, ap: 3 });
-    await register("us", { version: "2" });
-    for (const name of ["us", "ap"]) await api(name, "PUT", "job/web/revert", { JobID: "web", JobVersion: 0 });
-    const undelivered = async () =>
-      (await api("us", "GET", "job/web/regions")).Regions.flatMap((it: Json) => it.Undelivered ?? []);
-    await eventually(async () => expect(await undelivered()).toEqual([]));
-
-    await cluster.restart("eu");
-    await untilLive({ us: 2, eu: 2, ap: 2 });
-    expect(await api("eu", "GET", "job/web")).toMatchObject({ Version: 0 });
   });
 
   test("a region without nodes is skipped by a rollout, and gets the version when it has one again", async () => {

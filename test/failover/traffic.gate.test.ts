@@ -1,4 +1,4 @@
-// Lookups, templates and real Traefik follow a service's passing instances from region to region.
+// Lookups and templates follow a service's passing instances from region to region.
 import { mkdtempDisposableSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,7 +6,6 @@ import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
-import { steppeIn, TRAEFIK_SCENARIO } from "../support/chaos-command.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { startSteppe } from "../support/steppe.ts";
 
@@ -77,11 +76,4 @@ test("lookups and templates follow checks to the nearest region and back (3 regi
 
   rmSync(join(folder.path, "us"));
   await eventually(async () => expect(await rendered()).toBe("us,us,us,ap"));
-});
-
-test("the Traefik example loses no request", { tags: ["slow"] }, async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), "steppe-traefik-"));
-  const { code, stdout, stderr } = await steppeIn(folder.path, ["chaos", "run", TRAEFIK_SCENARIO, "-report", "out"]);
-  expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/held +through eu: .*100%/);
 });

@@ -3,7 +3,7 @@
 import { text } from "node:stream/consumers";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { jobFile, QUICK_UPDATE } from "../nomad-parity/job-file.ts";
+import { jobFile } from "../nomad-parity/job-file.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 import { consulContract } from "./consul-contract.ts";
@@ -35,8 +35,8 @@ afterAll(async () => {
 consulContract(() => ({ address: consul.address, setKey: (key, value) => consul.api("PUT", `kv/${key}`, value) }));
 
 /** Runs a job with one service, and returns its allocation once its health has been judged. */
-async function judged(id: string, service: string): Promise<Json> {
-  const job = QUICK_UPDATE.replace("29s", "8s");
+async function judged(id: string, service: string, deadline = "8s"): Promise<Json> {
+  const job = `update {\nmin_healthy_time = "200ms"\nhealthy_deadline = "${deadline}"\n}`;
   const JobHCL = jobFile({ id, job, task: `env { TIER = "web" }\nservice {\nname = "${id}"\n${service}\n}` });
   const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });
   expect(await call("PUT", `${agent.http}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
@@ -52,7 +52,7 @@ test.concurrent("Consul has a service with its task's variables, tagged addresse
   );
   const place = `address = "127.0.0.1"\nport = ${new URL(site.address).port}`;
   const more = 'tags = ["${TIER}"]\ntagged_addresses { wan = "192.0.2.1" }';
-  const { DeploymentStatus } = await judged("site", `${place}\n${more}\n${check('type = "http"\npath = "/"')}`);
+  const { DeploymentStatus } = await judged("site", `${place}\n${more}\n${check('type = "http"\npath = "/"')}`, "5m");
   expect(DeploymentStatus.Healthy).toBe(true);
   const [{ Service }] = await consul.api("GET", "health/service/site?passing");
   expect(Service).toMatchObject({ Tags: ["web"], TaggedAddresses: { wan: { Address: "192.0.2.1" } } });

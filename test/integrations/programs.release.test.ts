@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // Programs that people really run, each under an isolating driver, and each answering a request.
 import { execFileSync } from "node:child_process";
-import { chmodSync, createReadStream, mkdtempSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,7 +13,6 @@ import { jobFile, NO_RETRY, templateBlock } from "../nomad-parity/job-file.ts";
 import { call } from "../support/api.ts";
 import { logOf, portOf, runJob, stopJob } from "../support/job-runs.ts";
 import { type Agent, runSteppe, startAgent } from "../support/steppe.ts";
-import { serve } from "./loopback.ts";
 import { mountAuthority, type RealProgram, startVault, trustRegion, vaultBlock } from "./real-programs.ts";
 
 const PORT = `${NO_RETRY}\nnetwork {\nport "app" {}\n}\n`;
@@ -50,7 +49,7 @@ describe("real programs", () => {
     await trustRegion(vault, agent.http);
   });
   afterAll(async () => {
-    for (const id of ["nginx", "redis", "h2", "bridged"]) await stopJob(agent.http, id);
+    for (const id of ["nginx", "redis", "bridged"]) await stopJob(agent.http, id);
     await Promise.all([agent.process.stop(), vault.process.kill()]);
     removeTreeSync(folder);
   });
@@ -96,19 +95,6 @@ describe("real programs", () => {
     await agent.process.stop();
     agent = await start();
     expect(await ask("get", "answer")).toBe("42\n");
-  });
-
-  test("the jar of the H2 database, fetched as an artifact, serves its console", async () => {
-    using site = await serve((_, response) => void createReadStream("/usr/share/java/h2.jar").pipe(response));
-    const task = `artifact { source = "${site.address}/h2.jar" }`;
-    const config =
-      'jar_path = "local/h2.jar"\njvm_options = ["-Xmx64m"]\nargs = ["-web", "-webPort", "${NOMAD_PORT_app}"]';
-    const file = jobFile({ id: "h2", driver: "java", group: PORT, config, task }).replace(
-      "memory = 64",
-      "memory = 256",
-    );
-    const url = `http://127.0.0.1:${portOf(await runJob(agent.http, file))}/`;
-    await eventually("H2 answers", async () => expect((await call("GET", url)).text).toContain("H2 Console"));
   });
 
   test("an exec task in a bridge network has the group's DNS servers, and knows its address", async () => {

@@ -54,7 +54,7 @@ test("a task logs in with its identity, reads a secret, and gets a new token whe
     write("auth/tasks/config", { jwks_url: `${http}/.well-known/jwks.json` }),
   );
   const bounds = { bound_audiences: identity.aud, bound_claims: { nomad_job_id: "shop" } };
-  await write("auth/tasks/role/shop", { ...ROLE, ...bounds, token_ttl: "2s", token_max_ttl: "3s" });
+  await write("auth/tasks/role/shop", { ...ROLE, ...bounds, token_ttl: "6s", token_max_ttl: "8s" });
 
   const script = `set -e
     test "$PASSWORD" = hunter2

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6, HealthyDeadline: 10e9, ProgressDeadline: 30e9 };
+const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6 };
 
 /** `meta` tells versions apart; a change of it replaces allocations. */
 function job(id: string, count: number, meta: string, update: object = {}, config: object = { run_for: "1h" }) {

@@ -4,11 +4,8 @@ import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const FAST_HEARTBEATS = {
-  min_heartbeat_ttl: "1s",
-  heartbeat_grace: "500ms",
-  failover_heartbeat_ttl: "5s",
-};
+/** The grace outlasts a stall of a busy machine. */
+const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "6s", failover_heartbeat_ttl: "20s" };
 /** Healthy after a moment, so that a drain goes on. */
 const QUICK = { Update: { MinHealthyTime: 100e6 }, Migrate: { MinHealthyTime: 100e6 } };
 
@@ -63,9 +60,7 @@ test("drain without deadline, the service moves one by one and the drain complet
   expect((await call("PUT", `${http}/v1/node/${first}/evaluate`)).body.EvalIDs).toBeNull();
 });
 
-test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", {
-  tags: ["slow"],
-}, async () => {
+test("drain with a deadline, a batch task runs on until then and is given up, as its evaluation says (1 region, 2 nodes)", async () => {
   await using cluster = await Cluster.start({ regions: [], natsNodes: 0 });
   const { region, http, first } = await twoNodes(cluster);
   const url = `${http}/v1/job/worker`;

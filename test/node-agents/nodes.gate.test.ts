@@ -6,11 +6,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 
-const FAST_HEARTBEATS = {
-  min_heartbeat_ttl: "1s",
-  heartbeat_grace: "500ms",
-  failover_heartbeat_ttl: "5s",
-};
+/** The grace outlasts a stall of a busy machine. */
+const FAST_HEARTBEATS = { min_heartbeat_ttl: "1s", heartbeat_grace: "6s", failover_heartbeat_ttl: "20s" };
 
 test("kill -9 of a node agent, its allocations are lost and replaced on another node (1 region, 2 nodes)", async () => {
   await using cluster = await Cluster.start({
@@ -82,7 +79,7 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
   test("what it stopped while the server was away runs again", async () => {
     const types = ["service", "batch"];
     for (const type of types) {
-      const group = { Disconnect: { StopOnClientAfter: 1e9 } };
+      const group = { Disconnect: { StopOnClientAfter: 5e9 } };
       const config = { command: "/bin/sleep", args: ["600"] };
       await call("PUT", url("jobs"), { Job: mockTaskJob(type, { type, group, driver: "raw_exec", config }) });
       await allocations(type, "running");

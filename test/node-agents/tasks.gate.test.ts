@@ -51,14 +51,14 @@ function webJob(id: string, file: string, check: object, fields: { update?: obje
     config: { command: process.execPath, args: ["-e", source] },
     group: {
       Networks: [{ DynamicPorts: [{ Label: "http" }] }],
-      Update: { MinHealthyTime: 500e6, HealthyDeadline: 60e9, ProgressDeadline: 90e9, ...fields.update },
+      Update: { MinHealthyTime: 500e6, ...fields.update },
       ...(fields.restart && { RestartPolicy: fields.restart }),
       Services: [
         {
           Name: "web",
           Provider: "nomad",
           PortLabel: "http",
-          Checks: [{ Name: "up", Type: "http", Path: "/", Interval: 1e9, Timeout: 1e9, ...check }],
+          Checks: [{ Name: "up", Type: "http", Path: "/", Interval: 1e9, Timeout: 20e9, ...check }],
         },
       ],
     },
@@ -240,11 +240,17 @@ describe("how tasks are ended", () => {
   /** Writes when, in milliseconds, it caught which signal; ends on the second line's number of seconds. */
   const recording = (file: string, ends: string) =>
     shell(
-      `for s in TERM INT USR1; do trap "date +%s%3N-$s >> ${file}; ${ends}" $s; done; while true; do sleep 0.05; done`,
+      `for s in TERM INT USR1; do trap "date +%s%3N-$s >> ${file}; ${ends}" $s; done; touch ${dir}/$NOMAD_JOB_ID-traps; while true; do sleep 0.05; done`,
     );
 
+  /** The job's allocation, once its task catches signals. */
+  async function trapping(id: string): Promise<string> {
+    await eventually(() => expect(existsSync(join(dir, `${id}-traps`))).toBe(true));
+    return runningAllocation(id);
+  }
+
   async function stopped(id: string, query: string): Promise<{ events: string[]; ms: number }> {
-    const alloc = await runningAllocation(id);
+    const alloc = await trapping(id);
     const begin = performance.now();
     expect((await call("DELETE", `${server}/v1/job/${id}?${query}`)).status).toBe(200);
     const dead = (it: Json) => it.TaskStates.task.State === "dead";
@@ -262,12 +268,12 @@ describe("how tasks are ended", () => {
 
   test("kill_signal and kill_timeout: the signal comes, and force after the timeout", async () => {
     const file = join(dir, "signals");
-    await register(withTask("stubborn", { KillSignal: "SIGUSR1", KillTimeout: 1e9 }, recording(file, ":")));
+    await register(withTask("stubborn", { KillSignal: "SIGUSR1", KillTimeout: 5e9 }, recording(file, ":")));
     const { events, ms } = await stopped("stubborn", "");
-    expect(ms).toBeGreaterThan(1000);
+    expect(ms).toBeGreaterThan(5000);
     expect(events).toEqual(
       expect.arrayContaining([
-        "Sent interrupt. Waiting 1s before force killing",
+        "Sent interrupt. Waiting 5s before force killing",
         "Exit Code: 137, Signal: 9",
         "Task successfully killed",
       ]),
@@ -306,9 +312,10 @@ describe("how tasks are ended", () => {
       ["moved", "PUT", (alloc: string) => `allocation/${alloc}/stop?no_shutdown_delay=true`],
     ] as const) {
       const file = join(dir, `${id}-caught`);
-      const delay = { ShutdownDelay: 60e9 };
+      // Longer than the wait for the signal.
+      const delay = { ShutdownDelay: 600e9 };
       await register(withTask(id, delay, recording(file, "exit 0"), delay));
-      const alloc = await runningAllocation(id);
+      const alloc = await trapping(id);
       expect((await call(method, `${server}/v1/${path(alloc)}`)).status).toBe(200);
       await eventually(`${id} has its signal`, async () => expect(existsSync(file)).toBe(true));
       // What has come in its place would wait for its delay.

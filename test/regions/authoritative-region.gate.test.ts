@@ -6,13 +6,12 @@ import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { eventually } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
 const [NODE = "", ...STEPPE] = await steppeCommand();
 const SECRET = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
-const LIMIT_MS = 40_000;
 const LISTS = [
   "acl/policies",
   "acl/roles",
@@ -22,8 +21,6 @@ const LISTS = [
   "namespaces",
   "node/pools",
 ];
-
-vi.setConfig({ testTimeout: 4 * LIMIT_MS });
 
 const authoritative = new Map<string, string>();
 let cluster: Cluster;

@@ -1,6 +1,6 @@
 // Links that work badly: slow, losing packets, silent one way. Real processes.
 import { Cluster } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -25,8 +25,8 @@ test("link between regions slow, losing packets, then silent one way: requests a
     const { status, text } = await call("GET", `${euHttp}/v1/jobs?region=us`);
     if (status !== 200) throw new Error(text);
   });
-  await using inUs = jobWriter("local", [usHttp], { pauseMs: 50, timeoutMs: 30_000 });
-  await using inEu = jobWriter("local", [euHttp], { pauseMs: 50, timeoutMs: 30_000 });
+  await using inUs = jobWriter("local", [usHttp], { pauseMs: 50, timeoutMs: DEADLINE_MS });
+  await using inEu = jobWriter("local", [euHttp], { pauseMs: 50, timeoutMs: DEADLINE_MS });
 
   cluster.slow("us", "eu", { latencyMs: 50, rate: 200_000, loss: 0.2 });
   const answers: Awaited<ReturnType<typeof timed>>[] = [];

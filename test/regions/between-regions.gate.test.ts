@@ -1,6 +1,6 @@
 // Nothing between two regions is reordered, held up or left out silently. The tests share one cluster, in order.
 import { Cluster } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -69,14 +69,17 @@ test("after a cut, writes arrive in order, a refused job holds up nothing, and n
   await eventually(async () => expect((await call("GET", us("regions"))).body).toContain("eu"));
   await register(queued, "queued", "2");
   // eu is listed as soon as it calls, while an attempt to call it that began during the cut may still have to fail.
-  let plain = await register(us("jobs?region=eu"), "plain", "2");
-  while (plain.text.includes("No path to region")) plain = await register(us("jobs?region=eu"), "plain", "2");
+  const plain = await until("us has a path to eu", async () => {
+    const answer = await register(us("jobs?region=eu"), "plain", "2");
+    return !answer.text.includes("No path to region") && answer;
+  });
   expect(plain.status, plain.text).toBe(200);
   await expectVersions("job/queued/versions", ["1", "2"]);
   await expectVersions("job/plain/versions", ["1", "2"]);
   await expectVersions("job/mixed/versions", ["1", "2", "3"]);
   await expectVersions("job/other/versions", ["1"]);
-  for (const until of [openedBefore, openedDuring]) expect(await until('"Key":"during"')).not.toContain("earlier");
+  for (const readUpTo of [openedBefore, openedDuring])
+    expect(await readUpTo('"Key":"during"')).not.toContain("earlier");
 
   const record = (writes: Json) => writes.find(({ Subject }: Json) => Subject === "refused");
   await watchUntil(us("queued-writes"), (it) => /shop/.test(record(it)?.StatusDescription));

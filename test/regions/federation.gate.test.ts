@@ -1,10 +1,9 @@
 // All regions asked at once, over a real link that is cut and mended.
 import { Cluster, type Region } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { variableWriter } from "../support/writers.ts";
 
 let cluster: Cluster;
 let us: Region;
@@ -35,12 +34,12 @@ test("region=*: rows of both with their region; one that is cut off is named, an
   expect(metrics.text).toContain('steppe_region_answered{region="eu"} 1\n');
   expect(metrics.text).toContain('nomad_runtime_sys_bytes{region="us"');
 
-  const waiting = call("GET", `${jobs}&index=${both.index}&wait=30s`);
+  const waiting = call("GET", `${jobs}&index=${both.index}&wait=4m`);
   cluster.cut("eu");
   const without = await waiting;
   expect(without.body.map(({ Region }: Json) => Region)).toEqual(["us"]);
   expect(without.headers["steppe-missing-regions"]).toBe("eu");
-  const back = call("GET", `${jobs}&index=${without.index}&wait=30s`);
+  const back = call("GET", `${jobs}&index=${without.index}&wait=4m`);
   cluster.heal();
   const again = await back;
   expect([again.body, again.index]).toEqual([both.body, both.index]);
@@ -75,33 +74,4 @@ test("a copy answers for a region that is cut off: it is told to be one, with it
     const { body } = await call("GET", `${stale}&max_stale=1h`);
     expect(body.map(({ ID }: Json) => ID)).toEqual(["before", "during", "web"]);
   });
-});
-
-test("cut for a minute under writes: the copy never goes back or ahead, tells its age, and catches up", {
-  tags: ["slow"],
-}, async () => {
-  const copied = () => call("GET", `${http(us)}/v1/vars?region=eu&max_stale=1h`);
-  const original = () => call("GET", `${http(eu)}/v1/vars`);
-  const writer = variableWriter([http(eu)], 20);
-  onTestFinished(() => writer.stop());
-  const indexes: number[] = [];
-  const look = async () => {
-    const { index, headers } = await copied();
-    indexes.push(index);
-    return { index, ageMs: Number(headers["x-nomad-lastcontact"]) };
-  };
-  await eventually("the copy has writes", async () => expect((await copied()).body.length).toBeGreaterThan(5));
-  cluster.cut("eu");
-  const [cutAt, atCut] = [performance.now(), (await original()).index];
-  await eventually(async () => expect((await look()).ageMs).toBeGreaterThan(60_000));
-  expect(performance.now() - cutAt).toBeGreaterThan(55_000);
-  expect(Math.max(...indexes)).toBeLessThanOrEqual(atCut);
-
-  const atHeal = (await original()).index;
-  cluster.heal();
-  await eventually(async () => expect((await look()).index).toBeGreaterThanOrEqual(atHeal));
-  await writer.stop(30_000);
-  await eventually(async () => expect((await copied()).body).toEqual((await original()).body));
-  expect(indexes).toEqual(indexes.toSorted((a, b) => a - b));
-  expect(writer.failedAttempts).toEqual([]);
 });

@@ -6,7 +6,7 @@ import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
-const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6, HealthyDeadline: 10e9, ProgressDeadline: 120e9 };
+const UPDATE = { MaxParallel: 1, MinHealthyTime: 100e6 };
 const NAMES = ["us", "eu", "asia"] as const;
 
 let cluster: Cluster;

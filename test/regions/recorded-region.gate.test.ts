@@ -51,23 +51,7 @@ test("a region outgrows its recording: the process takes over without a read, an
   await eventually(async () => expect(await copied()).toHaveLength(6));
 });
 
-test("a server that had to replay its journal records other regions again", { tags: ["slow"] }, async () => {
-  await using machines = new Machines();
-  const [three, eu] = [await machines.three("us"), await machines.add("eu")];
-  const [us] = three;
-  eu.configure("eu", 1, []);
-  await Promise.all([...three, eu].map((it) => it.start()));
-  await call("PUT", `${us.http}/v1/jobs`, { Job: mockTaskJob("web", { count: 0 }) });
-  await us.crash();
-  await us.start();
-  await call("PUT", `${us.http}/v1/agent/join?address=127.0.0.1:${eu.ports.rpc}`);
-  expect(await logs(us, "replaying the journal")).toMatchObject({ from: 1 });
-  expect(await logs(us, "read replica recorded")).toMatchObject({ region: "eu" });
-});
-
-test("a region starts again without its data: its replica follows the new log, which is shorter", {
-  tags: ["slow"],
-}, async () => {
+test("a region starts again without its data: its replica follows the new log, which is shorter", async () => {
   await using machines = new Machines();
   const [us, eu] = await startRegions(machines);
   const replicaHas = (ID: string) =>

@@ -57,9 +57,7 @@ describe("two regions", () => {
     await watchUntil<Json[]>(`${http(eu)}/v1/job/watched/allocations`, running);
     const before = await call("GET", `${http(us)}/v1/job/watched?region=eu`);
     let woken = false;
-    const waiting = call("GET", `${http(us)}/v1/job/watched?region=eu&index=${before.index}&wait=60s`, undefined, {
-      timeoutMs: 70_000,
-    }).then((answer) => {
+    const waiting = call("GET", `${http(us)}/v1/job/watched?region=eu&index=${before.index}&wait=4m`).then((answer) => {
       woken = true;
       return answer;
     });
@@ -99,7 +97,7 @@ describe("two regions", () => {
 
   test("all servers of eu dead, us answers No path to region and works on", async () => {
     for (const server of eu.servers) await server.kill();
-    const answer = await call("GET", `${http(us)}/v1/jobs?region=eu`, undefined, { timeoutMs: 6000 });
+    const answer = await call("GET", `${http(us)}/v1/jobs?region=eu`);
     expect([answer.status, answer.body]).toEqual([500, "No path to region"]);
     expect((await call("PUT", `${http(us)}/v1/job/local`, { Job: mockTaskJob("local") })).status).toBe(200);
     await eventually("us no longer lists eu", async () => {

@@ -9,7 +9,7 @@ export type { Answer };
 export type Json = any;
 
 export function call<T = Json>(method: string, url: string, body?: unknown, options?: RequestOptions) {
-  return rawRequest<T>(fetchTransport, method, url, body, options);
+  return rawRequest<T>(fetchTransport, method, url, body, { timeoutMs: DEADLINE_MS, ...options });
 }
 
 /** `eventually` for a body, by blocking queries. */
@@ -21,7 +21,7 @@ export function watchUntil<T = Json>(
   let index = 0;
   return eventually(url, async () => {
     const query = `${url.includes("?") ? "&" : "?"}index=${index}&wait=5s`;
-    const answer = await call<T>("GET", url + query, undefined, { ...options, timeoutMs: DEADLINE_MS });
+    const answer = await call<T>("GET", url + query, undefined, options);
     if (answer.status === 200 && done(answer.body)) return answer;
     index = answer.index;
     throw new Error(`the last answer was ${answer.status} ${JSON.stringify(answer.body)}`);

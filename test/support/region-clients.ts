@@ -29,28 +29,28 @@ export async function expectClientsOnTheirSide(cluster: ChaosTarget): Promise<vo
     expect(await text(socket)).toContain("shop in eu");
     values.push(value);
   };
-  const set = { model: "set", service: "shop", dir, rate: 1, timeoutMs: 4_000 } as const;
+  const set = { model: "set", service: "shop", dir, rate: 1, timeoutMs: 8_000 } as const;
   const probes = [undefined, "us", "eu"].flatMap((from) => [
     { name: `tcp ${from}`, url: "tcp://shop", ...(from && { from }) },
     { name: `http ${from}`, service: "shop/", ...(from && { from }) },
   ]);
   const scenario: Scenario = {
     jobs: [{ file: join(EXAMPLES, "shop.nomad.hcl"), vars: { regions: '["eu"]' } }],
-    probes: probes.map((it) => ({ ...it, intervalMs: 500, timeoutMs: 4_000 })),
+    probes: probes.map((it) => ({ ...it, intervalMs: 500, timeoutMs: 8_000 })),
     workloads: [
       { ...set, name: "command", write: `${FETCH} && echo $STEPPE_VALUE >>command.txt`, read: "cat command.txt" },
       { ...set, name: "process", client: "node client.cjs" },
       { ...set, name: "function", write, read: () => values },
     ],
-    steps: [{ atMs: 2_000, do: "partition job:shop", forMs: 8_000 }],
+    steps: [{ atMs: 2_000, do: "partition job:shop", forMs: 16_000 }],
     checks: [
-      { atMs: 4_000, command: FETCH, service: "shop", from: "us", timeoutMs: 2_000, passes: false },
+      { atMs: 7_000, command: FETCH, service: "shop", from: "us", timeoutMs: 4_000, passes: false },
       // A command that has timed out is gone.
-      { atMs: 4_000, command: "echo $$ >pid; exec sleep 600", dir, from: "us", timeoutMs: 2_000, passes: false },
+      { atMs: 7_000, command: "echo $$ >pid; exec sleep 600", dir, from: "us", timeoutMs: 4_000, passes: false },
       { atMs: Infinity, command: "[ -s pid ] && ! kill -0 $(cat pid)", dir, from: "us" },
       { atMs: Infinity, command: `${FETCH} && node -e 'fetch(process.env.NOMAD_ADDR)'`, service: "shop", from: "us" },
     ],
-    durationMs: 11_000,
+    durationMs: 19_000,
     expect: { maxOutageMs: Infinity },
   };
   const result = await runChaos(cluster, scenario);

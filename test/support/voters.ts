@@ -1,13 +1,11 @@
 import type { Cluster } from "@steppe/cluster";
 import { apiAt } from "@steppe/cluster/api";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { mockTaskJob } from "./jobs.ts";
 
-const TIMEOUT_MS = 60_000;
-
 /** A new cluster rejects singletons until each region has raised its log version. Only a registration shows that. */
-export async function votersAreReady({ regions }: Cluster): Promise<void> {
-  const api = apiAt(regions[0]?.http ?? "", undefined, TIMEOUT_MS);
+export async function votersAreReady({ regions }: Pick<Cluster, "regions">): Promise<void> {
+  const api = apiAt(regions[0]?.http ?? "", undefined, DEADLINE_MS);
   const Multiregion = { Regions: regions.map(({ name }) => ({ Name: name })) };
   const Job = mockTaskJob("ready", { count: 0, job: { Meta: { steppe_singleton: "true" }, Multiregion } });
   await until("a singleton is accepted", () => api.call("PUT /v1/jobs", { body: { Job } }));

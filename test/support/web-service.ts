@@ -1,11 +1,10 @@
 // A web server as a job, and what its users see of it.
 import { get } from "node:http";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 
-export const PATIENCE = { timeoutMs: 120_000 } as const;
 export const HTTPD = 'busybox httpd -f -p "$NOMAD_PORT_http" -h "$NOMAD_TASK_DIR"';
 
 export interface WebJob {
@@ -58,11 +57,11 @@ export function serving(api: string, name: string): Promise<Instance> {
     expect(await visit(instance, 5_000)).toBe("answers");
     return instance;
   };
-  return until(`${name} is served`, attempt);
+  return eventually(`${name} is served`, attempt);
 }
 
 /** "answers", "hangs", or the code of the error. */
-export function visit({ url }: Instance, timeoutMs = 30_000): Promise<string> {
+export function visit({ url }: Instance, timeoutMs = DEADLINE_MS): Promise<string> {
   return new Promise((resolve) => {
     get(url, { agent: false, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
       resolve(response.resume().statusCode === 200 ? "answers" : `status ${response.statusCode}`);
@@ -79,10 +78,8 @@ export async function expectAll(
 }
 
 export async function checksPass(api: string, { allocation }: Instance): Promise<void> {
-  const attempt = async (): Promise<boolean> => {
+  await eventually("the check passes", async () => {
     const { body } = await call("GET", `${api}/v1/client/allocation/${allocation}/checks`);
     expect(Object.values(body)).toMatchObject([{ Status: "success" }]);
-    return true;
-  };
-  await until("the check passes", attempt);
+  });
 }

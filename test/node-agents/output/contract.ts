@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { steppeCommand } from "@steppe/cluster/internal";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../../support/api.ts";
@@ -34,7 +34,6 @@ const CONFIG = `plugin "docker" {
 const NOISE = createHash("shake256", { outputLength: 1.5 * MIB }).digest();
 const PRELUDE = 'cd "$NOMAD_ALLOC_DIR/data"; await() { until [ -e $1 ]; do sleep 0.05; done; }; await start';
 
-const until = (check: () => unknown) => eventually(check);
 const bytes = (...parts: readonly (string | Buffer)[]) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const seq = (count: number) => Array.from({ length: count }, (_, i) => `${i + 1}\n`).join("");
 /** Keeps a failure's message short. */
@@ -57,7 +56,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
   afterAll(async () => {
     for (let n = 0; n < jobCount; n += 1) await call("DELETE", `${agent.http}/v1/job/output-${n}`);
     const isIdle = (list: Json[]) => list.every((it) => it.ClientStatus !== "running");
-    await watchUntil(`${agent.http}/v1/allocations`, isIdle).finally(() => agent.process.stop(30_000));
+    await watchUntil(`${agent.http}/v1/allocations`, isIdle).finally(() => agent.process.stop(DEADLINE_MS));
     removeTreeSync(dir);
   });
 
@@ -85,7 +84,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       logs,
       give,
       ended: () => reaches("dead"),
-      made: (name: string) => until(() => expect(existsSync(join(root, "alloc/data", name))).toBe(true)),
+      made: (name: string) => eventually(() => expect(existsSync(join(root, "alloc/data", name))).toBe(true)),
       has: async (expected: Buffer, type?: string) =>
         expect(summary(await output(type)), driver).toBe(summary(expected)),
       sizes: () =>
@@ -141,7 +140,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       for (const task of [...steady, ...bursts]) await task.made("written");
       // The noise, and two log files or five of a container's spool.
       for (const { root, own } of bursts)
-        await until(() => expect(treeBytes(root) + treeBytes(own)).toBeLessThan(7 * MIB));
+        await eventually(() => expect(treeBytes(root) + treeBytes(own)).toBeLessThan(7 * MIB));
     } finally {
       await start();
     }
@@ -163,7 +162,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
 
   test("the log writers take under 2 MB, and the task and its output survive their death", async () => {
     for (const task of await run("echo one; await go; echo two; await end; echo three")) {
-      await until(() => task.has(bytes("one\n")));
+      await eventually(() => task.has(bytes("one\n")));
       const { own } = task;
       const writers = readdirSync(own, { recursive: true, encoding: "utf8" })
         .filter((path) => path.endsWith("/pid"))
@@ -172,7 +171,7 @@ export function outputContract(drivers: Readonly<Record<string, (script: string)
       expect(sum(writers.map(memoryKb))).toBeLessThan(2000);
       for (const pid of writers) process.kill(-pid, "SIGKILL");
       task.give("go");
-      await until(() => task.has(bytes("one\ntwo\n")));
+      await eventually(() => task.has(bytes("one\ntwo\n")));
       task.give("end");
       await task.ended();
       await task.has(bytes("one\ntwo\nthree\n"));

@@ -7,7 +7,7 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { runSteppe } from "../support/steppe.ts";
 
 const REGIONS = ["us", "eu", "ap"];
-const FAILOVER = { steppe_failover_after: "2s", steppe_failback_after: "1s" };
+const FAILOVER = { steppe_failover_after: "5s", steppe_failback_after: "1s" };
 const UPDATE = { MaxParallel: 9, MinHealthyTime: 1e8 };
 
 let cluster: Cluster;

@@ -324,7 +324,7 @@ describe("three regions", () => {
       driver: "raw_exec",
       config: { command: "/bin/sh", args: ["-c", script] },
       group: { Update: { MinHealthyTime: 1e9 } },
-      job: { Meta: { steppe_failover_after: "3s" }, Multiregion: { Regions } },
+      job: { Meta: { steppe_failover_after: "5s" }, Multiregion: { Regions } },
     });
     const EmbeddedTmpl = `{{ range nomadVar "${path}" }}{{ .Key }}={{ .Value }}\n{{ end }}`;
     Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, {
