@@ -1,24 +1,17 @@
-// The package's files, laid out away from the checkout and its dependencies. The release tests pack and install them.
+// The package's files, laid out away from the checkout and its dependencies. None of these tests starts an agent.
+
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { promisify, stripVTControlCharacters } from "node:util";
-import { steppeCommand } from "@steppe/cluster/internal";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { promisify } from "node:util";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { writePackageTypes } from "../../scripts/lib/package-types.ts";
+import { layOutPackage } from "./laid-out-package.ts";
 import { ROOT } from "./machine.ts";
 
 const run = promisify(execFile);
-const project = mkdtempSync(join(tmpdir(), "steppe build-"));
-const installed = join(project, "node_modules/steppe");
-const dist = join(installed, "dist");
-
-beforeAll(async () => {
-  cpSync(dirname((await steppeCommand()).at(-1) as string), dist, { recursive: true });
-  for (const name of ["package.json", "bin"]) cpSync(join(ROOT, name), join(installed, name), { recursive: true });
-});
+const { project, installed, dist } = await layOutPackage();
 
 afterAll(() => rmSync(project, { recursive: true }));
 
@@ -40,35 +33,6 @@ test("the types and the library page's examples compile without skipLibCheck, vi
 
   expect(stdout).toBe("");
   expect(parts.length).toBeGreaterThan(1);
-});
-
-test("the vitest fixture closes each cluster, and keeps and names only a failed test's logs", {
-  tags: ["slow"],
-}, async () => {
-  symlinkSync(join(ROOT, "node_modules/vitest"), join(project, "node_modules/vitest"));
-  cpSync(join(import.meta.dirname, "vitest-fixture.ts"), join(project, "fixture.test.ts"));
-  const env = { ...process.env, TMPDIR: mkdtempSync(join(tmpdir(), "steppe-fixture-")) };
-  onTestFinished(() => rmSync(env.TMPDIR, { recursive: true }));
-
-  const vitest = join(ROOT, "node_modules/.bin/vitest");
-  const { stderr } = await run(vitest, ["run", "--reporter=json", "--outputFile=out.json", "--reporter=default"], {
-    cwd: project,
-    env,
-  }).catch((error) => error);
-
-  const [{ assertionResults }] = JSON.parse(readFileSync(join(project, "out.json"), "utf8")).testResults;
-  expect(assertionResults, stderr).toMatchObject(
-    ["passed", "failed", "failed", "failed", "passed"].map((status) => ({ status })),
-  );
-  const [logs = "", ...others] = globSync(join(project, "logs/*")).sort();
-  expect(others).toHaveLength(1);
-  expect(stripVTControlCharacters(stderr)).toMatch(/timed out.*\njob wait is not healthy yet:\n.*cannot start yet/s);
-  expect(stripVTControlCharacters(stderr)).toContain(
-    `to have a length of 2 but got 1\nThe cluster's logs are in ${logs}\n`,
-  );
-  expect(globSync("**/*.log", { cwd: logs })).toEqual(
-    expect.arrayContaining(["us-server-1.log", expect.stringContaining("greet.stdout")]),
-  );
 });
 
 test("the singleton watchdog starts and confirms its orders", async () => {

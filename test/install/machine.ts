@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
 
 export const ROOT = join(import.meta.dirname, "../..");
 
@@ -27,6 +28,11 @@ export class Machine {
     await this.offline(`node --version | grep ^v${node} && npm --version | grep ^${npm}`);
   }
 
+  /** Clusters start offline, where they could not download it. */
+  async addNatsServer(): Promise<void> {
+    await this.online(`cp "${findNatsServer()}" ../tools/node_modules/.bin/nats-server`);
+  }
+
   /** Runs shell commands in the project, under `wrapper` if given. Returns their output, or throws with it. */
   online(script: string, wrapper: readonly string[] = []): Promise<string> {
     const [command = "", ...args] = [...wrapper, "bash", "--norc", "-ec", script];
@@ -37,6 +43,7 @@ export class Machine {
     });
   }
 
+  /** For whatever starts an agent or a cluster. */
   offline(script: string): Promise<string> {
     return this.online(script, [join(ROOT, "scripts/isolated.sh")]);
   }

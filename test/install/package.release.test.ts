@@ -1,6 +1,5 @@
 // The installed package on plain Node 20, and its first start on a current Docker.
 import { join } from "node:path";
-import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Machine, README_INSTALL, ROOT } from "./machine.ts";
 
@@ -10,8 +9,7 @@ const machine = new Machine();
 
 beforeAll(async () => {
   await machine.setUp({ node: 20, npm: 10 });
-  // The clusters start offline, where they could not download it.
-  await machine.online(`cp "${findNatsServer()}" ../tools/node_modules/.bin/nats-server`);
+  await machine.addNatsServer();
   await machine.online(`${README_INSTALL}
     npm install --save-dev @types/node@20
     cp "$ROOT/test/install/use-library.js" use-library.mjs
@@ -53,9 +51,8 @@ test("faults, the API proxy, the ledger and runChaos work on processes", async (
   await machine.offline("node use-library.mjs");
 });
 
-test("the examples pass", async () => {
-  await machine.offline(`node node_modules/steppe/examples/testing/crash.test.mjs
-    npx --no -- vitest run --exclude '*container.test.ts'`);
+test("the examples for vitest pass", async () => {
+  await machine.offline(`npx --no -- vitest run --exclude '*container.test.ts'`);
 });
 
 describe("on an engine without Steppe's images, as an ordinary user", () => {

@@ -1,4 +1,4 @@
-// Runs in a user's project, where build.gate.test.ts expects three of these tests to fail.
+// Runs in a user's project, where build.release.test.ts expects three of these tests to fail.
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Cluster } from "steppe/testing";
@@ -8,9 +8,9 @@ import { expect } from "vitest";
 const test = clusterTest(Cluster, { regions: ["us"], natsNodes: 0, logFolder: "logs" });
 const task = { Name: "greet", Driver: "raw_exec", Config: { command: "/bin/echo", args: ["hello"] } };
 
-test("passes", { timeout: 120_000 }, ({ cluster }) => expect(cluster.regions).toHaveLength(1));
+test("passes", ({ cluster }) => expect(cluster.regions).toHaveLength(1));
 
-test("fails", { timeout: 120_000 }, async ({ cluster }) => {
+test("fails", async ({ cluster }) => {
   await cluster.run({ ID: "greet", Type: "batch", TaskGroups: [{ Name: "greet", Tasks: [task] }] });
   expect(cluster.regions).toHaveLength(2);
 });
@@ -23,7 +23,5 @@ test("times out while a job waits", { timeout: 30_000 }, async ({ cluster }) => 
 test("times out while the cluster starts", { timeout: 100 }, ({ cluster }) => expect(cluster.regions).toHaveLength(1));
 
 test("leaves no cluster behind", async () => {
-  await expect
-    .poll(() => readdirSync(tmpdir()).filter((it) => it.startsWith("steppe-cluster-")), { timeout: 60_000 })
-    .toEqual([]);
-}, 120_000);
+  await expect.poll(() => readdirSync(tmpdir()).filter((it) => it.startsWith("steppe-cluster-"))).toEqual([]);
+});
