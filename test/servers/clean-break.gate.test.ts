@@ -1,56 +1,25 @@
 // Proves that a restore or a log rebuild reaches whoever follows the region. Catches: a query or stream that stays on the
 // discarded state, an earlier index that blocks, and a node that keeps a discarded secret, job version or stop.
-import { readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+
+import { rm } from "node:fs/promises";
 import { Cluster, type Part } from "@steppe/cluster";
 import { silentLogger } from "@steppe/model";
 import { EventStreamRequest, QueryOptions } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
-import { type Answer, call, type Json } from "../support/api.ts";
+import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { runSteppe } from "../support/steppe.ts";
+import { expectNewIndex, expectOnNode, ok, setWord, WAIT } from "./clean-break.ts";
 
-/** Below the minute for which a template's query is held. */
-const LIMIT_MS = 50_000;
-/** Longer than any test. */
-const WAIT = "wait=10m";
+/** Longer than the test, so that only the server can end a gRPC stream. */
+const HELD_MS = 3_600_000;
 /** Stopped after the snapshot. */
 const STOPPED_JOBS = { service: {}, batch: { type: "batch" }, system: { type: "system" }, collected: {} };
 
-async function ok(method: string, { http }: Part, path: string, body?: unknown): Promise<Answer<Json>> {
-  return await eventually(`${method} ${path}`, async () => {
-    const answer = await call(method, `${http}/v1/${path}`, body);
-    expect(answer.status, answer.text).toBe(200);
-    return answer;
-  });
-}
-
-/** Sets a variable, and the tag of a job's service, which changes in place. */
-async function setWord(server: Part, word: string): Promise<void> {
-  await ok("PUT", server, "var/nomad/jobs/web", { Items: { word } });
-  const Job = mockTaskJob("web", { group: { Services: [{ Name: "web", Provider: "nomad", Tags: [word] }] } });
-  const EmbeddedTmpl = '{{ with nomadVar "nomad/jobs/web" }}{{ .word }}{{ end }}';
-  const Templates = [{ EmbeddedTmpl, DestPath: "local/word", ChangeMode: "noop" }];
-  Object.assign(Job.TaskGroups[0]?.Tasks[0] ?? {}, { Templates });
-  await ok("PUT", server, "job/web", { Job });
-}
-
 const wordOfJob = (job: Json): string => job.TaskGroups[0].Services[0].Tags[0];
-
-/** What the node has made of the variable and of the job. */
-async function expectOnNode(server: Part, node: Part, word: string): Promise<void> {
-  await eventually(`the node has ${word}`, async () => {
-    const [{ ID }, ...others] = (await ok("GET", server, "job/web/allocations")).body;
-    expect(others).toEqual([]);
-    const file = await call("GET", `${node.http}/v1/client/fs/cat/${ID}?path=task/local/word`);
-    expect(file.text).toBe(word);
-    expect((await ok("GET", server, "service/web")).body).toMatchObject([{ Tags: [word] }]);
-  });
-}
 
 /** Resolves with the ID of the job's allocation of that client status. */
 async function expectAllocation(agent: Part, job: string, status: string): Promise<string> {
@@ -87,7 +56,9 @@ async function openStream({ http }: Part, params: string): Promise<OpenStream> {
 async function watch(cluster: Cluster, agent: Part, word: string): Promise<() => Promise<void>> {
   const block = async (path: string) => {
     const { index } = await ok("GET", agent, path);
-    const answer = call("GET", `${agent.http}/v1/${path}&index=${index}&${WAIT}`, undefined, { timeoutMs: 600_000 });
+    const answer = call("GET", `${agent.http}/v1/${path}&index=${index}&${WAIT}`, undefined, {
+      timeoutMs: DEADLINE_MS,
+    });
     answer.catch(() => undefined);
     return { answer };
   };
@@ -110,7 +81,7 @@ async function watchOverGrpc(cluster: Cluster, server: Part, word: string): Prom
   const channels = createChannels({ clock: createClock(), logger: silentLogger });
   onTestFinished(() => channels.close());
   const { variables, events } = createServerClient(() => [cluster.process(server.id).rpc], server.region, channels);
-  const held = { signal: new AbortController().signal, timeoutMs: LIMIT_MS };
+  const held = { signal: new AbortController().signal, timeoutMs: HELD_MS };
   const get = (MinQueryIndex: number) =>
     variables.get({ Query: QueryOptions.create({ Region: "us", MinQueryIndex }), Path: "nomad/jobs/web" }, held);
   const query = Promise.allSettled([get((await get(0)).Meta?.Index ?? 0)]);
@@ -126,18 +97,6 @@ async function watchOverGrpc(cluster: Cluster, server: Part, word: string): Prom
     if (result.status === "fulfilled") expect(result.value.Variable?.Items).toEqual({ word });
     expect(await stream).toMatchObject([{ status: "rejected" }]);
   };
-}
-
-/** An index from before returns at once, with a larger one that blocks again. */
-async function expectNewIndex(agent: Part, before: number, word: string): Promise<void> {
-  const path = "var/nomad/jobs/web?region=us";
-  const { body, index } = await ok("GET", agent, `${path}&index=${before}&${WAIT}`);
-  expect(body.Items).toEqual({ word });
-  expect(index).toBeGreaterThan(before);
-  const next = ok("GET", agent, `${path}&index=${index}&${WAIT}`);
-  await ok("PUT", agent, "var/other?region=us", { Items: { word } });
-  const { ModifyIndex } = (await ok("PUT", agent, path, { Items: { word } })).body;
-  expect((await next).index).toBe(ModifyIndex);
 }
 
 async function save({ http }: Part): Promise<() => Promise<void>> {
@@ -187,7 +146,7 @@ test.each([
       return body.ModifyIndex;
     });
     const ofReplica = call("GET", `${far.http}/v1/${replicaPath}&index=${replicaIndex}&${WAIT}`, undefined, {
-      timeoutMs: 600_000,
+      timeoutMs: DEADLINE_MS,
     });
     ofReplica.catch(() => undefined);
     const agents = [...us.servers, node, far];
@@ -235,37 +194,6 @@ test("an automatic log rebuild ends queries and streams (2 servers, 1 NATS node)
 
   for (const expectEnded of watchers) await expectEnded();
   for (const server of servers) await expectNewIndex(server, before, "kept");
-});
-
-test("an operator rebuilds the log without the server that has the newest writes (2 servers, 1 NATS node, 1 node)", {
-  tags: ["slow"],
-}, async () => {
-  const config = ({ role }: { readonly role: string }) =>
-    role === "server" ? { server: { bootstrap_expect: 2, heartbeat_grace: "10m" } } : {};
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 2, natsNodes: 1, clients: 1, config });
-  const { servers, nats, clients } = cluster.region("us");
-  const [[behind, ahead], [store], [node]] = [servers as [Part, Part], nats as [Part], clients as [Part]];
-  await setWord(behind, "kept");
-  await expectOnNode(behind, node, "kept");
-  await behind.stop();
-  for (let n = 0; n < 100; n++) await ok("PUT", ahead, "var/other", { Items: { n: String(n) } });
-  await setWord(ahead, "discarded");
-  await expectOnNode(ahead, node, "discarded");
-  const before = (await ok("GET", ahead, "var/nomad/jobs/web")).index;
-  await Promise.all([ahead.kill(), store.kill()]);
-  await rm(storeOf(cluster, store), { recursive: true });
-  await store.start();
-
-  const started = behind.start();
-  const rebuilt = await runSteppe(["operator", "log", "rebuild", "-data-dir", join(cluster.folder, behind.id, "data")]);
-  expect(rebuilt.code, rebuilt.output).toBe(0);
-  await started;
-
-  await expectOnNode(behind, node, "kept");
-  await expectNewIndex(behind, before, "kept");
-  await ahead.start();
-  await expectNewIndex(ahead, before, "kept");
-  expect(await readFile(ahead.logFile, "utf8")).toContain("rebuilt without entries that this server has");
 });
 
 test("no write from before lands in the restored state of an embedded log (1 server)", async () => {

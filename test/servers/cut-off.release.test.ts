@@ -6,9 +6,9 @@ import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 
-/** Without moving, a node agent would be missed after 3 s of the lease and these 5 s. */
-const FAST_HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "5s" };
-const CUT_MS = 12_000;
+const FAST_HEARTBEATS = { min_heartbeat_ttl: "8s", heartbeat_grace: "10s", failover_heartbeat_ttl: "12s" };
+/** A node agent that did not move would be missed by then: after its TTL, of up to twice the minimum, and the grace. */
+const CUT_MS = 30_000;
 
 test("server cut from NATS, its node agent and requests from another region go to its neighbour (2 regions)", async () => {
   await using cluster = await Cluster.start({

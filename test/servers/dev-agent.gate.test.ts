@@ -70,8 +70,8 @@ describe("dev agent", () => {
   test("what follows from a registration comes after its index: clients wait from there", async () => {
     const put = await call("PUT", `${agent.http}/v1/jobs`, { Job: mockTaskJob("waited-for") });
     const { EvalID, EvalCreateIndex } = put.body;
-    // As long as a client's own default; an answer that comes with the time is none.
-    const waiting = (index: number) => `index=${index}&wait=5m`;
+    // Longer than a request's deadline, so that only a change can answer.
+    const waiting = (index: number) => `index=${index}&wait=10m`;
     const [evaluation, allocations] = await Promise.all([
       call("GET", `${agent.http}/v1/evaluation/${EvalID}?${waiting(EvalCreateIndex)}`),
       call("GET", `${agent.http}/v1/job/waited-for/allocations?${waiting(put.index)}`),

@@ -1,5 +1,6 @@
 // Steppe's own replicated region under real packet drops. Unlike `cut`, whose proxy resets connections when it is undone,
 // these leave each connection waiting for TCP's next retransmission, which comes later the longer the partition lasted.
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, request } from "@steppe/cluster/testing";
@@ -7,7 +8,7 @@ import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 
-/** Retransmissions come after about 26 s and 53 s, so a connection that only waits is 23 s late. */
+/** By then, TCP's retransmissions are 26 s apart. */
 const PARTITION_MS = 30_000;
 const MACHINES = [1, 2, 3];
 let cluster: Cluster;
@@ -64,8 +65,13 @@ test.each(MACHINES)("with NATS node and server %d partitioned, the other two go 
 });
 
 test("after all packets were dropped for 30 s, writes, forwarding and scheduling resume without waiting for TCP", async () => {
-  for (const { id } of cluster.region("us").processes) await cluster.partition(id);
+  const { processes, servers } = cluster.region("us");
+  const losses = () =>
+    servers.map(({ logFile }) => readFileSync(logFile, "utf8").split("lost the connection to NATS").length);
+  const before = losses();
+  for (const { id } of processes) await cluster.partition(id);
   await sleep(PARTITION_MS);
+  await until("each server has given up its connection", () => losses().every((count, n) => count > (before[n] ?? 0)));
   await cluster.heal();
 
   const node = () => cluster.region("us").request<{ Status: string }[]>("GET", "/v1/nodes");

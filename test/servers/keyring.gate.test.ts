@@ -1,40 +1,18 @@
 // Each way to lose a wrapping key has a way out, and neither keys nor variables reach a disk in clear.
-import { cp, readdir, readFile, rm, truncate } from "node:fs/promises";
+
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
-import { Cluster, type Part } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { filesContaining, loneServer } from "../support/lone-server.ts";
+import { loneServer } from "../support/lone-server.ts";
 import { startSteppe } from "../support/steppe.ts";
-
-const OLD_KEY = Buffer.alloc(32, "old").toString("base64");
-const NEW_KEY = Buffer.alloc(32, "new").toString("base64");
-
-type Server = Pick<Part, "http">;
+import { expectHealth, NEW_KEY, OLD_KEY, ok, read, type Server, write } from "./keyring.ts";
 
 async function operator({ http }: Server, ...args: string[]): Promise<{ code: number | null; text: string }> {
   const command = await startSteppe(["operator", ...args.slice(0, 2), "-address", http, ...args.slice(2)]);
   await command.ended;
   return { code: command.child.exitCode, text: command.lines.map(({ msg }) => msg).join("\n") };
-}
-
-async function ok({ http }: Server, method: string, path: string, body?: object): Promise<Json> {
-  const answer = await call(method, `${http}/v1/${path}`, body);
-  expect(answer.status, `${method} ${path}: ${answer.text}`).toBeLessThan(300);
-  return answer.body;
-}
-
-const write = (server: Server, path: string, word: string) => ok(server, "PUT", `var/${path}`, { Items: { word } });
-const read = async (server: Server, path: string): Promise<string> =>
-  (await ok(server, "GET", `var/${path}`)).Items.word;
-
-async function expectHealth({ http }: Server, status: number, message: RegExp): Promise<void> {
-  await eventually(`health says ${message}`, async () => {
-    const health = await call("GET", `${http}/v1/agent/health?type=server`);
-    expect([health.status, JSON.parse(health.text).server.message]).toEqual([status, expect.stringMatching(message)]);
-  });
 }
 
 test("a snapshot restored without its key warns; a reset makes variables writable and destroys none", async () => {
@@ -90,57 +68,4 @@ test("a key that signed the identity of a running task is removed only by force"
   const key = `operator/keyring/key/${body[0].KeyID}`;
   expect((await call("DELETE", `${agent.http}/v1/${key}`)).text).toBe("root key in use, cannot delete");
   await ok(agent, "DELETE", `${key}?force=true`);
-});
-
-const dataOf = (cluster: Cluster, { id }: Part): string => join(cluster.folder, id, "data");
-
-test("no disk has the first variable or a configured key; after all server disks are lost, a reset helps (2 servers)", {
-  tags: ["slow"],
-}, async () => {
-  let configured = "us/server-1";
-  const config = ({ id }: Pick<Part, "id">) => (id === configured ? { keyring: { aead: { key: OLD_KEY } } } : {});
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
-  const { servers } = cluster.region("us");
-  const [a, b] = servers as [Part, Part];
-  await write(a, "first", "first-secret-7f3");
-  expect(await read(b, "first")).toBe("first-secret-7f3");
-  expect(await filesContaining(cluster.folder, "first-secret-7f3")).toEqual([]);
-  expect(await filesContaining(cluster.folder, OLD_KEY)).toEqual([join(cluster.folder, a.id, "agent.json")]);
-
-  configured = "";
-  await Promise.all(servers.map((it) => it.stop()));
-  for (const server of servers) await rm(dataOf(cluster, server), { recursive: true });
-  await Promise.all(servers.map((it) => it.start()));
-  for (const server of servers) await expectHealth(server, 500, /keyring reset/);
-  await ok(b, "PUT", "operator/keyring/reset");
-  await write(a, "first", "again");
-  expect(await read(b, "first")).toBe("again");
-  for (const server of servers) await expectHealth(server, 200, /^ok$/);
-});
-
-test("an emptied key file is fetched again, and a key is set, changed and unset one server at a time (2 servers)", {
-  tags: ["slow"],
-}, async () => {
-  let key: string | undefined;
-  const config = () => (key === undefined ? {} : { keyring: { aead: { key } } });
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 2, clients: 0, config });
-  const { servers } = cluster.region("us");
-  const [a] = servers as [Part];
-  await write(a, "app", "secret");
-  const folder = join(dataOf(cluster, a), "server/keyring");
-  for (const name of await readdir(folder)) await truncate(join(folder, name));
-  for (key of [OLD_KEY, NEW_KEY, undefined]) {
-    const [{ ModifyIndex }] = await ok(a, "GET", "operator/keyring/keys");
-    for (const server of servers) {
-      await server.stop();
-      await server.start();
-      expect(await read(server, "app")).toBe("secret");
-    }
-    await watchUntil(`${a.http}/v1/operator/keyring/keys`, ([it]) => it.ModifyIndex > ModifyIndex);
-  }
-  expect(await readFile(a.logFile, "utf8")).toContain("a file in server/keyring is ignored");
-  await Promise.all(servers.map((it) => it.stop()));
-  await a.start();
-  expect(await read(a, "app")).toBe("secret");
-  for (const text of [OLD_KEY, NEW_KEY]) expect(await filesContaining(cluster.folder, text)).toEqual([]);
 });

@@ -12,8 +12,20 @@ import { simulateNodes } from "../support/simulate-nodes.ts";
 const JOBS = 1000;
 const CONCURRENCY = 16;
 
+/** A server refuses reads until it has reached the restarted nats-server. */
+function read<T = Json>(url: string): Promise<T> {
+  return eventually(url, async () => {
+    const { status, text, body } = await call<T>("GET", url);
+    expect(status, text).toBe(200);
+    return body;
+  });
+}
+
 test("kill -9 of a server, a worker and the nats-server during 1,000 registrations, loses none and doubles none (1 region, 3 servers)", async () => {
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 2, clients: 0 });
+  // A node that missed its heartbeat would have its allocations replaced.
+  const config = ({ role }: { readonly role: string }) =>
+    role === "server" ? { server: { heartbeat_grace: "1h" } } : {};
+  await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 2, clients: 0, config });
   const region = cluster.region("us");
   await simulateNodes(cluster, region, 50);
   const [victim, ...survivors] = region.servers;
@@ -52,8 +64,7 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
 
   expect(events).toHaveLength(0);
   const http = survivors[0]?.http;
-  const jobs = await call("GET", `${http}/v1/jobs?consistent`);
-  expect(jobs.body).toHaveLength(JOBS);
+  expect(await read(`${http}/v1/jobs?consistent`)).toHaveLength(JOBS);
   const evaluations = await eventually("every evaluation has ended", async () => {
     const { body } = await call<Json[]>("GET", `${http}/v1/evaluations?consistent`);
     const open = body.filter((it) => it.Status === "pending");
@@ -65,11 +76,10 @@ test("kill -9 of a server, a worker and the nats-server during 1,000 registratio
   expect(registrations).toHaveLength(JOBS);
   expect(new Set(registrations.map((it) => it.JobID)).size).toBe(JOBS);
   for (const survivor of survivors) {
-    const { body } = await call("GET", `${survivor.http}/v1/job/job-999`);
-    expect(body.Version).toBe(0);
+    expect((await read(`${survivor.http}/v1/job/job-999`)).Version).toBe(0);
   }
-  const allocations = await call<Json[]>("GET", `${http}/v1/allocations?consistent`);
-  const wanted = allocations.body.filter((it) => it.DesiredStatus === "run");
+  const allocations = await read<Json[]>(`${http}/v1/allocations?consistent`);
+  const wanted = allocations.filter((it) => it.DesiredStatus === "run");
   expect(new Set(wanted.map((it) => it.Name)).size).toBe(wanted.length);
   expect(wanted).toHaveLength(JOBS);
 });

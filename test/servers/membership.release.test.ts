@@ -1,5 +1,4 @@
-// Servers that run their own NATS come and go as Nomad's do. The tests mostly wait, so they run side by side.
-
+// Servers that run their own NATS come and go as Nomad's do.
 import { eventually } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
@@ -23,7 +22,7 @@ async function join(machines: Machines, name: string, peers: readonly Machine[],
   return machine;
 }
 
-describe.concurrent("a replicated region", () => {
+describe("a replicated region", () => {
   test("is formed by hand, and all its servers are replaced by starting one and stopping one", async () => {
     await using machines = new Machines();
     const three = await machines.three();

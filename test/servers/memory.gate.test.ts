@@ -3,18 +3,15 @@ import { once } from "node:events";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HeapProbes } from "../support/heap.ts";
 import { largeJob, mockTaskJob } from "../support/jobs.ts";
 import { startAgentWith } from "../support/steppe.ts";
 
-// Each test moves about 100 MB through an agent.
-vi.setConfig({ testTimeout: 480_000 });
-const TIMEOUT_MS = 240_000;
 /** The event buffer's limit. Its estimate counts these texts twice, which leaves room for the other buffers. */
 const KEPT_MB_MAX = 64;
 const SERVER = `server {
@@ -45,7 +42,7 @@ async function start(hcl: string, { dataDir = temporaryFolder(), nodeOptions = "
 const isRunning = (allocation: Json) => allocation?.ClientStatus === "running";
 
 async function write(method: string, url: string, body?: object) {
-  const answer = await call(method, url, body, { timeoutMs: TIMEOUT_MS });
+  const answer = await call(method, url, body, { timeoutMs: DEADLINE_MS });
   expect(answer.status, JSON.stringify(answer.body)).toBe(200);
   return answer.body;
 }
@@ -72,7 +69,7 @@ test("purged jobs leave the heap, whatever was written beside them or asked of t
 
 test("a server whose heap is nearly full refuses new jobs, and takes them again after a purge", async () => {
   const { process, http } = await start(SERVER, { nodeOptions: "--max-old-space-size=160" });
-  const register = (id: string) => call("PUT", `${http}/v1/jobs`, { Job: largeJob(id) }, { timeoutMs: TIMEOUT_MS });
+  const register = (id: string) => call("PUT", `${http}/v1/jobs`, { Job: largeJob(id) }, { timeoutMs: DEADLINE_MS });
   let stored = 0;
   let answer = await register("large-0");
   while (answer.status === 200) answer = await register(`large-${++stored}`);
@@ -127,7 +124,7 @@ test("exec: input waits at the client until the command reads it", async () => {
   for (let n = 0; n < 128; n++) socket.send(message);
   socket.send(JSON.stringify({ stdin: { close: true } }));
   // The agent pings a client that it holds back.
-  await once(socket, "ping", { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  await once(socket, "ping", { signal: AbortSignal.timeout(DEADLINE_MS) });
   expect((await heapMb()) - atRest).toBeLessThan(24);
   writeFileSync(go, "");
   const [code] = await once(socket, "close");

@@ -1,15 +1,16 @@
 // A NATS node that is cut off from the others of its cluster, and not from its clients, goes on answering: as the log's leader at first.
 // Catches: default reads that believe it, and a server that stays with it though others are in its list.
+import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { Cluster, type Region } from "@steppe/cluster";
 import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 
-/** NATS runs on real time, and the node believes for up to 20 s that it leads. */
-const CUT_MS = 45_000;
+/** Longer than the 20 s for which the node believes that it leads. */
+const BELIEVES_MS = 30_000;
 
 test("leader's NATS node cut off under writes, its server gives no stale default read and serves again (1 region, 2 servers)", async () => {
   await using cluster = await Cluster.start({
@@ -36,24 +37,28 @@ test("leader's NATS node cut off under writes, its server gives no stale default
 
   for (const other of ["us/nats-2", "us/nats-3"]) cluster.cut("us/nats-1", { from: other });
   const cutAt = performance.now();
-  const isCut = () => performance.now() - cutAt < CUT_MS;
+  let isOver = false;
   let written = 0;
   const writing = (async () => {
-    while (isCut()) await write(++written);
+    while (!isOver) await write(++written);
   })();
-  const reads: { readonly status: number; readonly isStale: boolean }[] = [];
-  while (isCut()) {
+  const stale: number[] = [];
+  const isServed = async () => {
     const before = acknowledged;
     const { status, body } = await call<Json>("GET", variable(first));
-    reads.push({ status, isStale: status === 200 && body.ModifyIndex < before });
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    if (status === 200 && body.ModifyIndex < before) stale.push(body.ModifyIndex);
+    return status === 200;
+  };
+  try {
+    for (; performance.now() - cutAt < BELIEVES_MS; await sleep(20)) await isServed();
+    // The cut still holds, so the server has to move to another NATS node.
+    await until("the server serves again", async () => (await isServed()) && written > 10);
+  } finally {
+    isOver = true;
+    await writing;
   }
-  await writing;
 
-  expect(reads.filter(({ isStale }) => isStale)).toEqual([]);
-  expect(written).toBeGreaterThan(10);
-  // The cut still holds, so the server has moved to another NATS node.
-  expect(reads.at(-1)?.status).toBe(200);
+  expect(stale).toEqual([]);
 });
 
 function nodes({ nats }: Region): string[] {

@@ -1,15 +1,13 @@
 // Names that mean something to JavaScript are names like any other: of groups, tasks, volumes, ports, metadata and so on.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 
-const HERE = dirname(fileURLToPath(import.meta.url));
 const NAMES = ["__proto__", "constructor", "toString", "hasOwnProperty"];
 
 let folder = "";
@@ -105,7 +103,7 @@ describe("a data folder of 5c748c9, whose server was lost to a group named __pro
   test("is served, and its jobs are there", async () => {
     const data = join(folder, "data");
     mkdirSync(join(data, "server"), { recursive: true });
-    const log = readFileSync(join(HERE, "fixtures/5c748c9-odd-names/log.db.gz"));
+    const log = readFileSync(join(import.meta.dirname, "../upgrade/fixtures/5c748c9-odd-names/log.db.gz"));
     writeFileSync(join(data, "server/log.db"), gunzipSync(log));
     agent = await startAgent("-server", "-data-dir", data);
     const { http } = agent;

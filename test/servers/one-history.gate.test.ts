@@ -57,9 +57,7 @@ test.each(["journal", "log"])(
   },
 );
 
-test("two NATS servers and an embedded log: no members in common, and another region uses one only", {
-  tags: ["slow"],
-}, async () => {
+test("two NATS servers and an embedded log: no members in common, and another region uses one only", async () => {
   await using first = await startNats();
   await using second = await startNats();
   const a = await start("a", {}, { nats: { servers: [first.url] } });

@@ -5,11 +5,18 @@ import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
 
-/** Several of NATS's elections. */
-export const SETTLED_MS = 60_000;
-
 export async function startAll(machines: readonly Machine[]): Promise<void> {
   await Promise.all(machines.map((it) => it.start()));
+}
+
+/** Writes the variable `alone` to one server on its embedded log, and starts that server again as one of `three`. */
+export async function startGrowing(first: Machine, three: readonly Machine[]): Promise<void> {
+  first.configure("global", 1, []);
+  await first.start();
+  await put(first, "alone");
+  await first.stop();
+  first.configure("global", 3, three);
+  await first.start();
 }
 
 /** Of several machines, each is tried in turn. */

@@ -1,39 +1,14 @@
 // Proves that a region's state, saved by the operator's command, comes back by it under a larger index,
 // and that whoever waits for a change learns of it. Catches: a restore that some server or worker
-// misses, an index that goes back, a damaged file that is taken, a secret that a new region cannot read.
-import { copyFile, cp, readFile, rm, writeFile } from "node:fs/promises";
+// misses, an index that goes back, a damaged file that is taken.
+
+import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { storeOf } from "../support/acknowledged.ts";
 import { call, type Json } from "../support/api.ts";
-import { mockTaskJob } from "../support/jobs.ts";
-import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
-import { runSteppe } from "../support/steppe.ts";
-
-const LIMIT_MS = 60_000;
-
-const steppe = async (...args: string[]): Promise<string> => {
-  const { code, output } = await runSteppe(args);
-  if (code !== 0) throw new Error(output);
-  return output;
-};
-
-async function register(server: Part, id: string): Promise<number> {
-  const { status, body } = await call("PUT", `${server.http}/v1/job/${id}`, { Job: mockTaskJob(id) });
-  expect(status, String(body)).toBe(200);
-  return body.JobModifyIndex;
-}
-
-async function expectJobs(server: Part, ids: readonly string[]): Promise<number> {
-  return await eventually(`${server.name} has ${ids.join(" and ")}`, async () => {
-    const jobs = await call<Json[]>("GET", `${server.http}/v1/jobs?consistent`);
-    if (jobs.status !== 200) throw new Error(`${jobs.status} ${String(jobs.body)}`);
-    expect(jobs.body.map(({ ID }) => ID).sort()).toEqual([...ids].sort());
-    return jobs.index;
-  });
-}
+import { expectJobs, register, steppe } from "./snapshots.ts";
 
 test.each([
   { kind: "embedded log", natsNodes: 0, servers: 1 },
@@ -51,8 +26,8 @@ test.each([
     );
     expect(await steppe("operator", "snapshot", "inspect", file)).toMatch(/jobs +1\n/);
     const last = await register(first, "dropped");
-    const waiting = call<Json[]>("GET", `${first.http}/v1/jobs?index=${last}&wait=50s`, undefined, {
-      timeoutMs: LIMIT_MS,
+    const waiting = call<Json[]>("GET", `${first.http}/v1/jobs?index=${last}&wait=10m`, undefined, {
+      timeoutMs: DEADLINE_MS,
     });
 
     const damaged = `${file}-damaged`;
@@ -81,144 +56,3 @@ test.each([
     });
   },
 );
-
-test("log rebuild by an operator: too few servers are left, the one that is asked rebuilds (3 servers, 1 NATS node)", {
-  tags: ["slow"],
-}, async () => {
-  const config = () => ({ server: { bootstrap_expect: 3 } });
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 3, clients: 0, config });
-  const region = cluster.region("us");
-  const [a, b, c] = region.servers as [Part, Part, Part];
-  const [nats] = region.nats as [Part];
-  const last = await register(a, "kept");
-  // All have it before two of them go for good.
-  for (const server of region.servers) await expectJobs(server, ["kept"]);
-  await Promise.all([b.kill(), c.kill(), nats.kill()]);
-  await rm(storeOf(cluster, nats), { recursive: true });
-  await nats.start();
-
-  const dataDir = join(cluster.folder, a.id, "data");
-  await eventually("its status tells why", async () => {
-    expect(await steppe("operator", "log", "status", "-data-dir", dataDir)).toContain("1 of 3 servers");
-  });
-  await steppe("operator", "log", "rebuild", "-data-dir", dataDir);
-  expect(await expectJobs(a, ["kept"])).toBeGreaterThanOrEqual(last);
-  const status = await steppe("operator", "log", "status", "-data-dir", dataDir);
-  expect(status).toMatch(/status +following\n/);
-  expect(status).toMatch(/log epoch +1\n/);
-});
-
-test("log rebuild by an operator: NATS has lost the old log's seal, and elects no leader for it (1 server, 3 NATS nodes)", {
-  tags: ["slow"],
-}, async () => {
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 1, natsNodes: 3, clients: 0 });
-  const { servers, nats } = cluster.region("us");
-  const [server] = servers as [Part];
-  const metadata = (node: Part) => join(storeOf(cluster, node), "jetstream/$SYS/_js_/_meta_");
-  const crashNats = async (meanwhile: (node: Part) => Promise<void>) => {
-    await Promise.all(nats.map((node) => node.kill()));
-    await Promise.all(nats.map(meanwhile));
-    await Promise.all(nats.map((node) => node.start()));
-  };
-  await crashNats((node) => cp(metadata(node), join(cluster.folder, node.id, "metadata"), { recursive: true }));
-  await eventually("NATS is back", () => register(server, "before"));
-  const file = join(cluster.folder, "us.snapshot");
-  for (const verb of ["save", "restore"]) await steppe("operator", "snapshot", verb, "-address", server.http, file);
-  await eventually("the restored log is followed", () => register(server, "kept"));
-  await server.kill();
-  await crashNats(async (node) => {
-    await rm(metadata(node), { recursive: true });
-    await cp(join(cluster.folder, node.id, "metadata"), metadata(node), { recursive: true });
-  });
-
-  const started = server.start();
-  const output = await steppe("operator", "log", "rebuild", "-data-dir", join(cluster.folder, server.id, "data"));
-  expect(output).toMatch(/has no leader.*rebuilt the region's log/s);
-  await started;
-  await expectJobs(server, ["before", "kept"]);
-});
-
-test("snapshot saved and restored through a server of another region (2 regions)", { tags: ["slow"] }, async () => {
-  await using cluster = await Cluster.start({
-    regions: ["us", "eu"],
-    servers: 1,
-    clients: 0,
-    config: () => NO_READ_REPLICAS,
-  });
-  const [near, far] = [cluster.part("us/server-1"), cluster.part("eu/server-1")];
-  const file = join(cluster.folder, "eu.snapshot");
-  await eventually("the other region is known", async () => {
-    expect((await call("GET", `${near.http}/v1/jobs?region=eu`)).status).toBe(200);
-  });
-  await register(far, "kept");
-  const about = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", file);
-  expect(about).toContain("saved region eu at index");
-  const last = await register(far, "dropped");
-  const refused = steppe("operator", "snapshot", "restore", "-address", near.http, file);
-  await expect(refused).rejects.toThrow("the snapshot belongs to region eu, not us");
-  expect(await steppe("operator", "snapshot", "restore", "-address", near.http, "-region", "eu", file)).toContain(
-    "the region continues at index",
-  );
-  expect(await expectJobs(far, ["kept"])).toBeGreaterThan(last);
-  // What is saved right after is the file that was made of it, and says of which region it is.
-  const again = await steppe("operator", "snapshot", "save", "-address", near.http, "-region", "eu", `${file}2`);
-  expect(again).toContain("saved region eu at index");
-});
-
-test("a snapshot and the keyring's folder, make an empty region of the same name the old one, (1 server each)", {
-  tags: ["slow"],
-}, async () => {
-  const config = () => ({ acl: { enabled: true } });
-  const options = { regions: ["us"], servers: 1, clients: 0, natsNodes: 0, config } as const;
-  const secrets = ["0a3e6f1d-4f0e-4d59-9c5b-1f3a7e110c5b", "5b9d59aa-0c5b-4f3a-8e11-0a3e6f1d4f0e"] as const;
-  const as = (token: string) => ({ headers: { "X-Nomad-Token": token } });
-  const bootstrapped = async (cluster: Cluster, BootstrapSecret: string): Promise<Part> => {
-    const server = cluster.part("us/server-1");
-    const made = await call("PUT", `${server.http}/v1/acl/bootstrap`, { BootstrapSecret });
-    expect(made.status, made.text).toBe(200);
-    return server;
-  };
-  const keyringOf = (cluster: Cluster) => join(cluster.folder, "us/server-1/data/server/keyring");
-
-  await using old = await Cluster.start(options);
-  const before = await bootstrapped(old, secrets[0]);
-  const write = async (path: string, body: object): Promise<Json> => {
-    const written = await call("PUT", `${before.http}/v1/${path}`, body, as(secrets[0]));
-    expect(written.status, written.text).toBe(200);
-    return written.body;
-  };
-  await eventually("the region has keys", async () => {
-    expect((await call("GET", `${before.http}/.well-known/jwks.json`)).body.keys).toHaveLength(1);
-  });
-  await write("var/app", { Items: { word: "hidden" } });
-  const Rules = 'namespace "default" { variables { path "*" { capabilities = ["read"] } } }';
-  await write("acl/policy/readers", { Name: "readers", Rules });
-  await write("acl/role", { Name: "readers", Policies: [{ Name: "readers" }] });
-  const { SecretID } = await write("acl/token", { Type: "client", Roles: [{ Name: "readers" }] });
-  const JWKSURL = "http://127.0.0.1:1/jwks";
-  const method = { Name: "ci", Type: "JWT", TokenLocality: "local", MaxTokenTTL: "1h", Config: { JWKSURL } };
-  await write("acl/auth-method", method);
-  await write("acl/binding-rule", { AuthMethod: "ci", BindType: "role", BindName: "readers" });
-  const paths = ["var/app", "operator/keyring/keys", "acl/policies", "acl/roles", "acl/tokens", "acl/auth-method/ci"];
-  const all = async ({ http }: Part): Promise<Json[]> => {
-    const answers = [...paths, "acl/binding-rules"].map((path) =>
-      call("GET", `${http}/v1/${path}`, undefined, as(secrets[0])),
-    );
-    return (await Promise.all(answers)).map(({ body }) => body);
-  };
-  const expected = await all(before);
-  expect(expected[0].Items).toEqual({ word: "hidden" });
-  const file = join(old.folder, "us.snapshot");
-  await steppe("operator", "snapshot", "save", "-address", before.http, "-token", secrets[0], file);
-  await before.stop();
-
-  await using fresh = await Cluster.start(options);
-  const after = await bootstrapped(fresh, secrets[1]);
-  await after.stop();
-  await cp(keyringOf(old), keyringOf(fresh), { recursive: true });
-  await after.start();
-  await steppe("operator", "snapshot", "restore", "-address", after.http, "-token", secrets[1], file);
-  await eventually("it has what the old one had", async () => expect(await all(after)).toEqual(expected));
-  expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(SecretID))).toMatchObject({ status: 200 });
-  expect(await call("GET", `${after.http}/v1/var/app`, undefined, as(secrets[1]))).toMatchObject({ status: 403 });
-});

@@ -1,22 +1,12 @@
 // A replicated region from Nomad's own files: each server runs a nats-server beside it.
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { call, type Json } from "../support/api.ts";
+import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
-import { expectVariables, logged, put, startAll, untilHealthy, untilReplicas } from "./replicated.ts";
-
-const SLOW = { tags: ["slow"] };
-
-const isRunning = (pid: number | undefined) => {
-  try {
-    return process.kill(pid ?? Number.NaN, 0);
-  } catch {
-    return false;
-  }
-};
+import { expectVariables, logged, put, startAll, startGrowing, untilHealthy, untilReplicas } from "./replicated.ts";
 
 test("three servers share one state, lose the leading machine, and replace it", async () => {
   await using machines = new Machines();
@@ -25,7 +15,12 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await put(three[0], "before");
   const statuses = [];
   for (const { http, name } of three) {
-    statuses.push((await call("PUT", `${http}/v1/var/once?cas=0`, { Items: { name } })).status);
+    const headers = { "Idempotency-Key": name };
+    const status = await until(`${name} decides`, async () => {
+      const { status } = await call("PUT", `${http}/v1/var/once?cas=0`, { Items: { name } }, { headers });
+      return status < 500 && status;
+    });
+    statuses.push(status);
   }
   expect(statuses).toEqual([200, 409, 409]);
 
@@ -58,48 +53,11 @@ test("three servers share one state, lose the leading machine, and replace it", 
   await expectVariables(fresh, ["before", "once", "without", "after"]);
 });
 
-test("nats-server hands over before a stop, is started again, and ends with its agent", SLOW, async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  await startAll(three);
-  const leader = await untilReplicas(three);
-  const [one, other] = three.filter((it) => it !== leader) as [Machine, Machine];
-
-  await leader.stop();
-  expect(isRunning(leader.natsPid)).toBe(false);
-  const handedOver = leader.process.lines.find(({ msg }) => msg === "transferred leadership of the log");
-  expect([`${one.name}.global`, `${other.name}.global`], JSON.stringify(leader.process.lines.slice(-8))).toContain(
-    handedOver?.leader,
-  );
-  await put(other, "handed-over");
-
-  // The same name on an empty disk needs no command.
-  rmSync(leader.dataDir, { recursive: true });
-  await leader.start();
-  await untilReplicas(three);
-  await expectVariables(leader, ["handed-over"]);
-
-  // Last, since this may begin an election of NATS's own, during which no leadership can be handed over.
-  const killed = one.natsPid as number;
-  process.kill(killed, "SIGKILL");
-  await one.process.line(({ msg, natsPid }) => msg === "nats-server started" && natsPid !== killed);
-  await put(one, "supervised");
-
-  await other.process.kill();
-  await eventually(() => expect(isRunning(other.natsPid)).toBe(false));
-});
-
-test("one server on its embedded log grows to three without losing a write", SLOW, async () => {
+test("one server on its embedded log grows to three without losing a write", async () => {
   await using machines = new Machines();
   const three = await machines.three();
   const [first, ...added] = three;
-  first.configure("global", 1, []);
-  await first.start();
-  await put(first, "alone");
-  await first.stop();
-
-  first.configure("global", 3, three);
-  await first.start();
+  await startGrowing(first, three);
   await logged(first, "runs alone until 2 servers with empty data directories have joined");
   const written = ["alone"];
   let isGrown = false;
@@ -109,88 +67,16 @@ test("one server on its embedded log grows to three without losing a write", SLO
       written.push(`during/${n}`);
     }
   })();
+  await until("writes are under way", () => written.length > 2);
   await startAll(added).finally(() => {
     isGrown = true;
   });
   await writing;
 
   await untilReplicas(three);
-  expect(written.length).toBeGreaterThan(2);
   expect(existsSync(join(first.dataDir, "server/log.db"))).toBe(false);
   for (const machine of three) await expectVariables(machine, written);
   await first.stop();
   await first.start();
   await expectVariables(first, written);
-});
-
-test("a nats-server that hangs is killed and started again", SLOW, async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  await startAll(three);
-  process.kill(three[0].natsPid as number, "SIGSTOP");
-  await logged(three[0], "nats-server does not answer");
-  await put(three[0], "again");
-});
-
-test("a crash while the embedded log moves to NATS loses nothing", SLOW, async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  const [first, ...added] = three;
-  first.configure("global", 1, []);
-  await first.start();
-  await put(first, "alone");
-  await first.stop();
-  first.configure("global", 3, three);
-  await first.start();
-  await Promise.all(added.map((it) => it.launch()));
-  await logged(first, "moving the embedded log");
-  await first.crash();
-  await first.start();
-  for (const machine of three) await expectVariables(machine, ["alone"]);
-});
-
-test(
-  "without a key, a machine is replaced after a reload, even when the others have forgotten its name",
-  SLOW,
-  async () => {
-    await using machines = new Machines();
-    const open = 'addresses { serf = "0.0.0.0" }\nautopilot { cleanup_dead_servers = false }';
-    const three = await machines.three("global", open);
-    const [one, other, dead] = three;
-    await startAll(three);
-    await put(one, "before");
-    await dead.crash();
-    await Promise.all([one.stop(), other.stop()]);
-    await startAll([one, other]);
-
-    const fresh = await machines.add("fresh");
-    const now = [one, other, fresh];
-    for (const machine of now) machine.configure("global", 3, now, open);
-    for (const machine of [one, other]) machine.process.signal("SIGHUP");
-    await fresh.start();
-    await eventually("the peer is removed", async () => {
-      const { Servers } = (await call("GET", `${one.http}/v1/operator/raft/configuration`)).body;
-      const { ID } = Servers.find(({ Node }: Json) => !now.some(({ name }) => Node === `${name}.global`));
-      expect(ID).toMatch(/^\w{8}$/);
-      expect((await call("DELETE", `${one.http}/v1/operator/raft/peer?id=${ID}`)).status).toBe(200);
-    });
-    await untilReplicas(now);
-    await expectVariables(fresh, ["before"]);
-  },
-);
-
-test("two of three machines are lost with their disks, and the survivor's state goes on", SLOW, async () => {
-  await using machines = new Machines();
-  const three = await machines.three();
-  const [survivor, ...lost] = three;
-  await startAll(three);
-  await put(survivor, "before");
-  await Promise.all(lost.map((it) => it.crash()));
-  for (const { dataDir } of lost) rmSync(dataDir, { recursive: true });
-  // The two empty nodes may outvote the survivor's.
-  const rebuild = () => runSteppe(["operator", "log", "rebuild", "-data-dir", survivor.dataDir]);
-  logged(survivor, "To rebuild the log from the journal of").then(rebuild, () => undefined);
-  await startAll(lost);
-  for (const machine of three) await expectVariables(machine, ["before"]);
-  await put(survivor, "after");
 });

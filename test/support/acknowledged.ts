@@ -6,9 +6,6 @@ import { expect } from "vitest";
 import { call, type Json } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 
-/** Longer than it takes to notice that a log is lost, to rebuild it, and to start again on it. */
-export const SETTLED_MS = 90_000;
-
 /** Three servers that agree before they rebuild, and a worker. */
 export async function startRegion(natsNodes: 1 | 3): Promise<Cluster> {
   const config = ({ role }: { readonly role: string }) =>

@@ -72,7 +72,7 @@ export class Process {
   }
 
   /** SIGTERM, and SIGKILL when that does not end it within `graceMs`. Resolves when it has ended. */
-  async stop(graceMs = 15_000): Promise<void> {
+  async stop(graceMs: number = DEADLINE_MS): Promise<void> {
     if (this.#isOver) return;
     this.child.kill("SIGTERM");
     // One that is paused hears nothing else.

@@ -1,11 +1,14 @@
 // What the releases from cb24cca on left on disk opens whole, with tokens, policies, root keys and encrypted variables.
+
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { steppeCommand } from "@steppe/cluster/internal";
 import { startNats } from "@steppe/log/internal";
+import { silentLogger as logger } from "@steppe/model";
 import { describe, expect, test } from "vitest";
+import { AllocationStore } from "../../packages/client/src/runner/allocation-store.ts";
 import { startAll } from "../servers/replicated.ts";
 import { call } from "../support/api.ts";
 import { Machines } from "../support/machines.ts";
@@ -31,7 +34,7 @@ function dataOf(release: string) {
 describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
   const { fixtures, written, unpack } = dataOf(release);
 
-  test.concurrent("a data folder on the embedded log, then an operator's snapshot of it", async () => {
+  test("a data folder on the embedded log, then an operator's snapshot of it", async () => {
     await using site = new Site();
     unpack(site, "embedded");
     const server = await site.start("embedded", CURRENT, SERVER);
@@ -46,7 +49,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
     expect((await call("GET", `${http}/v1/var/after`, undefined, { headers: AS_MANAGEMENT })).status).toBe(404);
   });
 
-  test.concurrent.each(["kept", "lost"])("a journal whose log in NATS is %s", async (log) => {
+  test.each(["kept", "lost"])("a journal whose log in NATS is %s", async (log) => {
     await using site = new Site();
     await using nats = await startNats(log === "kept" ? { storeDir: unpack(site, "nats") } : {});
     unpack(site, "journal");
@@ -59,7 +62,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
 describe.each(["3dc1b24a", "5872c5fc"])("of %s", (release) => {
   const { written, unpack } = dataOf(release);
 
-  test.concurrent("a node brings its dynamic host volume to a server that never knew it", async () => {
+  test("a node brings its dynamic host volume to a server that never knew it", async () => {
     await using site = new Site();
     unpack(site, "node");
     await site.start("server", CURRENT, { server: { enabled: true } });
@@ -67,7 +70,7 @@ describe.each(["3dc1b24a", "5872c5fc"])("of %s", (release) => {
     await readBack(site.http("server"), written.volume);
   });
 
-  test.concurrent("three servers with their own NATS find each other, and remember another region", async () => {
+  test("three servers with their own NATS find each other, and remember another region", async () => {
     await using machines = new Machines();
     const three = await machines.three();
     unpack(machines, "three");
@@ -92,4 +95,12 @@ describe.each(["3dc1b24a", "5872c5fc"])("of %s", (release) => {
       expect(process.lines.filter(({ msg }) => /rebuil[dt]/.test(msg))).toEqual([]);
     }
   });
+});
+
+test("a node's allocations as cb24cca stored them open whole", async () => {
+  await using site = new Site();
+  const store = new AllocationStore(join(dataOf("cb24cca").unpack(site, "node"), "client"), logger);
+  const found = store.readAll(logger).map(({ job, snapshot }) => `${job.ID} ${snapshot.tasks.task?.state.State}`);
+  store.close();
+  expect(found.sort()).toEqual(["after running", "before running"]);
 });

@@ -1,6 +1,3 @@
-// Every stored format has a number that changes with it, and a later one is refused. When a fingerprint here differs,
-// raise the format's number and follow docs/development/formats.md. The fingerprint of a released number never changes.
-import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -100,12 +97,4 @@ test("a node's allocations", () => {
   new AllocationStore(folder, logger).close();
   expect(advanceDatabase(join(folder, "allocations.db"))).toBe("1: a4ba65bd9673");
   expect(() => new AllocationStore(folder, logger)).toThrow("has format 2");
-});
-
-test("a node's allocations as cb24cca stored them open whole", { tags: ["system"] }, () => {
-  execFileSync("tar", ["-xzf", join(import.meta.dirname, "fixtures/cb24cca-data/node.tar.gz"), "-C", folder]);
-  const store = new AllocationStore(join(folder, "node/client"), logger);
-  const found = store.readAll(logger).map(({ job, snapshot }) => `${job.ID} ${snapshot.tasks.task?.state.State}`);
-  store.close();
-  expect(found.sort()).toEqual(["after running", "before running"]);
 });

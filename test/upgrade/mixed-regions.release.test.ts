@@ -20,7 +20,8 @@ const JOBS: Record<string, string[]> = {
   "new-and-old-1": ["upgraded", "fresh", "old-1"],
   "new-and-old-2": ["old-2", "upgraded", "fresh"],
 };
-const FAILOVER = { steppe_failover_after: "2s", steppe_failback_after: "1s" };
+/** Longer than a stall of a busy machine, which would add a failover. */
+const FAILOVER = { steppe_failover_after: "8s", steppe_failback_after: "1s" };
 
 const site = new Site();
 const agents = new Map<string, Process>();

@@ -4,7 +4,7 @@ import { silentLogger } from "@steppe/model";
 import { NamespaceUpsertRequest } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 import { releaseCommand } from "./releases.ts";
@@ -51,7 +51,7 @@ test("an older region is reached through a relay, and is never one itself", asyn
   onTestFinished(() => channels.close());
   const sa = createServerClient(() => [cluster.process("sa/server-1").rpc], "sa", channels);
   const Write = { Region: "eu", Forwarded: true, Relay: true, RequestID: "1" };
-  const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   await expect(sa.namespaces.upsert(NamespaceUpsertRequest.create({ Write }), call)).rejects.toMatchObject({
     code: "no-path-to-region",
   });

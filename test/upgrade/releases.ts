@@ -7,7 +7,7 @@ import { LOG_VERSION } from "@steppe/state";
 
 /** The newest log version that each release reads. */
 export const LOG_VERSIONS = { "5c748c9": 1, cb24cca: 4, "3dc1b24a": 7, "5872c5fc": 12 } as const;
-type Release = keyof typeof LOG_VERSIONS;
+export type Release = keyof typeof LOG_VERSIONS;
 export const RELEASES = Object.keys(LOG_VERSIONS) as readonly Release[];
 
 /** Whether an upgrade from the release ends with a raise of the log version. */

@@ -6,7 +6,6 @@ import { removeFolder } from "../nomad-parity/systems.ts";
 import { Machines } from "../support/machines.ts";
 import { Process } from "../support/process.ts";
 
-export const WAIT_MS = 90_000;
 const NODE_COMPILE_CACHE = join(import.meta.dirname, "../../.cache/compile");
 
 /** The path of a `steppe`, or a program with its first arguments. */

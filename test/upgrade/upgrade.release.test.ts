@@ -53,7 +53,7 @@ describe.each(RELEASES)("from %s", (release) => {
     return { ...written, ...(await write(http, "second", acl)) };
   }
 
-  test.concurrent("an embedded log opens whole, and survives a start of the old version", async () => {
+  test("an embedded log opens whole, and survives a start of the old version", async () => {
     await using site = new Site();
     const config = { server: { enabled: true }, ...(acl && { acl: { enabled: true } }) };
     await site.start("a", old, config);
@@ -65,7 +65,7 @@ describe.each(RELEASES)("from %s", (release) => {
     await readBack(site.http("a"), written);
   });
 
-  test.concurrent("servers, a worker and a node agent are replaced one by one", async () => {
+  test("servers, a worker and a node agent are replaced one by one", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, acl, { num_schedulers: 0 });
@@ -107,7 +107,7 @@ describe.each(RELEASES)("from %s", (release) => {
     expect(JSON.stringify([newA.lines, newB.lines])).not.toContain("state digest");
   });
 
-  test.concurrent("an old server that returns midway stops if it must, and loses nothing", async () => {
+  test("an old server that returns midway stops if it must, and loses nothing", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, acl);
@@ -135,7 +135,7 @@ describe.each(RELEASES)("from %s", (release) => {
 describe("with 5c748c9 and cb24cca", () => {
   const [first, second] = [releaseCommand("5c748c9"), releaseCommand("cb24cca")];
 
-  test.concurrent("snapshots that 5c748c9 made without the variables are replaced", async () => {
+  test("snapshots that 5c748c9 made without the variables are replaced", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const config = serverOn(nats, false);
@@ -161,7 +161,7 @@ describe("with 5c748c9 and cb24cca", () => {
     for (const name of ["a", "b", "empty"]) await readBack(site.http(name), written);
   });
 
-  test.concurrent("a cb24cca region keeps its copy, while 5c748c9 already stops at the keys", async () => {
+  test("a cb24cca region keeps its copy, while 5c748c9 already stops at the keys", async () => {
     await using nats = await startNats();
     await using site = new Site();
     const far = { region: "eu", server: { enabled: true } };

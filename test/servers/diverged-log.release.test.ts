@@ -1,0 +1,27 @@
+// Servers that write to a log that went back lose nothing that a paused server acknowledged.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Part } from "@steppe/cluster";
+import { expect, test } from "vitest";
+import { expectJobs, numbered, register, startRegion } from "../support/acknowledged.ts";
+import { AWAY_MS, backUp, goBack } from "./nats-backup.ts";
+
+test("NATS goes back, a server is paused and the others are written to at once: what any of them acknowledged is there when it is back (3 servers, 1 NATS node)", async () => {
+  await using cluster = await startRegion(1);
+  const region = cluster.region("us");
+  const [paused, ...others] = region.servers as [Part, ...Part[]];
+  const before = numbered("before", 6);
+  await register(region.servers, before);
+  await backUp(cluster);
+  const after = numbered("after", 8);
+  const index = await register(region.servers, after);
+
+  await paused.pause();
+  await goBack(cluster);
+  const atOnce = numbered("at-once", 4);
+  const written = register(others, atOnce);
+  await sleep(AWAY_MS);
+  await paused.resume();
+
+  expect(await written).toBeGreaterThan(index);
+  await expectJobs(region.servers, [...before, ...after, ...atOnce], index);
+});

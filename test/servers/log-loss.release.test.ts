@@ -1,0 +1,57 @@
+// What was acknowledged outlives NATS nodes that lose their disks, and a stream that comes back from an old backup.
+// Catches: serving from a log that lacks what was applied, and an index that goes back.
+
+import { rm } from "node:fs/promises";
+import type { Part } from "@steppe/cluster";
+import { expect, test } from "vitest";
+import {
+  evaluated,
+  expectJobs,
+  killNats,
+  numbered,
+  register,
+  startNats,
+  startRegion,
+  storeOf,
+} from "../support/acknowledged.ts";
+import { backUp, goBack } from "./nats-backup.ts";
+
+test("all NATS nodes stop, one loses its data, then all lose it: no registration is lost, no index goes back (3 servers, 3 NATS nodes)", async () => {
+  await using cluster = await startRegion(3);
+  const region = cluster.region("us");
+  const { nats, servers } = region;
+  const first = numbered("first", 20);
+  let index = await register(servers, first);
+
+  await killNats(region);
+  await rm(storeOf(cluster, nats[0] as Part), { recursive: true });
+  await startNats(region);
+  await expectJobs(servers, first, index);
+  const second = numbered("second", 20);
+  index = await register(servers, second);
+
+  await killNats(region);
+  await Promise.all(nats.map((node) => rm(storeOf(cluster, node), { recursive: true })));
+  await startNats(region);
+  await expectJobs(servers, [...first, ...second], index);
+  const third = numbered("third", 3);
+  expect(await register(servers, third)).toBeGreaterThan(index);
+  await evaluated(region, "third-0");
+  await expectJobs(servers, [...first, ...second, ...third], index);
+});
+
+test("the stream comes back from an old backup, the servers' journals have what it lacks (3 servers, 1 NATS node)", async () => {
+  await using cluster = await startRegion(1);
+  const region = cluster.region("us");
+  const { servers } = region;
+  const before = numbered("before", 10);
+  await register(servers, before);
+  await backUp(cluster);
+  const after = numbered("after", 10);
+  const index = await register(servers, after);
+
+  await goBack(cluster);
+  await expectJobs(servers, [...before, ...after], index);
+  expect(await register(servers, ["later"])).toBeGreaterThan(index);
+  await evaluated(region, "later");
+});

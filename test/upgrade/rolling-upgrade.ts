@@ -1,0 +1,97 @@
+// A rolling upgrade of three servers that run their own NATS, as docs/operating/upgrades.md describes it, under writes.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createAuthority } from "@steppe/certificates";
+import { Writer } from "@steppe/cluster";
+import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
+import { expect } from "vitest";
+import { expectVariables, put, startAll, untilReplicas } from "../servers/replicated.ts";
+import { call } from "../support/api.ts";
+import type { Machine } from "../support/machines.ts";
+import { CURRENT, isOnOlderLog, type Release, releaseCommand } from "./releases.ts";
+import { machinesOf } from "./site.ts";
+
+/** Every server, old or new, sees one NATS cluster in which all three replicas are current. */
+export async function untilOneCluster(three: readonly Machine[]): Promise<void> {
+  for (const asked of three) await untilReplicas([asked, ...three.filter((it) => it !== asked)]);
+}
+
+/** A block that has the servers know each other by their certificate, instead of by a shared key. */
+async function tlsBlock(folder: string): Promise<string> {
+  const [authority, name] = [await createAuthority("test", 1), "server.global.nomad"];
+  const { cert, key } = await authority.sign({ commonName: name, dnsNames: [name], ipAddresses: [], days: 1 });
+  const files = Object.entries({ ca_file: authority.cert, cert_file: cert, key_file: key }).map(([option, text]) => {
+    writeFileSync(join(folder, option), text);
+    return `${option} = "${join(folder, option)}"`;
+  });
+  return `tls {\n rpc = true\n ${files.join("\n")}\n}`;
+}
+
+/** `turn`: when the log's leader is upgraded. No write may fail, be lost, or take effect twice. */
+export async function expectRollingUpgrade(
+  release: Release,
+  turn: "first" | "last",
+  credential: "a key" | "TLS",
+): Promise<void> {
+  const old = releaseCommand(release);
+  const commands = new Map<string, string>();
+  await using machines = machinesOf((name) => commands.get(name) ?? old);
+  const three = await machines.three("global", credential === "TLS" ? await tlsBlock(machines.folder) : "");
+  await startAll(three);
+  await put(three[0], "before");
+  const leader = await untilReplicas(three);
+  const followers = three.filter((it) => it !== leader);
+  const [a, b, c] = (turn === "first" ? [leader, ...followers] : [...followers, leader]) as typeof three;
+
+  const acknowledged = ["before"];
+  await using writer = new Writer({
+    servers: three.map(({ http }) => http),
+    startAt: "next",
+    pauseMs: 100,
+    retryForMs: DEADLINE_MS,
+    async write(client, n) {
+      // With `cas=0`, a write that took effect twice is refused.
+      const sent = await client.send("PUT", `/v1/var/during/${n}?cas=0`, { Items: { n: String(n) } });
+      if (sent.outcome === "ok") acknowledged.push(`during/${n}`);
+      return sent;
+    },
+  });
+  const moreWrites = () => {
+    const wanted = acknowledged.length + 3;
+    return until("three more writes", () => acknowledged.length >= wanted);
+  };
+  /** While the machine is away, the two others must be a majority together, whatever their versions. */
+  const restart = async (machine: Machine, steppe: string, how: "stop" | "crash" = "stop") => {
+    await machine[how]();
+    for (const other of three.filter((it) => it !== machine)) await put(other, `without/${machine.name}`);
+    await moreWrites();
+    commands.set(machine.name, steppe);
+    await machine.start();
+    await untilOneCluster(three);
+    await moreWrites();
+  };
+
+  await restart(a, CURRENT);
+  // A rollback, which is possible until the last server is upgraded.
+  await restart(a, old);
+  await restart(a, CURRENT);
+  await restart(b, CURRENT);
+  await restart(a, CURRENT, "crash");
+  await restart(c, CURRENT);
+  if (isOnOlderLog(release)) {
+    const isRaised = ({ msg }: { msg: string }) => msg === "raised the log version";
+    await Promise.any(three.map(({ process }) => process.line(isRaised)));
+  }
+  for (const { http } of three) {
+    await eventually("the region tolerates a failure", async () => {
+      const { body } = await call("GET", `${http}/v1/operator/autopilot/health`);
+      expect(body).toMatchObject({ Healthy: true, FailureTolerance: 1 });
+    });
+  }
+  await restart(b, CURRENT, "crash");
+
+  await writer.stop(DEADLINE_MS);
+  expect(writer.writes.filter(({ outcome }) => outcome !== "ok")).toEqual([]);
+  for (const machine of three) await expectVariables(machine, acknowledged);
+  expect(JSON.stringify(three.map(({ process }) => process.lines))).not.toMatch(/state digest|rebuilding the region/);
+}

@@ -1,0 +1,5 @@
+import { test } from "vitest";
+import { expectRollingUpgrade } from "./rolling-upgrade.ts";
+
+test("three servers are upgraded from the newest release one by one, under writes", () =>
+  expectRollingUpgrade("5872c5fc", "last", "a key"));
