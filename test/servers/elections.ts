@@ -1,26 +1,128 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { expect } from "vitest";
+// What the tests of early elections do to a region of three servers that run their own NATS.
+import { randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
+import { findNatsServer } from "@steppe/runtime/nats-binary";
+import { expect, onTestFinished, vi } from "vitest";
+import { call, type Json } from "../support/api.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
-import type { Machine } from "../support/machines.ts";
-import { LEASES_MS, type Loss, loseUnderLoad, type Registration, SteadyWrites } from "../support/steady-writes.ts";
-import { untilReplicas } from "./replicated.ts";
+import type { Machine, Machines } from "../support/machines.ts";
+import { HUNG, type Loss, type Registration, SteadyWrites } from "../support/steady-writes.ts";
+import { startAll, untilReplicas } from "./replicated.ts";
+
+/** Until the test ends, agents start a copy of the installed nats-server, in which `from` is replaced by `to`. */
+export function patchNatsServer({ folder }: Machines, from: string, to: string): void {
+  const [path, program] = [join(folder, "nats-server"), readFileSync(findNatsServer() ?? "", "latin1")];
+  if (!program.includes(from)) throw new Error(`nats-server does not contain ${JSON.stringify(from)}`);
+  writeFileSync(path, program.replaceAll(from, to), { encoding: "latin1", mode: 0o755 });
+  vi.stubEnv("NATS_SERVER", path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+}
 
 /**
- * Loses the machine that leads the log, until the others schedule again, and expects no stale default read on any of the three.
- * Resolves with whether a server started the election.
+ * Restarts the servers with a nats-server whose election timeout outlasts the test, so that only the servers can bring about a
+ * new leader. NATS has no option for that. The region must have formed, since a new group may need the timeout.
+ */
+export async function disableElectionTimeout(machines: Machines, three: readonly Machine[]): Promise<void> {
+  // `minElectionTimeout` and `maxElectionTimeout` of `raft.go` are adjacent, in nanoseconds.
+  const seconds = (...all: bigint[]) =>
+    Buffer.from(BigInt64Array.from(all, (it) => it * 10n ** 9n).buffer).toString("latin1");
+  patchNatsServer(machines, seconds(4n, 9n), seconds(40_000n, 90_000n));
+  for (const machine of three) {
+    await untilReplicas(three);
+    await machine.stop();
+    await machine.start();
+  }
+}
+
+/** Three servers whose NATS never elects by itself, and which hold all read leases: the worst case for reads. */
+export async function startWithoutElectionTimeout(machines: Machines): Promise<readonly Machine[]> {
+  const three = await machines.three();
+  await startAll(three);
+  await disableElectionTimeout(machines, three);
+  await untilReadsAreFree(await untilReplicas(three));
+  return three;
+}
+
+/** Until the server holds all read leases, each default read costs a log entry. */
+async function untilReadsAreFree({ http }: Machine): Promise<void> {
+  const reads = 20;
+  const nextIndex = async (): Promise<number> =>
+    (await call("PUT", `${http}/v1/var/index`, { Items: { at: randomUUID() } })).body.ModifyIndex;
+  await eventually("default reads cost no log entry", async () => {
+    const first = await nextIndex();
+    for (let n = 0; n < reads; n++) expect((await call("GET", `${http}/v1/jobs`)).status).toBe(200);
+    expect((await nextIndex()) - first).toBeLessThan(reads / 2);
+  });
+}
+
+/**
+ * Writes to `writers` and reads from all three, before and during `fault`. Expects that each of the three answers default reads
+ * before and afterwards, none of them stale, and then has every acknowledged write.
+ */
+export async function underLoad(
+  three: readonly Machine[],
+  writers: readonly Machine[],
+  fault: (writes: SteadyWrites, acknowledged: Registration[]) => Promise<void>,
+): Promise<void> {
+  const acknowledged: Registration[] = [];
+  await using readers = new AsyncDisposableStack();
+  const reads = three.map((it) => readers.use(new FreshReads([it], () => acknowledged.at(-1)?.jobId)));
+  const untilEachAnswers = async () => {
+    const before = reads.map(({ answered }) => answered);
+    await eventually("each server answers a default read", async () =>
+      expect(three.filter((_, n) => reads[n]?.answered === before[n]).map(({ name }) => name)).toEqual([]),
+    );
+  };
+  {
+    await using writes = new SteadyWrites(writers, acknowledged);
+    await untilEachAnswers();
+    await fault(writes, acknowledged);
+  }
+  await untilEachAnswers();
+  expect(reads.flatMap(({ stale }) => stale)).toEqual([]);
+  for (const { name, http } of three) {
+    const ids = await eventually(`${name} lists its jobs`, async () =>
+      (await call<Json[]>("GET", `${http}/v1/jobs?consistent`)).body.map(({ ID }) => ID),
+    );
+    expect(acknowledged.filter(({ jobId }) => !ids.includes(jobId))).toEqual([]);
+  }
+}
+
+/**
+ * Loses the machine that leads the log under load, until the others schedule again. `isEarly`: whether a server asked for the
+ * election, which is certain only after `disableElectionTimeout`.
  */
 export async function loseLeader(three: readonly Machine[], loss: Loss): Promise<{ lost: Machine; isEarly: boolean }> {
-  await untilReplicas(three);
-  await sleep(LEASES_MS);
   const lost = await untilReplicas(three);
-  const acknowledged: Registration[] = [];
-  await using reads = new FreshReads(three, () => acknowledged.at(-1)?.jobId);
-  // The loss's own clients may give up so soon that a busy machine acknowledges none of their writes. These wait.
   const survivors = three.filter((it) => it !== lost);
-  await using _patient = new SteadyWrites(survivors, acknowledged);
-  const { lostAt } = await loseUnderLoad(loss, three, lost, acknowledged);
-  expect(reads.answered).toBeGreaterThan(0);
-  expect(reads.stale).toEqual([]);
-  const since = three.flatMap(({ process }) => process.lines).filter(({ time }) => Date.parse(String(time)) >= lostAt);
-  return { lost, isEarly: since.some(({ msg }) => msg.includes("starting an election")) };
+  let isEarly = false;
+  await underLoad(three, survivors, async (writes, acknowledged) => {
+    const before = new Set(survivors.flatMap(({ process }) => process.lines));
+    // The first write under the new leader should come while the old one could still be trusted. These clients give up sooner.
+    await using _impatient = new SteadyWrites(survivors, acknowledged, loss.clientTimeoutMs);
+    let lostRead: Promise<number | undefined>;
+    {
+      using _ = await loss.inject(lost, three);
+      const lostAt = performance.now();
+      const job = await eventually("a survivor acknowledges a write", async () => {
+        const first = acknowledged.find(({ start }) => start > lostAt);
+        if (first === undefined) throw new Error("none yet");
+        return `${lost.http}/v1/job/${first.jobId}`;
+      });
+      lostRead = call("GET", job).then(
+        ({ status }) => status,
+        () => undefined,
+      );
+      // The control: a machine that is only cut off does serve, and lacks the job.
+      if (loss !== HUNG && !lost.process.isOver) expect((await call("GET", `${job}?stale`)).status).toBe(404);
+      await writes.resumed();
+      const said = survivors.flatMap(({ process }) => process.lines).filter((line) => !before.has(line));
+      isEarly = said.some(({ msg }) => msg.includes("starting an election"));
+    }
+    expect(await lostRead, "the old leader's answer to a default read").not.toBe(404);
+    if (lost.process.isOver) await lost.start();
+  });
+  return { lost, isEarly };
 }
