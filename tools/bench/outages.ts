@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "@steppe/runtime/internal";
 import { FreshReads } from "../../test/support/fresh-reads.ts";
-import { type Machine, Machines } from "../../test/support/machines.ts";
+import { cutLink, type Machine, Machines } from "../../test/support/machines.ts";
 import {
   cutOff,
   HUNG,
@@ -20,6 +20,8 @@ import { type Cell, figure, median, type Scenario, type Table } from "./scenario
 import { saveStuckRegion } from "./stuck-region.ts";
 
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
+/** The least time after which NATS elects by itself. Early elections and transfers are meant to come sooner. */
+const NATS_TIMEOUT_MS = 4000;
 
 interface Case {
   readonly name: string;
@@ -49,6 +51,21 @@ const CASES: readonly Case[] = [
   lossCase("dropped packets", 20, cutOff("drop")),
   lossCase("rejected packets", 20, cutOff("reject")),
   {
+    name: "bad link",
+    count: 20,
+    rows: [{ title: "no writes on some server for" }, { title: "until another node leads", goalMs: NATS_TIMEOUT_MS }],
+    async run(servers, acknowledged) {
+      await sleep(LEASES_MS);
+      const leader = await leaderOf(servers);
+      await using writes = new SteadyWrites(servers, acknowledged);
+      await writes.resumed();
+      using _ = cutLink(leader, servers.find((it) => it !== leader) as Machine);
+      const cutAt = Date.now();
+      const { writesMs } = await writes.resumed();
+      return [writesMs, electedAt(servers, cutAt) - cutAt];
+    },
+  },
+  {
     name: "rolling restart",
     count: 10,
     rows: [{ title: "longest pause of writes", goalMs: 500 }],
@@ -64,7 +81,11 @@ function lossCase(name: string, count: number, loss: Loss): Case {
   return {
     name,
     count,
-    rows: [{ title: "no writes for" }, { title: "until NATS has a leader" }, { title: "no scheduling for" }],
+    rows: [
+      { title: "no writes for" },
+      { title: "until NATS has a leader", goalMs: NATS_TIMEOUT_MS },
+      { title: "no scheduling for" },
+    ],
     async run(servers, acknowledged) {
       await sleep(LEASES_MS);
       const leader = await leaderOf(servers);
@@ -79,7 +100,7 @@ function lossCase(name: string, count: number, loss: Loss): Case {
 
 export const outages: Scenario = {
   name: "outages",
-  summary: "three machines: cold starts, losses of the leader, rolling restarts; BENCH_COUNT times each",
+  summary: "three machines: cold starts, losses of the leader, bad links, rolling restarts; BENCH_COUNT times each",
   async run() {
     const cases = CASES.filter(({ name }) => WANTED.test(name));
     if (cases.length === 0) throw new Error(`BENCH_CASE matches none of: ${CASES.map(({ name }) => name).join(", ")}`);
