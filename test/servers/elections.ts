@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { expect, onTestFinished, vi } from "vitest";
 import { call, type Json } from "../support/api.ts";
@@ -71,9 +71,8 @@ export async function underLoad(
   const reads = three.map((it) => readers.use(new FreshReads([it], () => acknowledged.at(-1)?.jobId)));
   const untilEachAnswers = async () => {
     const before = reads.map(({ answered }) => answered);
-    await eventually("each server answers a default read", async () =>
-      expect(three.filter((_, n) => reads[n]?.answered === before[n]).map(({ name }) => name)).toEqual([]),
-    );
+    for (const [n, { name }] of three.entries())
+      await until(`${name} answers a default read`, () => reads[n]?.answered !== before[n]);
   };
   {
     await using writes = new SteadyWrites(writers, acknowledged);
@@ -106,11 +105,10 @@ export async function loseLeader(three: readonly Machine[], loss: Loss): Promise
     {
       using _ = await loss.inject(lost, three);
       const lostAt = performance.now();
-      const job = await eventually("a survivor acknowledges a write", async () => {
-        const first = acknowledged.find(({ start }) => start > lostAt);
-        if (first === undefined) throw new Error("none yet");
-        return `${lost.http}/v1/job/${first.jobId}`;
-      });
+      const { jobId } = await until("a survivor acknowledges a write", () =>
+        acknowledged.find(({ start }) => start > lostAt),
+      );
+      const job = `${lost.http}/v1/job/${jobId}`;
       lostRead = call("GET", job).then(
         ({ status }) => status,
         () => undefined,
@@ -119,6 +117,8 @@ export async function loseLeader(three: readonly Machine[], loss: Loss): Promise
       if (loss !== HUNG && !lost.process.isOver) expect((await call("GET", `${job}?stale`)).status).toBe(404);
       await writes.resumed();
       const said = survivors.flatMap(({ process }) => process.lines).filter((line) => !before.has(line));
+      // In the end, a repair would bring a leader too.
+      expect(said.map(({ msg }) => msg)).not.toContain("nats-server started");
       isEarly = said.some(({ msg }) => msg.includes("starting an election"));
     }
     expect(await lostRead, "the old leader's answer to a default read").not.toBe(404);
