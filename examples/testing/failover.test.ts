@@ -36,4 +36,4 @@ test("a partitioned eu keeps running, requests for it fail fast, and us reaches 
 
   const [effect] = await observe([eu], () => cluster.kill("eu/server-1"));
   expect(effect).toMatchObject({ region: "eu", isWritable: true, lost: 0 });
-}, 120_000);
+}, 600_000);

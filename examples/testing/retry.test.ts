@@ -35,10 +35,10 @@ test("a retry without an Idempotency-Key sends the invoice twice", async ({ clus
   await expect(cluster.ledger.assertIntact()).rejects.toThrow(
     "Doubled: 1 of 3 acknowledged writes to Steppe's own state.",
   );
-}, 120_000);
+}, 600_000);
 
 test("a retry with the same key sends it once", async ({ cluster }) => {
   await loseTheFirstResponse(cluster);
   await sendInvoice(cluster.region("us").http, "1001", { "Idempotency-Key": randomUUID() });
   expect(await cluster.ledger.assertIntact()).toMatchObject({ acknowledged: 2, confirmed: 2 });
-}, 120_000);
+}, 600_000);

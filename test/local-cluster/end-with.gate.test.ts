@@ -10,7 +10,6 @@ import { mockTaskJob } from "../support/jobs.ts";
 import { runSteppe } from "../support/steppe.ts";
 
 const SMALL = ["-regions", "us", "-nats-nodes", "0", "-http-port", "0"];
-const SLOW = { tags: ["slow"] };
 let dir: string;
 let folder: string;
 
@@ -83,7 +82,7 @@ test("a PID of no running process is refused before anything is created", async 
   expect(existsSync(folder)).toBe(false);
 });
 
-test("a cluster with -network ends with it too", { tags: ["slow"] }, async () => {
+test("a cluster with -network ends with it too", async () => {
   const caller = startCaller();
   await upWithTask("-network", ...caller.flags);
   expect(processes().join()).toContain("hub-process");
@@ -92,7 +91,7 @@ test("a cluster with -network ends with it too", { tags: ["slow"] }, async () =>
   await expectNothingLeft();
 });
 
-test("a process that ends during the start cancels it", SLOW, async () => {
+test("a process that ends during the start cancels it", async () => {
   const caller = startCaller();
   const up = steppe("up", ...SMALL, ...caller.flags);
   const record = () => JSON.parse(readFileSync(join(folder, "us/server-1/process.json"), "utf8"));
@@ -104,7 +103,7 @@ test("a process that ends during the start cancels it", SLOW, async () => {
   await expectNothingLeft();
 });
 
-test("a daemon that takes over goes on watching", SLOW, async () => {
+test("a daemon that takes over goes on watching", async () => {
   const caller = startCaller();
   await upWithTask(...caller.flags);
   process.kill(await daemonPid(), "SIGKILL");
@@ -114,7 +113,7 @@ test("a daemon that takes over goes on watching", SLOW, async () => {
   await expectNothingLeft();
 });
 
-test("a cluster ends if its daemon is killed together with the process", SLOW, async () => {
+test("a cluster ends if its daemon is killed together with the process", async () => {
   const caller = startCaller();
   await upWithTask(...caller.flags);
   const daemon = await daemonPid();
@@ -125,7 +124,7 @@ test("a cluster ends if its daemon is killed together with the process", SLOW, a
   await expectNothingLeft();
 });
 
-test("a cluster ends if the process has deleted its directory first", SLOW, async () => {
+test("a cluster ends if the process has deleted its directory first", async () => {
   // Root mounts a task's secrets directory, which then cannot be deleted.
   vi.stubEnv("STEPPE_SECRETS_TMPFS", "off");
   const caller = startCaller();
@@ -136,7 +135,7 @@ test("a cluster ends if the process has deleted its directory first", SLOW, asyn
   await expectNothingLeft();
 });
 
-test("down -keep ends the watch, and up can tie the cluster to another process", SLOW, async () => {
+test("down -keep ends the watch, and up can tie the cluster to another process", async () => {
   const [first, second] = [startCaller(), startCaller()];
   await upWithTask(...first.flags);
   await steppe("down", "-keep");

@@ -121,7 +121,7 @@ test("data folders that are removed by hand between two observations are a loss"
   expect(await check()).toMatchObject({ lost: acknowledged, unchecked: 0 });
 });
 
-test("a restart, and a log that is rebuilt from a journal, lose nothing", { tags: ["slow"] }, async () => {
+test("a restart, and a log that is rebuilt from a journal, lose nothing", async () => {
   await observe([eu], () => register(eu, "kept"));
   await restart("eu");
   await cluster.ledger.assertIntact({ since });
@@ -131,7 +131,7 @@ test("a restart, and a log that is rebuilt from a journal, lose nothing", { tags
   await cluster.ledger.assertIntact({ since });
 });
 
-test.each(["us", "eu"])("restoring a snapshot of %s loses what came after it", { tags: ["slow"] }, async (name) => {
+test.each(["us", "eu"])("restoring a snapshot of %s loses what came after it", async (name) => {
   const region = cluster.region(name);
   await register(region, "before");
   const body = await (await fetch(`${region.http}/v1/operator/snapshot`)).arrayBuffer();
@@ -143,7 +143,7 @@ test.each(["us", "eu"])("restoring a snapshot of %s loses what came after it", {
   );
 });
 
-test("a disk that is rolled back under a running writer loses only the later writes", { tags: ["slow"] }, async () => {
+test("a disk that is rolled back under a running writer loses only the later writes", async () => {
   const data = join(cluster.folder, "us/server-1/data");
   const [probe] = cluster.ledger.writeTo(us);
   await probe?.writer.more(5);

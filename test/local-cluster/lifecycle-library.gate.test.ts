@@ -5,12 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cluster, ContainerCluster, request, startDaemon } from "@steppe/cluster";
 import { identify, isRunning } from "@steppe/cluster/internal";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
 const SMALL = { regions: ["us"], natsNodes: 0 } as const;
-const SLOW = { tags: ["slow"] };
 let logFolder: string;
 
 beforeEach(() => {
@@ -27,7 +26,7 @@ async function runScript(code: string): Promise<{ status: number | null; stderr:
     const cluster = await Cluster.start(${JSON.stringify({ ...SMALL, clients: 0, logFolder })});
     console.log(JSON.stringify([cluster.folder, cluster.parts[0].pid]));
     ${code}`;
-  const options = { env: { ...process.env, VITEST: undefined }, encoding: "utf8", timeout: 200_000 } as const;
+  const options = { env: { ...process.env, VITEST: undefined }, encoding: "utf8", timeout: DEADLINE_MS } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, ["-e", script], options);
   const [folder, pid] = JSON.parse(stdout.split("\n", 1)[0] ?? "");
   await until("the cluster is gone", () => !existsSync(folder) && !isRunning(identify(pid)));
@@ -98,10 +97,10 @@ test.for([
     "a failure in node:test",
     '(await import("node:test")).test(async () => { await cluster.close(); throw new Error() })',
   ],
-] as const)("%s says where the logs are", SLOW, async ([, code]) => {
+] as const)("%s says where the logs are", async ([, code]) => {
   expect(await runScript(code)).toEqual({ status: 1, stderr: expect.stringContaining(logFolder) });
 });
 
-test("a process that is killed leaves only logs", SLOW, async () => {
+test("a process that is killed leaves only logs", async () => {
   expect((await runScript('process.kill(process.pid, "SIGKILL")')).status).toBeNull();
 });

@@ -1,6 +1,4 @@
 // macOS has no /proc. Hiding it here takes a mount namespace.
-/**
- */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

@@ -2,9 +2,9 @@
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { promisify } from "node:util";
 import { Cluster } from "@steppe/cluster/testing";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { ANSWER_MS, networkCases, outcomes, type Setup } from "../support/network-cases.ts";
+import { networkCases, outcomes, type Setup } from "../support/network-cases.ts";
 import { runPeer } from "../support/network-peers.ts";
 
 const hostNetwork = () => execFileSync("ip", ["-o", "address"], { encoding: "utf8" });
@@ -72,17 +72,17 @@ test.each([
   );
 
   expect(cluster.faults).toEqual([]);
-  expect(await outcomes(us, eu, ANSWER_MS)).toEqual(["ok"]);
+  expect(await outcomes(us, eu, DEADLINE_MS)).toEqual(["ok"]);
 });
 
 test("a program of the host runs inside a region, or outside all faults", async () => {
   const { cluster, eu } = setup;
-  const exitCode = async (name: string | undefined, host: string, port: number | string) => {
+  const exitCode = async (name: string | undefined, host: string, port: number | string, waitMs = DEADLINE_MS) => {
     const [command = "", ...args] = [
       ...(await cluster.commandIn(name)),
       "busybox",
       "nc",
-      "-w1",
+      `-w${waitMs / 1000}`,
       host,
       String(port),
       "-e",
@@ -95,8 +95,8 @@ test("a program of the host runs inside a region, or outside all faults", async 
 
   expect(await exitCode(undefined, eu.address.host, eu.address.port)).toBe(0);
   expect(await exitCode("eu", eu.address.host, eu.address.port)).toBe(0);
-  expect(await exitCode("us", eu.address.host, eu.address.port)).toBe(1);
+  expect(await exitCode("us", eu.address.host, eu.address.port, 1_000)).toBe(1);
   expect(await exitCode(undefined, "127.0.0.1", apiPort("eu"))).toBe(0);
   expect(await exitCode("eu", "127.0.0.1", apiPort("eu"))).toBe(0);
-  expect(await exitCode("us", "127.0.0.1", apiPort("eu"))).toBe(1);
+  expect(await exitCode("us", "127.0.0.1", apiPort("eu"), 1_000)).toBe(1);
 });

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Cluster, type ClusterStatus, NO_TASK, request } from "@steppe/cluster";
 import { steppeCommand } from "@steppe/cluster/internal";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { mockTaskJob } from "../support/jobs.ts";
 
@@ -26,7 +26,7 @@ async function asNobody(command: string): Promise<string> {
 }
 
 function httpStatus(flags: string): Promise<string> {
-  return asNobody(`curl -s -m 60 -o /dev/null -w '%{http_code}' ${flags}`);
+  return asNobody(`curl -s -m ${DEADLINE_MS / 1000} -o /dev/null -w '%{http_code}' ${flags}`);
 }
 
 /** A cluster in the background whose directory anybody may enter, with a task that serves HTTP on an undeclared port. */
@@ -48,7 +48,7 @@ function useCluster(...flags: readonly string[]) {
     const Job = mockTaskJob("web", { driver: "raw_exec", config, group });
     const headers = { "X-Nomad-Token": it.status.token ?? "" };
     await request("PUT", `${partsOf(it.status, "server")[0]?.http}/v1/jobs`, { Job }, { headers });
-    const ports = await until("the task listens", () => readFileSync(`${dir}/ports`, "utf8"));
+    const ports = await until("the task listens", () => readFileSync(`${dir}/ports`, "utf8") || false);
     it.task = `127.0.0.1:${ports.split(",")[0]}`;
     it.declaredPort = Number(ports.split(",")[1]);
   });

@@ -91,8 +91,11 @@ describe("in three regions with access control", () => {
   });
 
   test("a failing check is the reason at the timeout, and keeps the instance from the list", async () => {
-    await expect(cluster.run(WEB, { vars: { words: ["sick"], status: 503 }, timeoutMs: 10_000 })).rejects.toThrow(
-      /^job web is not healthy after 10s:\n {2}in us: Deployment is running\n {4}service "web" does not pass its checks: sick$/,
+    // Repeated, because the timeout may come before the check has run.
+    await eventually(() =>
+      expect(cluster.run(WEB, { vars: { words: ["sick"], status: 503 }, timeoutMs: 10_000 })).rejects.toThrow(
+        /^job web is not healthy after 10s:\n {2}in us: Deployment is running\n {4}service "web" does not pass its checks: sick$/,
+      ),
     );
     expect(await cluster.service("web", { region: "us" })).toEqual([]);
     expect(await cluster.service("web", { region: "us", passing: false })).toHaveLength(1);
@@ -195,10 +198,14 @@ describe("in three regions with access control", () => {
     const job = mockTaskJob("last", { job: IN_US_AND_EU, group: { Update: QUICK } });
     await cluster.run(job);
     await cluster.crash("eu/client-1");
-    await expect(cluster.run(job, { timeoutMs: 2_000 })).rejects.toThrow("in eu: 0 of 1 allocations are running");
+    await eventually(() =>
+      expect(cluster.run(job, { timeoutMs: 2_000 })).rejects.toThrow("in eu: 0 of 1 allocations are running"),
+    );
 
     await cluster.crash("eu");
-    await expect(cluster.run(job, { timeoutMs: 2_000 })).rejects.toThrow("in eu: the region is unreachable");
+    await eventually(() =>
+      expect(cluster.run(job, { timeoutMs: 2_000 })).rejects.toThrow("in eu: the region is unreachable"),
+    );
     expect(await cluster.service("web")).toEqual([]);
     await expect(cluster.service("web", { region: "eu" })).rejects.toThrow("no server in eu is running");
   });

@@ -1,4 +1,4 @@
-// docs/testing/ci.md and its examples. They need pytest, Go and actionlint, which scripts/test-release.sh installs.
+// docs/testing/ci.md and its examples. They need pytest, Go and actionlint.
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

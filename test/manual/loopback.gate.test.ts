@@ -1,4 +1,4 @@
-// What a newcomer starts stays on loopback, also on a machine that has a network. The other suites run without one.
+// What a newcomer starts stays on loopback, also on a machine that has a network.
 import { expect, test } from "vitest";
 import { onNetworkedMachine, SERVE } from "./networked-machine.ts";
 

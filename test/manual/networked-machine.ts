@@ -35,6 +35,6 @@ export async function onNetworkedMachine(...commands: readonly string[]): Promis
   const terminal = await Terminal.open();
   terminal.save("web.nomad.hcl", JOB);
   terminal.save("commands.sh", commands.join("\n"));
-  const scripts = ["isolated.sh", "loopback-only.sh"].map((name) => join(ROOT, "scripts", name));
+  const scripts = ["scripts/isolated.sh", "test/support/loopback-only.sh"].map((path) => join(ROOT, path));
   return await terminal.run(`${scripts.join(" ")} sh -e commands.sh`);
 }

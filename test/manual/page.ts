@@ -64,11 +64,16 @@ function stepsOf(page: string): Step[] {
   });
 }
 
-/** Also how long something took, how much was written meanwhile, and where a process is. */
+/**
+ * Also how long something took, how much was written meanwhile, and where a process is. A stall of the machine shows in
+ * a fault's report as a gap, a short outage or an election, so only a region's writes before and after the fault count.
+ */
 function comparable(text: string): string {
   return settled(text)
     .replace(/\d+\.\d+ s\b/g, "<time>")
     .replace(/ The longest gap between acknowledgements was <time>\./g, "")
+    .replace(/was unavailable for writes (to Steppe's own state) for <time>/g, "accepted writes $1 throughout")
+    .replace(/^The leader of \S+ is now .*\n/gm, "")
     .replace(/running, leader/g, "running")
     .replace(/none of \d+/g, "none of <some>")
     .replace(/All \d+ allocations/g, "All <some> allocations")

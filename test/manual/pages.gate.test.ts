@@ -1,7 +1,8 @@
-// The pages that users start with: each command in them is run, and prints what the page says. See ../guides/page.ts.
+// The pages that users start with: each command in them is run, and prints what the page says. See page.ts.
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished, test } from "vitest";
+import { watchUntil } from "../support/api.ts";
 import { startAgent } from "../support/steppe.ts";
 import { follow, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
@@ -19,7 +20,10 @@ test("docs/start/getting-started.md", async () => {
 test("docs/reference/api.md", async () => {
   const agent = await startAgent("-dev");
   onTestFinished(() => agent.process.stop());
-  const typed = (command: string) => command.replace("localhost:4646", new URL(agent.http).host);
+  // A reader types more slowly than the node registers, and than the allocations to page through are placed.
+  await watchUntil(`${agent.http}/v1/nodes`, ([node]) => node?.Status === "ready");
+  const typed = (command: string) =>
+    command.replace("localhost:4646", new URL(agent.http).host).replace(/.*per_page.*/, "until $&; do sleep 0.1; done");
   const terminal = await Terminal.open();
   cpSync(join(ROOT, "examples"), join(terminal.cwd, "examples"), { recursive: true });
   await follow(readPage("docs/reference/api.md"), terminal, { typed });

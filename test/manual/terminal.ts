@@ -15,14 +15,12 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 import { expect, onTestFinished } from "vitest";
 import { ENVIRONMENT, removeFolder } from "../nomad-parity/systems.ts";
 
 export const ROOT: string = join(import.meta.dirname, "../..");
-/** Only ends a command that hangs, such as a loop that waits for something that never happens. */
-const COMMAND_TIMEOUT_MS = 180_000;
 /** Stands before and after the exit code that follows each command's output. */
 const END = "<<end of command>>";
 /** Some shells announce a background job that was killed, at a moment of their choice. */
@@ -73,7 +71,7 @@ export class Terminal {
 
   /** What a command prints, and its exit code unless that is 0. Variables and background jobs stay for the next one. */
   async run(command: string): Promise<string> {
-    const signal = AbortSignal.timeout(COMMAND_TIMEOUT_MS);
+    const signal = AbortSignal.timeout(DEADLINE_MS);
     this.#output = "";
     this.#shell.stdin.write(`{ ${command}\n} </dev/null 2>&1; printf '${END}%s${END}' $?\n`);
     for (;;) {

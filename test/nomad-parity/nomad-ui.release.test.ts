@@ -5,15 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { eventually } from "@steppe/runtime/internal";
-import { type Browser, chromium, type Page } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
-import { findChromium } from "../support/chromium.ts";
+import { launchChromium, openTab } from "../support/chromium.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 import { jobFile, QUICK_UPDATE } from "./job-file.ts";
 import { nomadAgent, removeFolder } from "./systems.ts";
-
-const STEP_MS = 60_000;
 
 let folder: string;
 let agent: Agent;
@@ -62,12 +60,12 @@ beforeAll(async () => {
   nomadAgent(folder, "files", "server", blocks);
   [agent, browser] = await Promise.all([
     startAgent("-dev"),
-    chromium.launch({ executablePath: findChromium() ?? "chromium" }),
+    launchChromium(),
     eventually("Nomad serves its UI", () => fetch(`http://127.0.0.1:${http}/ui/`)),
   ]);
   // A page that does not come from the network counts as public, and would be refused its websocket to loopback.
-  const context = await browser.newContext({ permissions: ["local-network-access"] });
-  context.setDefaultTimeout(STEP_MS);
+  page = await openTab(browser, { permissions: ["local-network-access"] });
+  const context = page.context();
   context.on("weberror", (it) => problems.push(String(it.error().stack)));
   context.on("response", (it) => {
     if (it.status() >= 400) problems.push(`${it.status()} ${it.url()}`);
@@ -76,7 +74,6 @@ beforeAll(async () => {
     const url = route.request().url().replace(agent.http, `http://127.0.0.1:${http}`);
     await route.fulfill({ response: await route.fetch({ url }) });
   });
-  page = await context.newPage();
 });
 afterEach(() => expect(problems.splice(0)).toEqual([]));
 afterAll(async () => {

@@ -1,13 +1,10 @@
 // What a scenario can do on one system, and the record of what it observed there.
 import { execFile } from "node:child_process";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { type Answer, call, type Json, watchUntil } from "../support/api.ts";
 import { normalize } from "./compare.ts";
 import { type JobParts, jobFile, NO_RETRY, STDOUT } from "./job-file.ts";
 import { ENVIRONMENT, NOMAD, type RegionName, type System } from "./systems.ts";
-
-/** For one command or one wait: a fault that makes something hang must not cost minutes. */
-const STEP_MS = 45_000;
 
 export interface CommandOptions {
   readonly stdin?: string;
@@ -49,12 +46,12 @@ export class Session {
       NOMAD_ADDR: this.system.http[options.via ?? "east"],
       NOMAD_NAMESPACE: this.namespace,
     };
-    const settings = { env, timeout: STEP_MS, killSignal: "SIGKILL" } as const;
+    const settings = { env, timeout: DEADLINE_MS, killSignal: "SIGKILL" } as const;
     return new Promise((resolve, reject) => {
       const child = execFile(program, [...first, ...words], settings, (error, stdout, stderr) => {
         const code = error === null ? 0 : error.code;
         if (typeof code === "number") resolve({ code, stdout, stderr });
-        else reject(new Error(`"${args}" did not finish in ${STEP_MS} ms:\n${stdout}${stderr}`, { cause: error }));
+        else reject(new Error(`"${args}" did not finish in ${DEADLINE_MS} ms:\n${stdout}${stderr}`, { cause: error }));
       });
       // A command may exit without reading its input.
       child.stdin?.on("error", () => {}).end(options.stdin);

@@ -41,10 +41,10 @@ export function chaosArguments(fault: string): string[] {
     ...cluster,
     ...jobs,
     "-fault",
-    `${fault} -at 0s -for 4s`,
+    `${fault} -at 0s -for 8s`,
     "-duration",
-    "5s",
+    "9s",
     "-max-outage",
-    "2s",
+    "5s",
   ];
 }

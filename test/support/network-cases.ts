@@ -1,6 +1,6 @@
 // What `partition` and `degrade` must do to tasks, in every kind of cluster. The regions are us and eu.
 import type { BaseCluster } from "@steppe/cluster/testing";
-import { eventually, until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { afterEach, expect, test } from "vitest";
 import type { Peer } from "./network-peers.ts";
 
@@ -13,7 +13,7 @@ export interface Setup {
 }
 
 /** How long an answer is awaited that must not come, and one that must. */
-export const [SILENCE_MS, ANSWER_MS] = [300, 30_000];
+export const [SILENCE_MS, ANSWER_MS] = [300, DEADLINE_MS];
 
 /** Also at the address that the task sees as its own, which for a docker task is not the advertised one. */
 export async function outcomes(from: Peer, to: Peer, timeoutMs: number): Promise<string[]> {

@@ -31,7 +31,6 @@ test("no page has a serious violation, in light or dark, wide or narrow", async 
   await startCanary(eu);
   await stage.cluster.apply("crash ap");
   const page = await stage.open("us");
-  page.setDefaultTimeout(90_000);
   /** An address, what it shows once it has loaded, and perhaps a button with what that shows. */
   const pages: readonly (readonly [string, string | RegExp, string?, string?])[] = [
     ["regions", "moved to", "Fail ap", "will run twice"],

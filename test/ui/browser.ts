@@ -1,8 +1,8 @@
 // A cluster whose faults can be made from the web page, and a browser that shows it.
 import { Cluster, type ClusterOptions, Controls, openControls, type Region } from "@steppe/cluster";
 import { until } from "@steppe/runtime/internal";
-import { type Browser, chromium, type Page } from "playwright-core";
-import { findChromium } from "../support/chromium.ts";
+import type { Browser, Page } from "playwright-core";
+import { launchChromium, openTab } from "../support/chromium.ts";
 import { demoJob } from "../support/jobs.ts";
 
 export interface Stage extends AsyncDisposable {
@@ -17,7 +17,7 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
   const controls = await openControls();
   const [cluster, browser] = await Promise.all([
     Cluster.start({ ...options, controls: controls.url }),
-    chromium.launch({ executablePath: findChromium() ?? "chromium" }),
+    launchChromium(),
   ]);
   controls.serve(new Controls(cluster), () => undefined);
   const complaints: string[] = [];
@@ -26,7 +26,7 @@ export async function startStage(options: ClusterOptions): Promise<Stage> {
     browser,
     complaints,
     async open(region, hash = "#/regions", context = {}) {
-      const page = await browser.newPage({ viewport: { width: 1360, height: 900 }, ...context });
+      const page = await openTab(browser, { viewport: { width: 1360, height: 900 }, ...context });
       page.on("pageerror", ({ message }) => complaints.push(message));
       page.on("console", (message) => {
         if (/Content Security Policy/.test(message.text())) complaints.push(message.text());

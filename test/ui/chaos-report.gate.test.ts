@@ -1,10 +1,10 @@
 // The report of a chaos run, as a browser parses and draws it.
-import { chromium, type Page } from "playwright-core";
+import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { renderJunit } from "../../packages/chaos/src/report/junit.ts";
 import { renderPage } from "../../packages/chaos/src/report/page.ts";
 import { longResult, resultSaying } from "../../packages/chaos/src/report/testing/results.ts";
-import { findChromium } from "../support/chromium.ts";
+import { launchChromium, openTab } from "../support/chromium.ts";
 
 const TEXT = `</title></script>"'><img src="a.png">]]>&amp;\n😀`;
 const awkward = resultSaying(`${TEXT}\0\ud800`);
@@ -12,8 +12,8 @@ const SHOWN = `${TEXT}\\u{0}\\u{d800}`;
 
 let page: Page;
 beforeAll(async () => {
-  const browser = await chromium.launch({ executablePath: findChromium() ?? "chromium" });
-  page = await browser.newPage();
+  const browser = await launchChromium();
+  page = await openTab(browser);
   return () => browser.close();
 });
 

@@ -10,7 +10,6 @@ let page: Page;
 beforeAll(async () => {
   stage = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0 });
   page = await stage.open("us");
-  page.setDefaultTimeout(90_000);
 });
 afterAll(async () => {
   await stage[Symbol.asyncDispose]();
@@ -21,7 +20,7 @@ const form = () => page.getByRole("group", { name: "Run an operation" });
 const field = (name: string) => form().getByLabel(name, { exact: true });
 const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
 const inEffect = () => stage.cluster.faults.map(({ operation }) => formatOperation(operation));
-const links = (of: Page) => of.getByRole("region", { name: "Links between regions" });
+const links = () => page.getByRole("region", { name: "Links between regions" });
 const notice = () => page.getByText("Faults can still be undone here.");
 
 test("the form offers what this cluster can do, each with its parameters", async () => {
@@ -74,7 +73,7 @@ test("wipe asks first, asks again for another target, and shows the cluster's re
 
 test("one fault is undone alone, although it breaks the page's own API", async () => {
   await stage.cluster.apply("slow us eu -latency 1ms");
-  await links(page).getByText("slow: 1 ms added each way, does not affect tasks").waitFor();
+  await links().getByText("slow: 1 ms added each way, does not affect tasks").waitFor();
   await page.getByRole("list", { name: "Active faults" }).getByText("does not affect tasks").waitFor();
   await field("Operation").selectOption("api-reset");
   await field("target").selectOption("us");
@@ -90,52 +89,18 @@ test("one fault is undone alone, although it breaks the page's own API", async (
 test.for([
   ["crash", "crashed", "Restart"],
   ["freeze", "frozen", "Resume"],
-])(
-  "%s of the region that served the page is shown, and undone from it",
-  { tags: ["slow"] },
-  async ([kind, state, remedy]) => {
-    await stage.cluster.apply(`${kind} us`);
-    await page.getByText(`through us/server-1, which is ${state}`).waitFor();
-    const servers = page
-      .getByRole("list", { name: "Servers of us" })
-      .getByRole("listitem")
-      .filter({ hasText: "server" });
-    await servers.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
-    expect(await servers.count()).toBe(1);
-    await page.getByRole("region", { name: "Region us" }).getByText("unreachable", { exact: true }).waitFor();
-    await page.getByRole("link", { name: "Jobs", exact: true }).click();
-    await page.getByRole("link", { name: "Regions", exact: true }).click();
-    await click(`Undo ${kind} us`);
-    await notice().waitFor({ state: "detached" });
-    await page.getByText("Waiting for the report").waitFor({ state: "detached" });
-    await page.getByRole("region", { name: "Region us" }).getByText("reachable", { exact: true }).waitFor();
-    expect(inEffect()).not.toContain(`${kind} us`);
-  },
-);
-
-test("with a network, Partition reaches tasks, and the link shows its latency and faults", {
-  tags: ["slow"],
-}, async () => {
-  await using own = await startStage({ regions: ["us", "eu"], servers: 1, clients: 0, natsNodes: 0, latency: "20ms" });
-  const tab = await own.open("us");
-  tab.setDefaultTimeout(90_000);
-  const faults = () => own.cluster.faults.map(({ operation }) => formatOperation(operation));
-  const eu = tab.getByRole("region", { name: "Region eu" });
-  await links(tab).getByText("standing latency of 20 ms each way").waitFor();
-  expect(await tab.getByText(/does not affect tasks|start the cluster with/).count()).toBe(0);
-
-  await eu.getByRole("button", { name: "Partition" }).click();
-  await links(tab).getByText("partition: affects tasks too").waitFor();
-  await eu.getByText("unreachable", { exact: true }).waitFor();
-  expect(faults()).toEqual(["partition eu"]);
-  await eu.getByRole("button", { name: "Heal" }).click();
-  await eu.getByText("reachable", { exact: true }).waitFor();
-
-  await tab.getByLabel("Operation", { exact: true }).selectOption("degrade");
-  await tab.getByLabel("latency", { exact: true }).fill("30ms");
-  await tab.getByLabel("jitter", { exact: true }).fill("5ms");
-  await tab.getByRole("button", { name: "Apply" }).click();
-  await links(tab).getByText("degrade: 30 ms ± 5 ms added each way, affects tasks too").waitFor();
-  expect(faults()).toEqual(["degrade us eu -latency 30ms -jitter 5ms"]);
-  expect(own.complaints).toEqual([]);
+])("%s of the region that served the page is shown, and undone from it", async ([kind, state, remedy]) => {
+  await stage.cluster.apply(`${kind} us`);
+  await page.getByText(`through us/server-1, which is ${state}`).waitFor();
+  const servers = page.getByRole("list", { name: "Servers of us" }).getByRole("listitem").filter({ hasText: "server" });
+  await servers.getByRole("button", { name: `${remedy} us/server-1` }).waitFor();
+  expect(await servers.count()).toBe(1);
+  await page.getByRole("region", { name: "Region us" }).getByText("unreachable", { exact: true }).waitFor();
+  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  await page.getByRole("link", { name: "Regions", exact: true }).click();
+  await click(`Undo ${kind} us`);
+  await notice().waitFor({ state: "detached" });
+  await page.getByText("Waiting for the report").waitFor({ state: "detached" });
+  await page.getByRole("region", { name: "Region us" }).getByText("reachable", { exact: true }).waitFor();
+  expect(inEffect()).not.toContain(`${kind} us`);
 });

@@ -23,7 +23,6 @@ test("the page hands a singleton over, and follows it through a crash", async ()
   });
   expect((await stage.cluster.region("us").request("PUT", "/v1/jobs", { Job })).status).toBe(200);
   const page = await stage.open("us", "#/jobs/one@default");
-  page.setDefaultTimeout(60_000);
   const card = page.getByRole("region", { name: "Singleton" });
   const holder = (name: string) => card.getByRole("definition").first().filter({ hasText: name }).waitFor();
   const handOver = card.getByRole("button", { name: "Hand over" });

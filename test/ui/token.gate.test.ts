@@ -39,6 +39,6 @@ test("the fault buttons appear with the cluster's token, and work", async () => 
   await form.getByLabel("target", { exact: true }).selectOption("us/client-1");
   await form.getByRole("button", { name: "Apply" }).click();
 
-  await page.getByText("Paused us/client-1.").waitFor({ timeout: 90_000 });
+  await page.getByText("Paused us/client-1.").waitFor();
   expect(guarded.cluster.process("us/client-1").state).toBe("paused");
 });

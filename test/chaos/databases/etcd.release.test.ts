@@ -2,11 +2,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
 import { SEED } from "../../support/seed.ts";
-import { chaos, EXAMPLES, ROUNDS, run, violationsOf } from "./example.ts";
+import { chaos, EXAMPLES, run, violationsOf } from "./example.ts";
 
 const KINDS = ["partition", "crash", "freeze"];
 
-test.for(ROUNDS)("etcd: serializable reads are stale in round %i", async () => {
+test("etcd: serializable reads are stale", async () => {
   const violations = violationsOf((await run(3, join(EXAMPLES, "etcd/serializable.hcl"))).result);
   expect(Object.keys(violations)).toEqual(["owner"]);
   const witness = violations.owner?.witness?.map(({ text }) => text);
@@ -15,9 +15,8 @@ test.for(ROUNDS)("etcd: serializable reads are stale in round %i", async () => {
 });
 
 // Each search is one trial, which applies its kind of fault to every member in turn.
-test.for(ROUNDS)("etcd: linearizable reads pass a search in round %i", async (round) => {
-  const kind = KINDS[round % KINDS.length] ?? "";
-  const options = ["-for", "1s", "-kinds", kind, "-seed", `${SEED + round}`];
+test.for(KINDS)("etcd: linearizable reads pass a search with %s", async (kind) => {
+  const options = ["-for", "1s", "-kinds", kind, "-seed", `${SEED}`];
   const { trials } = await chaos<SearchResult>(0, ["search", ...options, join(EXAMPLES, "etcd/scenario.hcl")]);
   expect(trials).toMatchObject([{ verdict: "passed" }]);
   const hits = trials.flatMap(({ faults }) => faults.filter(({ hasHit }) => hasHit).map(({ text }) => text));

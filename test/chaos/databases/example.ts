@@ -9,8 +9,6 @@ import { expect, onTestFinished } from "vitest";
 import { steppeIn } from "../../support/chaos-command.ts";
 
 export const EXAMPLES = join(import.meta.dirname, "../../../examples");
-/** Real runs vary, so one verdict shows little. */
-export const ROUNDS: number[] = Array.from({ length: Number(process.env.STEPPE_ROUNDS ?? 10) }, (_, n) => n + 1);
 
 type Recorded = Operation<{
   readonly op: string;

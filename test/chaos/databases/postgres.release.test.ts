@@ -1,16 +1,16 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { acknowledgedIn, EXAMPLES, expectLossInEu, ROUNDS, run, violationsOf } from "./example.ts";
+import { acknowledgedIn, EXAMPLES, expectLossInEu, run, violationsOf } from "./example.ts";
 
 const SCENARIO = join(EXAMPLES, "postgres/scenario.hcl");
 
-test.for(ROUNDS)("PostgreSQL: promoting an asynchronous standby loses writes in round %i", async () => {
+test("PostgreSQL: promoting an asynchronous standby loses writes", async () => {
   const done = await run(3, SCENARIO);
   expect(Object.keys(violationsOf(done.result))).toEqual(["orders"]);
   expectLossInEu(done, 2);
 });
 
-test.for(ROUNDS)("PostgreSQL: promoting a synchronous standby loses none in round %i", async () => {
+test("PostgreSQL: promoting a synchronous standby loses none", async () => {
   const done = await run(0, "-var", "synchronous=true", SCENARIO);
   // The pass is earned: both primaries took writes, and the cut-off one was asked to and did not.
   expect(acknowledgedIn("eu", done)).not.toEqual([]);

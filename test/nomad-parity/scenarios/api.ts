@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { operationsOf, ROUTES } from "@steppe/http/internal";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
 import { jobFile, ON_FIRST_NODE, QUICK_UPDATE } from "../job-file.ts";
 import type { Scenarios } from "../scenario.ts";
@@ -61,7 +62,7 @@ export const scenarios: Scenarios = {
     await s.register(file.replace("sleep 600", "sleep 601"));
     s.observe("history annotates", (await s.command("job history -p app")).includes("forces"));
     const events = await fetch(s.url(`/v1/event/stream?topic=Job:app&index=${Index}`), {
-      signal: AbortSignal.timeout(45_000),
+      signal: AbortSignal.timeout(DEADLINE_MS),
     });
     await s.api("DELETE", "/v1/job/app?purge=true");
     let text = "";

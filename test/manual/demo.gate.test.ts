@@ -6,8 +6,14 @@ import { run } from "../cli/session.ts";
 const ROOT = join(import.meta.dirname, "../..");
 
 function storyOf(output: string): string[] {
-  const lines = [...output.matchAll(/^ +\d+\.\d\d s +(.*)$/gm)].map(([, line = ""]) => line);
-  return lines.map((line) => line.replace(/http:\S+/, "<url>").replace(/\b(\d+) of \1\b/, "all"));
+  const lines = [...output.matchAll(/^ *\d+\.\d\d s +(.*)$/gm)].map(([, line = ""]) => line);
+  // Either of the other regions may be the first to respond.
+  return lines.map((line) =>
+    line
+      .replace(/http:\S+/, "<url>")
+      .replace("over: ap", "over: us")
+      .replace(/\b(\d+) of \1\b/, "all"),
+  );
 }
 
 test("steppe demo ends as the README shows, with every request answered", async () => {

@@ -1,0 +1,21 @@
+// Searches of the store. One takes 2 to 5 minutes for a bug and 11 for a correct variant, so the seed chooses three.
+import { expect, test } from "vitest";
+import { SEED } from "../../support/seed.ts";
+import { newFolder } from "../databases/example.ts";
+import { search } from "./steppe.ts";
+import { NAMES, VARIANTS, type VariantName } from "./variants.ts";
+import { surpriseOf } from "./verdicts.ts";
+
+const BUGS = NAMES.filter((name) => VARIANTS[name].kind !== undefined);
+const CORRECT = NAMES.filter((name) => !BUGS.includes(name));
+
+/** Evenly spaced, because neighbours in the table are alike. */
+function choose(names: readonly VariantName[], count: number): VariantName[] {
+  const indexes = Array.from({ length: count }, (_, n) => (SEED + n * Math.floor(names.length / count)) % names.length);
+  return names.filter((_, n) => indexes.includes(n));
+}
+
+test.for([...choose(BUGS, 2), ...choose(CORRECT, 1)])("a default search of %s gets its verdict", async (name) => {
+  const { verdict, result } = await search(name, newFolder(), ["-seed", `${SEED}`]);
+  expect(surpriseOf(name, { verdict, expectations: result?.expectations ?? [] })).toBeUndefined();
+});

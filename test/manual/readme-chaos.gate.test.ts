@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { readPage } from "./page.ts";
+import { Terminal } from "./terminal.ts";
+
+const EXAMPLE = /It passes, and with `(.+)` it fails:\n\n```sh\n([^`]+)\n```/;
+const [, FAILING_FLAGS, COMMAND] = EXAMPLE.exec(readPage("README.md")) ?? [];
+
+test.for([
+  ["passes", "", /^held +service:shop\/health: no outage.*^Passed: (?!.*\[exit)/ms],
+  ["fails in eu alone", FAILING_FLAGS, /^VIOLATED +service:shop\/health: no outage.*\[exit 3\]\n$/ms],
+] as const)("the README's chaos run of the shop %s", async ([, flags, expected]) => {
+  const terminal = await Terminal.open();
+
+  expect(await terminal.run(`ln -s node_modules/steppe/examples . && ${COMMAND} ${flags}`)).toMatch(expected);
+  await terminal.exit();
+});

@@ -1,0 +1,52 @@
+// Steppe and Nomad, started once for a file, and the tests that play on both. The tests mostly wait, so they are
+// concurrent: five at a time, which is vitest's default.
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { SEED } from "../support/seed.ts";
+import { compare, problemsOf } from "./compare.ts";
+import { EVIDENCE } from "./differences.ts";
+import { drawJob } from "./generator/draw-job.ts";
+import { jobText } from "./generator/job-text.ts";
+import { Player } from "./generator/player.ts";
+import { play, type Scenario } from "./scenario.ts";
+import { type System, startNomad, startSteppe } from "./systems.ts";
+
+let systems: System[];
+
+export function useBothSystems(): void {
+  let starting: Promise<System>[] = [];
+  beforeAll(async () => {
+    starting = [startSteppe(), startNomad()];
+    systems = await Promise.all(starting);
+  });
+
+  afterAll(async () => {
+    const results = await Promise.allSettled(starting);
+    await Promise.all(results.map((it) => it.status === "fulfilled" && it.value.close()));
+  });
+}
+
+export function testScenario(name: string, scenario: Scenario): void {
+  test.concurrent(name, async () => {
+    const problems = await problemsIn(name, scenario);
+    if (problems.length > 0) expect.fail(`\n${problems.join("\n")}`);
+  });
+}
+
+export function testGeneratedJob(seed: number): void {
+  test.concurrent(`generated job ${seed}`, async ({ task }) => {
+    const job = drawJob(seed);
+    // No dash before the number, which could be taken for a port.
+    const problems = await problemsIn(`seed${seed}`, (s) => new Player(s, job).play()).catch((error) => [`${error}`]);
+    if (problems.length === 0) return;
+    const files = job.releases.map((release) => jobText(job, release, "/tmp/records"));
+    const dispatch = job.dispatch ? [`Dispatched with ${JSON.stringify(job.dispatch)}`] : [];
+    const replay = `To replay: STEPPE_SEED=${SEED} scripts/isolated.sh npx vitest run ${task.file.name} -t '${task.name}$'`;
+    expect.fail(["", ...problems, "", ...files, ...dispatch, replay].join("\n"));
+  });
+}
+
+async function problemsIn(name: string, scenario: Scenario): Promise<string[]> {
+  const [steppe, nomad] = await Promise.all(systems.map((system) => play(name, scenario, system)));
+  expect(nomad, "a scenario must observe something").not.toEqual({});
+  return problemsOf(name, compare(name, steppe, nomad), EVIDENCE);
+}
