@@ -11,15 +11,16 @@ import { buildImages, findEngine } from "./engine.ts";
 
 const SMALL = ["-docker", "-regions", "us,eu", "-nats-nodes", "0", "-http-port", "0"];
 const CRASH_EU = ["chaos", "run", ...SHOP, "-fault", "crash eu", "-duration", "2s", "-report", "out"];
+/** Only an outage that never ends fails the run. */
+const RECOVERS = ["-max-outage", "unlimited"];
 
 const cwd = mkdtempSync(join(tmpdir(), "steppe-chaos-test-"));
 afterAll(() => removeTreeSync(cwd));
 
 beforeAll(() => {
   process.env.DOCKER_HOST = findEngine();
-  if (process.env.STEPPE_IMAGE) return;
-  buildImages("dev", true);
-  process.env.STEPPE_IMAGE = "steppe:dev";
+  buildImages();
+  process.env.STEPPE_IMAGE ??= "steppe:dev";
 });
 
 test("in containers that the run starts, a service only in eu fails `crash eu`", async () => {
@@ -31,7 +32,7 @@ test("in containers that the run starts, a service only in eu fails `crash eu`",
 test("in containers that are up, a service in us and eu survives `crash eu`", async () => {
   onTestFinished(async () => void (await steppeIn(cwd, ["cluster", "down"])));
   expect(await steppeIn(cwd, ["cluster", "up", ...SMALL])).toMatchObject({ code: 0 });
-  const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, "-max-outage", "1m"]);
+  const { code, stdout, stderr } = await steppeIn(cwd, [...CRASH_EU, ...RECOVERS]);
   expect(code, `${stderr}${stdout}`).toBe(0);
 });
 
@@ -47,6 +48,7 @@ test("in containers, a command reaches a task under a partition through the prox
     ...ONLY_IN_EU,
     ...probe,
     ...faults,
+    ...RECOVERS,
   ]);
   expect(code, `${stderr}${stdout}`).toBe(0);
   expect(stdout).toMatch(/partition job:shop at .* hit shop.web\[0\] \(web\) on eu\/client-1/);

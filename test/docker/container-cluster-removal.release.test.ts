@@ -17,7 +17,7 @@ const SMALLEST = { regions: ["us"], natsNodes: 0, clients: 0, logFolder: false }
 
 beforeAll(() => {
   process.env.DOCKER_HOST = findEngine();
-  buildImages("dev", false);
+  buildImages();
 });
 
 function leftOf(project: string): string {

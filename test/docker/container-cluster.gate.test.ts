@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { ContainerCluster, request } from "@steppe/cluster/testing";
-import { until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -25,7 +25,8 @@ subscribe("net.client.socket", (message) => {
 const docker = (...args: string[]) => execFileSync("docker", args, { encoding: "utf8" }).trim();
 const projectFilter = () => `--filter=name=${cluster.networkName}`;
 const node = () => cluster.part("north/client-1");
-const ask = (method: string, path: string, body?: unknown) => cluster.region("north").request<Json>(method, path, body);
+const ask = (method: string, path: string, body?: unknown) =>
+  cluster.region("north").request<Json>(method, path, body, { timeoutMs: DEADLINE_MS });
 const taskTime = async () => Number(await text(await cluster.connect(node().address, PORT)));
 const write = (name: string, timeoutMs = 10_000) =>
   cluster.region("north").request<Json>("PUT", `/v1/var/${name}`, { Items: { a: "x".repeat(10_000) } }, { timeoutMs });
@@ -38,7 +39,7 @@ const takesWrites = (name: string) => until("the region takes writes", () => isW
 
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
-  buildImages("dev", true);
+  buildImages();
   cluster = await ContainerCluster.start({
     regions: ["north"],
     servers: 1,
@@ -127,7 +128,7 @@ test("freeze and crash reach the task, which comes back at its address", async (
 });
 
 test("a container that was stopped from outside is seen as stopped, and its log has each start once", async () => {
-  docker("stop", "-t", "120", node().container);
+  docker("stop", "-t", String(DEADLINE_MS / 1000), node().container);
   await cluster.refresh();
   expect(node().state).toBe("stopped");
   expect(readFileSync(node().logFile, "utf8").match(/agent started/g)).toHaveLength(2);

@@ -18,7 +18,7 @@ const run = promisify(execFile);
 
 test("with containers.yaml docker jobs answer the host and other regions, and `down` removes them", async () => {
   process.env.DOCKER_HOST = findEngine();
-  if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", true);
+  buildImages();
   const image = "steppe-test/compose-web:1";
   importSmallImage(image);
   const project = `docker-jobs-${process.pid}`;

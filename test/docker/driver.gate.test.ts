@@ -14,7 +14,7 @@ import {
   type TaskHandle,
 } from "@steppe/client/internal";
 import { createClock } from "@steppe/runtime";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { HostFolder } from "../support/host-folder.ts";
 import { findEngine } from "./engine.ts";
@@ -78,7 +78,6 @@ async function start(context: TaskContext, driver = driverWith(), notes: string[
 const sh = (script: string, fields?: Partial<TaskContext>) =>
   start(contextFor({ command: "sh", args: ["-c", script] }, fields));
 const output = (stream = "stdout") => readFileSync(join(dir, `alloc/logs/t.${stream}.0`), "utf8");
-const until = (check: () => void) => eventually(check);
 
 test("docker: output, environment, directories and exit code", async () => {
   const handle = await sh("echo $A; echo err >&2; echo x >/local/f; touch /alloc/logs/no; exit 7", { env: { A: "1" } });
@@ -148,7 +147,7 @@ test("docker: killed by its memory limit, and says so", async () => {
   const handle = await sh("tail /dev/zero; code=$?; read x </local/go; exit $code", { resources });
   // Docker misses the kill if it learns of the container's exit first.
   const filters = ["--filter=event=oom", `--filter=container=${handle.state.container}`];
-  await until(() => expect(docker("events", "--since=1h", "--until=0s", ...filters)).not.toBe(""));
+  await eventually(() => expect(docker("events", "--since=1h", "--until=0s", ...filters)).not.toBe(""));
   execFileSync("sh", ["-c", `echo >${join(dir, "t/local/go")}`]);
   expect(await handle.exited).toMatchObject({ exitCode: 137, message: "OOM Killed", oomKilled: true });
 });
@@ -157,7 +156,7 @@ test("docker: taken up by another agent, its output goes on without a gap and it
   const context = contextFor({ command: "sh", args: ["-c", "echo one; read x </local/go; echo two; exit 3"] });
   execFileSync("mkfifo", [join(dir, "t/local/go")]);
   const first = await start(context);
-  await until(() => expect(output()).toBe("one\n"));
+  await eventually(() => expect(output()).toBe("one\n"));
   first.detach();
   handles = [];
   execFileSync("sh", ["-c", `echo >${join(dir, "t/local/go")}`]);
@@ -171,15 +170,15 @@ test("docker: taken up by another agent, its output goes on without a gap and it
 
 test("docker: signals, the stop signal and its deadline, statistics", async () => {
   const handle = await sh("trap 'echo usr' USR1; trap 'echo term; exit 4' TERM; echo up; while :; do sleep 0.05; done");
-  await until(() => expect(output()).toBe("up\n"));
+  await eventually(() => expect(output()).toBe("up\n"));
   await handle.signal("SIGUSR1");
-  await until(() => expect(output()).toContain("usr"));
+  await eventually(() => expect(output()).toContain("usr"));
   await expect(handle.signal("SIGNONE")).rejects.toThrow("SIGNONE");
   expect((await handle.usage())?.memoryBytes).toBeGreaterThan(10_000);
-  await handle.stop("", 10_000);
+  await handle.stop("", DEADLINE_MS);
   expect(await handle.exited).toMatchObject({ exitCode: 4 });
   const deaf = await sh("trap '' TERM INT; echo deaf; while :; do sleep 0.05; done");
-  await until(() => expect(output()).toContain("deaf"));
+  await eventually(() => expect(output()).toContain("deaf"));
   await deaf.stop("SIGINT", 100);
   expect(await deaf.exited).toMatchObject({ exitCode: 137 });
 });
@@ -217,7 +216,7 @@ test("docker: images are pulled once for all, with credentials, and removed afte
   );
   await Promise.all(two.map((handle) => handle.stop("SIGKILL", 0)));
   for (const handle of two) handle.discard?.();
-  await until(() => expect(docker("images", "-q", image)).toBe(""));
+  await eventually(() => expect(docker("images", "-q", image)).toBe(""));
 });
 
 test("docker: an image that is here is used while its registry cannot be reached", async () => {

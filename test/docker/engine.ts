@@ -11,9 +11,8 @@ export function findEngine(): string {
   throw new Error(`no Docker engine can be had: ${found.stderr.trim().split("\n").at(-1)}`);
 }
 
-/** Builds the images out of this machine's own binaries, unless they are there already. `fresh`: also then. */
-export function buildImages(tag: string, fresh: boolean): void {
-  const has = (image: string) => spawnSync("docker", ["image", "inspect", image], { stdio: "ignore" }).status === 0;
-  if (!fresh && has(`steppe:${tag}`) && has(`steppe-nats:${tag}`)) return;
-  execFileSync("sh", [join(ROOT, "deploy/local-base/build.sh"), tag], { stdio: ["ignore", "ignore", "pipe"] });
+/** Builds `steppe:dev` and `steppe-nats:dev` from this machine's binaries, once per engine. `isolated.sh` has an empty one. */
+export function buildImages(): void {
+  if (spawnSync("docker", ["image", "inspect", "steppe:dev", "steppe-nats:dev"]).status === 0) return;
+  execFileSync("sh", [join(ROOT, "deploy/local-base/build.sh")], { stdio: ["ignore", "ignore", "pipe"] });
 }

@@ -9,7 +9,7 @@ import { importSmallImage } from "./small-image.ts";
 process.env.DOCKER_HOST = findEngine();
 // It would have to come from a registry.
 process.env.TESTCONTAINERS_RYUK_DISABLED = "true";
-buildImages("dev", false);
+buildImages();
 
 const before = engineContents();
 afterAll(() => expect(before).toEqual(expect.arrayContaining(engineContents())));

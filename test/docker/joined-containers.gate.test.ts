@@ -61,7 +61,7 @@ async function run(name: string, region: string, script: string, ...flags: strin
 
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
-  buildImages("dev", false);
+  buildImages();
   importSmallImage(IMAGE);
   const real = execFileSync("sh", ["-c", "command -v docker"], { encoding: "utf8" }).trim();
   // It also stands for an engine whose networks have IPv6 by default, which older engines have no option for.

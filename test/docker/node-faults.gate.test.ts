@@ -69,7 +69,7 @@ test("on processes, containers follow their own node's faults and end with the c
 });
 
 test("in containers, docker jobs answer the host and each other, and follow their node's faults", async () => {
-  if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", false);
+  buildImages();
   await using cluster = await ContainerCluster.start({ ...SMALL, regions: ["us"], dockerJobs: true });
   const { http, clients } = cluster.region("us");
   await call("PUT", `${http}/v1/jobs`, { Job: webJob("process") });

@@ -1,6 +1,5 @@
 // A task that answers by TCP and UDP, and makes requests for the test from where it runs.
-
-import { until } from "@steppe/runtime/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -87,7 +86,7 @@ export function publishedPeer(api: string, region: string, id: string): Promise<
     expect((await call("GET", `http://${address}/`)).text).toBe(`${region}/${id}`);
     return address;
   };
-  return until(`${region}/${id} answers the host`, attempt);
+  return eventually(`${region}/${id} answers the host`, attempt);
 }
 
 /** What the peer at that address gets. */
@@ -97,10 +96,8 @@ export async function ask(peer: string, action: Action, argument = ""): Promise<
 
 /** Waits until the peer, having learned an address, gets `name` from it by both protocols. */
 export async function expectReach(peer: string, name: string, learn: () => Promise<string>): Promise<void> {
-  const attempt = async (): Promise<boolean> => {
+  await eventually(`${name} is reached`, async () => {
     const address = await learn();
     expect([await ask(peer, "tcp", address), await ask(peer, "udp", address)], address).toEqual([name, name]);
-    return true;
-  };
-  await until(`${name} is reached`, attempt);
+  });
 }

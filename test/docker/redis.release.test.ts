@@ -12,9 +12,8 @@ const IMAGE = "steppe-test/redis:7";
 beforeAll(() => {
   process.env.DOCKER_HOST = findEngine();
   buildRedisImage(IMAGE);
-  if (process.env.STEPPE_IMAGE) return;
-  buildImages("dev", true);
-  process.env.STEPPE_IMAGE = "steppe:dev";
+  buildImages();
+  process.env.STEPPE_IMAGE ??= "steppe:dev";
 });
 
 /** The arguments that run an edited copy of docker.hcl on `IMAGE`. */

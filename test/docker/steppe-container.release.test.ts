@@ -6,8 +6,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually } from "@steppe/runtime/internal";
-import { runChaos, type StartedSteppeContainer, SteppeContainer, until } from "steppe/testing";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
+import { runChaos, type StartedSteppeContainer, SteppeContainer } from "steppe/testing";
 import { AbstractStartedContainer, GenericContainer, Wait } from "testcontainers";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { buildImages, findEngine, ROOT } from "./engine.ts";
@@ -44,7 +44,7 @@ const leftovers = () => engineContents().filter((name) => !contentsBefore.includ
 beforeAll(() => {
   process.env.DOCKER_HOST = findEngine();
   process.env.TESTCONTAINERS_RYUK_DISABLED = "true";
-  buildImages("dev", false);
+  buildImages();
 });
 
 beforeEach(() => {
@@ -66,7 +66,7 @@ describe("with access control, and two servers in EU", () => {
   let steppe: StartedSteppeContainer;
   beforeAll(async () => {
     const eu = { name: "EU", natsNodes: 1, servers: 2, workers: 0 } as const;
-    steppe = await smallest().withRegions("us", eu).withAcl().withStartupTimeout(300_000).start();
+    steppe = await smallest().withRegions("us", eu).withAcl().withStartupTimeout(DEADLINE_MS).start();
   });
   afterAll(() => steppe?.stop());
 
@@ -119,9 +119,9 @@ describe("with access control, and two servers in EU", () => {
     await using cli = await steppe.join("EU", new CliContainer()).start();
     await steppe.getCluster().kill(server);
 
-    await until("a write succeeds", () => cli.run("steppe var put -force key a=b"), { timeoutMs: 60_000 });
+    await eventually("a write succeeds", () => cli.run("steppe var put -force key a=b"));
     await steppe.getCluster().restart(server);
-    await steppe.getCluster().ready();
+    await steppe.getCluster().ready(DEADLINE_MS);
   });
 
   test("runChaos and the ledger work on its cluster", async () => {

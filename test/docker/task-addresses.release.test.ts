@@ -7,7 +7,7 @@ import { ask, expectReach, onlyAddress, publishedPeer, runPeer } from "./peers.t
 
 test("docker tasks reach another region by TCP and UDP, also on one static port", async () => {
   process.env.DOCKER_HOST = findEngine();
-  if (process.env.STEPPE_IMAGE === undefined) buildImages("dev", false);
+  buildImages();
   const small = { servers: 1, workers: 0, natsNodes: 0 } as const;
   await using cluster = await ContainerCluster.start({ ...small, regions: ["us", "eu"], dockerJobs: true });
   const api = cluster.region("us").http;

@@ -22,7 +22,7 @@ export const containerNetwork: Scenario = {
   summary: "the same between docker tasks (needs Docker)",
   run() {
     process.env.DOCKER_HOST = findEngine();
-    buildImages("dev", false);
+    buildImages();
     const start: Start = (options) => ContainerCluster.start({ ...options, dockerJobs: true, logFolder: false });
     return measure("Containers", start, "steppe:dev");
   },

@@ -9,6 +9,7 @@ import {
   type WriterOptions,
   type Written,
 } from "@steppe/cluster";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import type { Json } from "../../support/api.ts";
 import { mockTaskJob } from "../../support/jobs.ts";
 
@@ -182,7 +183,7 @@ async function forward(client: FailoverClient, region: string): Promise<Performe
 
 /** Resolves with the body of a 200 from any server of the region. */
 export async function ask(region: Region, method: string, path: string, body?: object): Promise<Json> {
-  const client = new FailoverClient(clientOptions(region));
+  const client = new FailoverClient({ ...clientOptions(region), retryForMs: DEADLINE_MS });
   const { answer: response } = await client.send(method, path, body);
   if (response?.status === 200) return response.body;
   throw new Error(`${method} ${path} in ${region.name}: ${(response ?? client.failedAttempts.at(-1))?.text}`);

@@ -2,7 +2,7 @@
 import { type ChaosResult, describeResult, type Probe, runChaos } from "@steppe/chaos";
 import type { Violation } from "@steppe/checkers";
 import { type ContainerCluster, FailoverClient, type Region } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { checkHistory, countWrites, type FaultPeriod, type RegionFigures, regionFigures } from "./figures.ts";
 import { clientOptions, type History, Load, select } from "./load.ts";
 import { describeTargets, type Scenario } from "./scenarios.ts";
@@ -22,13 +22,10 @@ export const HISTORY_CHECK = "histories are linearizable, and each dispatch took
 
 const BEFORE_MS = 5_000;
 const AFTER_MS = 3_000;
-const RECOVERY_MS = 120_000;
 
 export interface RunOptions {
   /** False for releases that cannot dispatch. */
   readonly dispatches?: boolean;
-  /** A folder. Default: a temporary one, if the run does not pass. */
-  readonly report?: string;
 }
 
 /** Names jobs that no earlier run on the same cluster can have left behind. */
@@ -39,7 +36,7 @@ export async function runScenario(
   cluster: ContainerCluster,
   scenario: Scenario,
   region: string,
-  { dispatches, report }: RunOptions = {},
+  { dispatches }: RunOptions = {},
 ): Promise<ScenarioResult> {
   const { name, holdMs } = scenario;
   const load = new Load(cluster.regions, `run${++runs}`, dispatches);
@@ -56,7 +53,7 @@ export async function runScenario(
     };
   };
   const recover = async () => {
-    await cluster.ready(RECOVERY_MS);
+    await cluster.ready(DEADLINE_MS);
     await untilTasksRun(cluster, load, fault.healed);
   };
   const check = async () => {
@@ -69,14 +66,14 @@ export async function runScenario(
   const durationMs = BEFORE_MS + holdMs + AFTER_MS;
   const steps = [{ name, atMs: BEFORE_MS, forMs: holdMs, run: inject }];
   const checks = [
-    { name: "all regions and tasks are back", atMs: BEFORE_MS + holdMs + 100, withinMs: 2 * RECOVERY_MS, run: recover },
+    { name: "all regions and tasks are back", atMs: BEFORE_MS + holdMs + 100, withinMs: 2 * DEADLINE_MS, run: recover },
     { name: HISTORY_CHECK, atMs: durationMs, run: check },
   ];
   const run = { name: `${name} (${region})`, durationMs, probes: cluster.regions.map(readProbe), steps, checks };
   try {
     await load.start();
     await untilTasksRun(cluster, load, performance.now());
-    const result = await runChaos(cluster, run, { report });
+    const result = await runChaos(cluster, run);
     if (violations === undefined) throw new Error(describeResult(result));
     await load.purgeJobs();
     const { history } = load;
@@ -119,7 +116,7 @@ export function describeScenario({ scenario, fault, result, history, violations,
   return `== ${scenario.name} (${fault.region})\n${lines.join("\n").replace(/^/gm, "   ")}\n`;
 }
 
-export function describeWrites(history: History, violations: readonly Violation[]): string {
+function describeWrites(history: History, violations: readonly Violation[]): string {
   const { ok, failed, unknown } = countWrites(history);
   return `writes: ${ok} acknowledged, ${failed} failed, ${unknown} unknown; ${violations.length} violations`;
 }

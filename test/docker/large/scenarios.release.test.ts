@@ -4,9 +4,11 @@
 // again. Times depend on the machine, which may run thirty processes on two cores: they are printed, met
 // or missed, and not asserted.
 
+import { chooser, dealer } from "@steppe/chaos";
 import type { ContainerCluster } from "@steppe/cluster";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../../support/api.ts";
+import { SEED } from "../../support/seed.ts";
 import { buildImages, findEngine } from "../engine.ts";
 import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { countWrites } from "./figures.ts";
@@ -14,29 +16,37 @@ import { describeScenario, runScenario } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
 
-/** Of each kind of fault the one that asks most. All of them: STEPPE_DOCKER_SELECTION=all, or `npm run chaos`. */
-const SELECTIONS: Readonly<Record<string, readonly string[]>> = {
-  short: ["kill -9 the leader", "kill -9 the stream leader", "kill -9 a whole region"],
-  usual: [
-    "kill -9 a server",
-    "kill -9 the leader",
-    "kill -9 a worker in mid-evaluation",
-    "kill -9 the stream leader",
-    "kill -9 all NATS nodes of a region",
-    "kill -9 a node agent",
-    "kill -9 a whole region",
-    "pause all servers of a region",
-    "partition a region from the others",
-    "partition the leader from NATS",
-    "drain a node",
-  ],
-};
-const selection = SELECTIONS[process.env.STEPPE_DOCKER_SELECTION ?? "usual"] ?? SCENARIOS.map(({ name }) => name);
+/** Of each kind of fault the one that asks most. */
+const USUAL = [
+  "kill -9 a server",
+  "kill -9 the leader",
+  "kill -9 a worker in mid-evaluation",
+  "kill -9 the stream leader",
+  "kill -9 all NATS nodes of a region",
+  "kill -9 a node agent",
+  "kill -9 a whole region",
+  "pause all servers of a region",
+  "partition a region from the others",
+  "partition the leader from NATS",
+  "drain a node",
+];
+const DRAWN_COUNT = 5;
+
+/** The default seed plays the usual scenarios. Any other draws from all of them. */
+function chooseRuns() {
+  if (SEED === 1) {
+    const usual = SCENARIOS.filter(({ name }) => USUAL.includes(name));
+    return usual.map((scenario, n) => ({ scenario, region: REGIONS[n % REGIONS.length] as string }));
+  }
+  const choose = chooser(SEED);
+  const next = dealer(SCENARIOS, choose);
+  return Array.from({ length: DRAWN_COUNT }, () => ({ scenario: next(), region: choose(REGIONS) }));
+}
 
 let cluster: ContainerCluster;
 beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
-  buildImages("dev", process.env.STEPPE_DOCKER_KEEP_IMAGES === undefined);
+  buildImages();
   cluster = await startRegions("ha", { acl: true });
 });
 afterAll(async () => {
@@ -61,19 +71,14 @@ describe("three regions in containers", () => {
     expect(series.size).toBeGreaterThanOrEqual(dashboardPanels().length);
   });
 
-  it.each(
-    SCENARIOS.filter(({ name }) => selection.includes(name)).map((scenario, n) => ({
-      scenario,
-      name: scenario.name,
-      n,
-    })),
-  )("$name: nothing is lost or doubled, and all recovers", async ({ scenario, n }) => {
-    const region = REGIONS[n % REGIONS.length] as string;
-    const outcome = await runScenario(cluster, scenario, region);
-    process.stdout.write(describeScenario(outcome));
+  for (const { scenario, region } of chooseRuns()) {
+    it(`${scenario.name} (${region}): nothing is lost or doubled, and all recovers`, async () => {
+      const outcome = await runScenario(cluster, scenario, region);
+      process.stdout.write(describeScenario(outcome));
 
-    expect(outcome.violations).toEqual([]);
-    expect(outcome.result.verdict).toBe("passed");
-    expect(countWrites(outcome.history).ok).toBeGreaterThan(0);
-  });
+      expect(outcome.violations).toEqual([]);
+      expect(outcome.result.verdict).toBe("passed");
+      expect(countWrites(outcome.history).ok).toBeGreaterThan(0);
+    });
+  }
 });

@@ -7,8 +7,7 @@ export const REGIONS: readonly string[] = ["us", "eu", "ap"];
 const HEARTBEATS = { min_heartbeat_ttl: "4s", heartbeat_grace: "3s", failover_heartbeat_ttl: "10s" };
 
 /** `shape`: `usual` has five containers a region, and `ha` ten. */
-export function startRegions(shape: string, options: ContainerOptions = {}): Promise<ContainerCluster> {
-  if (shape !== "usual" && shape !== "ha") throw new Error(`the shape must be usual or ha, got ${shape}`);
+export function startRegions(shape: "usual" | "ha", options: ContainerOptions = {}): Promise<ContainerCluster> {
   return ContainerCluster.start({
     regions: REGIONS,
     ...(shape === "ha" && { servers: 3, natsNodes: 3 }),

@@ -25,7 +25,7 @@ interface Gaps {
 export async function regionAlone(only: string, rounds: number, monitoring: boolean): Promise<void> {
   const scenarios = SCENARIOS.filter(({ name }) => name.includes(only));
   process.env.DOCKER_HOST = findEngine();
-  buildImages("dev", false);
+  buildImages();
   await using cluster = await startRegions("ha", { regions: [REGION] });
   if (monitoring) await watched(cluster);
   for (const scenario of scenarios) {

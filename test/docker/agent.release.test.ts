@@ -1,0 +1,34 @@
+// Many containers of a real agent: the job that this project started from, and what a killed agent leaves.
+import { SEED_JOB } from "@steppe/model/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { call, type Json, watchUntil } from "../support/api.ts";
+import { expectToSurviveKill, startDevAgent } from "./dev-agent.ts";
+import { allRunning, containers, docker, IMAGE } from "./sleepers.ts";
+
+/** As the seed document names them; with a tag, so that no registry is asked. */
+const SEED_IMAGES = ["hashicorp/binstore:1", "hashicorp/storagelocker:1"];
+
+test("the seed document's job, its constraints set to this machine's own values: both drivers' tasks run", async () => {
+  // Registered first, so that the containers are gone by then.
+  onTestFinished(() => void docker("rmi", ...SEED_IMAGES));
+  const agent = await startDevAgent();
+  for (const image of SEED_IMAGES) docker("tag", IMAGE, image);
+  const [{ ID }] = (await call("GET", `${agent.http}/v1/nodes`)).body;
+  const { Attributes } = (await call("GET", `${agent.http}/v1/node/${ID}`)).body;
+  const here = (constraints: Json) =>
+    (constraints ?? []).map((it: Json) => ({ ...it, RTarget: Attributes[it.LTarget.slice("${attr.".length, -1)] }));
+  const job: Json = { ...structuredClone(SEED_JOB), Constraints: here(SEED_JOB.Constraints) };
+  const [group] = job.TaskGroups;
+  group.Constraints = here(group.Constraints);
+  for (const task of group.Tasks) {
+    Object.assign(task, { Constraints: here(task.Constraints), Config: { image: `${task.Config.image}:1` } });
+  }
+  const url = `${agent.http}/v1/job/${job.ID}`;
+  expect((await call("PUT", url, { Job: job })).status).toBe(200);
+  const { body } = await watchUntil(`${url}/allocations`, allRunning(group.Count));
+  for (const { TaskStates } of body) expect(Object.keys(TaskStates).sort()).toEqual(["binstore", "storagelocker"]);
+  expect(containers()).toHaveLength(2 * group.Count);
+});
+
+test("50 containers run on after kill -9 of their agent, and the next one reattaches them", () =>
+  expectToSurviveKill(50));

@@ -1,0 +1,58 @@
+// An agent that runs containers of the small image.
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { expect, onTestFinished } from "vitest";
+import { call, type Json } from "../support/api.ts";
+import { startAgent } from "../support/steppe.ts";
+import { findEngine } from "./engine.ts";
+import { containers, docker, IMAGE, purgeJobs, reattached, runSleepers, startsOf } from "./sleepers.ts";
+import { importSmallImage } from "./small-image.ts";
+
+export interface DevAgent {
+  readonly folder: string;
+  readonly http: string;
+  /** Resolves with the address of the next agent on the same data. */
+  killAndRestart(): Promise<string>;
+}
+
+/** The agent, its jobs and the image end with the test. */
+export async function startDevAgent(): Promise<DevAgent> {
+  process.env.DOCKER_HOST = findEngine();
+  importSmallImage(IMAGE);
+  const folder = mkdtempSync(join(tmpdir(), "steppe-docker-agent-"));
+  const config = join(folder, "agent.hcl");
+  // The seed document's job wants more than a machine of two cores has.
+  writeFileSync(config, "client {\n  cpu_total_compute = 10000\n}\n");
+  const start = () => startAgent("-dev", "-dc", "us2", "-data-dir", join(folder, "data"), "-config", config);
+  let agent = await start();
+  onTestFinished(async () => {
+    await purgeJobs(agent.http);
+    await agent.process.stop(DEADLINE_MS);
+    docker("rmi", IMAGE);
+    removeTreeSync(folder);
+  });
+  const killAndRestart = async (): Promise<string> => {
+    await agent.process.kill();
+    agent = await start();
+    return agent.http;
+  };
+  return { folder, http: agent.http, killAndRestart };
+}
+
+export async function expectToSurviveKill(count: number): Promise<void> {
+  const agent = await startDevAgent();
+  const allocations = await runSleepers(agent.http, "many", count);
+  const before = containers();
+  const starts = startsOf(before);
+  expect(before).toHaveLength(count);
+  const http = await agent.killAndRestart();
+  await reattached(http, allocations);
+  expect([containers(), startsOf(before)]).toEqual([before, starts]);
+  const after = (await call("GET", `${http}/v1/job/many/allocations`)).body;
+  expect(after.map((it: Json) => [it.ID, it.ClientStatus]).sort()).toEqual(
+    allocations.map((it: Json) => [it.ID, "running"]).sort(),
+  );
+}
