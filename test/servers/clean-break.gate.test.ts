@@ -7,7 +7,7 @@ import { silentLogger } from "@steppe/model";
 import { EventStreamRequest, QueryOptions } from "@steppe/proto";
 import { createChannels, createServerClient } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
-import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { storeOf } from "../support/acknowledged.ts";
 import { call, type Json } from "../support/api.ts";
@@ -56,9 +56,7 @@ async function openStream({ http }: Part, params: string): Promise<OpenStream> {
 async function watch(cluster: Cluster, agent: Part, word: string): Promise<() => Promise<void>> {
   const block = async (path: string) => {
     const { index } = await ok("GET", agent, path);
-    const answer = call("GET", `${agent.http}/v1/${path}&index=${index}&${WAIT}`, undefined, {
-      timeoutMs: DEADLINE_MS,
-    });
+    const answer = call("GET", `${agent.http}/v1/${path}&index=${index}&${WAIT}`);
     answer.catch(() => undefined);
     return { answer };
   };
@@ -145,9 +143,7 @@ test.each([
       expect(body.Stable).toBe(true);
       return body.ModifyIndex;
     });
-    const ofReplica = call("GET", `${far.http}/v1/${replicaPath}&index=${replicaIndex}&${WAIT}`, undefined, {
-      timeoutMs: DEADLINE_MS,
-    });
+    const ofReplica = call("GET", `${far.http}/v1/${replicaPath}&index=${replicaIndex}&${WAIT}`);
     ofReplica.catch(() => undefined);
     const agents = [...us.servers, node, far];
     const watchers = await Promise.all(agents.map((agent) => watch(cluster, agent, "kept")));

@@ -42,7 +42,7 @@ async function start(hcl: string, { dataDir = temporaryFolder(), nodeOptions = "
 const isRunning = (allocation: Json) => allocation?.ClientStatus === "running";
 
 async function write(method: string, url: string, body?: object) {
-  const answer = await call(method, url, body, { timeoutMs: DEADLINE_MS });
+  const answer = await call(method, url, body);
   expect(answer.status, JSON.stringify(answer.body)).toBe(200);
   return answer.body;
 }
@@ -69,7 +69,7 @@ test("purged jobs leave the heap, whatever was written beside them or asked of t
 
 test("a server whose heap is nearly full refuses new jobs, and takes them again after a purge", async () => {
   const { process, http } = await start(SERVER, { nodeOptions: "--max-old-space-size=160" });
-  const register = (id: string) => call("PUT", `${http}/v1/jobs`, { Job: largeJob(id) }, { timeoutMs: DEADLINE_MS });
+  const register = (id: string) => call("PUT", `${http}/v1/jobs`, { Job: largeJob(id) });
   let stored = 0;
   let answer = await register("large-0");
   while (answer.status === 200) answer = await register(`large-${++stored}`);

@@ -5,7 +5,7 @@
 import { copyFile, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type Part } from "@steppe/cluster";
-import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
+import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { expectJobs, register, steppe } from "./snapshots.ts";
@@ -26,9 +26,7 @@ test.each([
     );
     expect(await steppe("operator", "snapshot", "inspect", file)).toMatch(/jobs +1\n/);
     const last = await register(first, "dropped");
-    const waiting = call<Json[]>("GET", `${first.http}/v1/jobs?index=${last}&wait=10m`, undefined, {
-      timeoutMs: DEADLINE_MS,
-    });
+    const waiting = call<Json[]>("GET", `${first.http}/v1/jobs?index=${last}&wait=10m`);
 
     const damaged = `${file}-damaged`;
     await copyFile(file, damaged);
