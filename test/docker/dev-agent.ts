@@ -2,13 +2,13 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { DEADLINE_MS, until } from "@steppe/runtime/internal";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { expect, onTestFinished } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { startAgent } from "../support/steppe.ts";
 import { findEngine } from "./engine.ts";
-import { containers, docker, IMAGE, purgeJobs, reattached, runSleepers, startsOf } from "./sleepers.ts";
+import { areReattached, containers, docker, IMAGE, purgeJobs, runSleepers, startsOf } from "./sleepers.ts";
 import { importSmallImage } from "./small-image.ts";
 
 export interface DevAgent {
@@ -49,7 +49,7 @@ export async function expectToSurviveKill(count: number): Promise<void> {
   const starts = startsOf(before);
   expect(before).toHaveLength(count);
   const http = await agent.killAndRestart();
-  await reattached(http, allocations);
+  await until("all tasks are reattached", () => areReattached(http, allocations));
   expect([containers(), startsOf(before)]).toEqual([before, starts]);
   const after = (await call("GET", `${http}/v1/job/many/allocations`)).body;
   expect(after.map((it: Json) => [it.ID, it.ClientStatus]).sort()).toEqual(

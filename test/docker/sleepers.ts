@@ -36,10 +36,10 @@ export async function runSleepers(http: string, id: string, count: number): Prom
 }
 
 /** Only an agent that has reattached a task knows its resource usage. */
-export async function reattached(http: string, allocations: readonly Json[]): Promise<void> {
+export async function areReattached(http: string, allocations: readonly Json[]): Promise<boolean> {
   const hasUsage = async ({ ID }: Json) =>
     (await call("GET", `${http}/v1/client/allocation/${ID}/stats`)).status === 200;
-  await until("all tasks are reattached", async () => (await Promise.all(allocations.map(hasUsage))).every(Boolean));
+  return (await Promise.all(allocations.map(hasUsage))).every(Boolean);
 }
 
 export async function purgeJobs(http: string): Promise<void> {

@@ -5,7 +5,7 @@ import { EVIDENCE } from "./differences.ts";
 import { compatibilityPage, PAGE } from "./page.ts";
 import { loadScenarios } from "./scenario.ts";
 
-test("docs/reference/compatibility.md shows the list of differences (npx node test/nomad-parity/page.ts writes it)", () => {
+test("docs/reference/compatibility.md shows the list of differences (npm run docs writes it)", () => {
   // The formatter pads the columns of tables.
   const unpadded = (page: string) => page.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---");
   expect(unpadded(readFileSync(PAGE, "utf8"))).toBe(unpadded(compatibilityPage()));

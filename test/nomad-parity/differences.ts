@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references as jobs write them, not JavaScript's
-// Every known difference from Nomad. After a change, `npx node test/nomad-parity/page.ts` rewrites docs/reference/compatibility.md.
+// Every known difference from Nomad. After a change, `npm run docs` rewrites docs/reference/compatibility.md.
 import type { Evidence } from "./compare.ts";
 
 /** The texts are Markdown, for the page. */

@@ -1,12 +1,9 @@
-// docs/reference/compatibility.md, made from the list of differences. Run this file to write it.
-import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+// docs/reference/compatibility.md, made from the list of differences. `npm run docs` writes it.
 import { join } from "node:path";
 import { type Difference, INTENDED, KNOWN_FAULTS } from "./differences.ts";
 import { NOMAD_VERSION } from "./systems.ts";
 
-const ROOT = join(import.meta.dirname, "../..");
-export const PAGE: string = join(ROOT, "docs/reference/compatibility.md");
+export const PAGE: string = join(import.meta.dirname, "../../docs/reference/compatibility.md");
 
 const COLUMNS = ["subject", "Steppe", "Nomad"];
 
@@ -60,9 +57,4 @@ ${table(COLUMNS, KNOWN_FAULTS.map(cells))}
 - A service instance is listed as long as it runs, even if its checks fail, unless the lookup
   [asks for passing instances](../using/services.md).
 `;
-}
-
-if (import.meta.main) {
-  writeFileSync(PAGE, compatibilityPage());
-  execFileSync(join(ROOT, "node_modules/.bin/biome"), ["format", "--write", PAGE], { cwd: ROOT });
 }

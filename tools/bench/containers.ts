@@ -2,14 +2,15 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "@steppe/cluster";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { findEngine } from "../../test/docker/engine.ts";
 import {
+  areReattached,
   containers,
   docker,
   IMAGE,
   purgeJobs,
-  reattached,
   runSleepers,
   SLEEP,
   startsOf,
@@ -35,7 +36,7 @@ export const containerTimes: Scenario = {
         await agent.process.kill();
         const began = performance.now();
         agent = await start();
-        await reattached(agent.http, allocations);
+        await until("all tasks are reattached", () => areReattached(agent.http, allocations), { timeoutMs: 60_000 });
         return { back: performance.now() - began };
       });
       const columns = ["start by docker run", "start by Steppe", "ratio", "50 reattached"];

@@ -13,10 +13,12 @@ import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
 import { failover, traefik } from "./failover.ts";
+import { faults } from "./faults.ts";
 import { forward } from "./forward.ts";
 import { growth } from "./growth.ts";
 import { memory } from "./memory.ts";
 import { c1m, c2m } from "./million.ts";
+import { neighbourCut } from "./neighbour-cut.ts";
 import { containerNetwork, network } from "./network.ts";
 import { nomad } from "./nomad/nomad.ts";
 import { outages } from "./outages.ts";
@@ -24,6 +26,7 @@ import { PACKAGE_SCRIPTS } from "./package-scripts.ts";
 import { packing } from "./packing.ts";
 import { packingServer } from "./packing-server.ts";
 import { page } from "./page.ts";
+import { partition } from "./partition.ts";
 import { pauses } from "./pauses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
@@ -71,6 +74,9 @@ const SCENARIOS: readonly Scenario[] = [
   page,
   ...PACKAGE_SCRIPTS,
   outages,
+  partition,
+  faults,
+  neighbourCut,
   coldStarts,
   busy,
   nomad,
@@ -109,7 +115,7 @@ function machine(): string {
 }
 
 function help(): string {
-  const list = SCENARIOS.map(({ name, summary }) => `  ${name.padEnd(10)} ${summary}`);
+  const list = SCENARIOS.map(({ name, summary }) => `  ${name.padEnd(15)} ${summary}`);
   return ["npm run bench [-- scenario …]   without one: all of them", "", ...list].join("\n");
 }
 

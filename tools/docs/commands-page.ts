@@ -1,6 +1,4 @@
-// Writes docs/reference/commands.md from the declarations of the commands: `npm run docs`. A test compares the two.
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+// The text of docs/reference/commands.md, from the declarations of the commands. A test compares the two.
 import type { Command } from "../../packages/cli/src/command.ts";
 import type { Flag } from "../../packages/cli/src/command-line.ts";
 import { CATEGORIES, commandsIn, GROUPS, summaryOf } from "../../packages/cli/src/command-list.ts";
@@ -146,7 +144,3 @@ function link(name: string): [name: string, summary: string] {
 const anchor = (heading: string): string => heading.toLowerCase().replaceAll(" ", "-");
 const code = (text: string): string => `\`${text}\``;
 const verbatim = (text: string): string => `\`\`\`text\n${text}\n\`\`\``;
-
-if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../../docs/reference/commands.md"), await commandsPage());
-}

@@ -1,6 +1,4 @@
-// Writes docs/reference/configuration.md out of the table of options: `npm run docs`. A test compares the two.
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+// The text of docs/reference/configuration.md, from the table of options. A test compares the two.
 import { DEFAULTS, DEV_DEFAULTS } from "../../packages/agent/src/config/defaults.ts";
 import { OPTIONS, type Option, type Table } from "../../packages/agent/src/config/options.ts";
 
@@ -479,8 +477,4 @@ function time(ms: number): string {
   ] as const;
   const [size, unit] = units.find(([length]) => ms % length === 0) ?? [1, "ms"];
   return `${ms / size}${unit}`;
-}
-
-if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../../docs/reference/configuration.md"), configurationPage());
 }

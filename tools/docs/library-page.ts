@@ -1,6 +1,5 @@
-// Writes docs/reference/library.md from the declarations of `steppe/testing`: `npm run docs`. A test compares the two.
+// The text of docs/reference/library.md, from the declarations of `steppe/testing`. A test compares the two.
 // A member or type whose doc comment has `@internal` is left out.
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Declaration, Declarations, type Documented } from "./declarations.ts";
 
@@ -113,5 +112,3 @@ function wrap(text: string, first = "", indent = ""): string {
   }
   return lines.join("\n");
 }
-
-if (import.meta.main) writeFileSync(join(import.meta.dirname, "../../docs/reference/library.md"), libraryPage());

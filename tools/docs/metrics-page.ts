@@ -1,6 +1,4 @@
-// Writes docs/reference/metrics.md from the list of metrics: `npm run docs`. A test compares the two.
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+// The text of docs/reference/metrics.md, from the list of metrics. A test compares the two.
 import { type Metric, SECTIONS, type Section } from "./metrics-list.ts";
 
 const INTRO = `# Metrics
@@ -59,8 +57,4 @@ function section({ title, intro, labels, metrics }: Section): string {
 
 function quoted(labels: readonly string[]): string {
   return labels.map((label) => `\`${label}\``).join(", ");
-}
-
-if (import.meta.main) {
-  writeFileSync(join(import.meta.dirname, "../../docs/reference/metrics.md"), metricsPage());
 }

@@ -3,14 +3,23 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { crc32 } from "node:zlib";
+import type { Json } from "../../test/support/api.ts";
 
 /** Answers every path with an archive or a file, as the path's name ends. */
 export async function serveDownloads(scratch: string): Promise<{ readonly address: string; close(): void }> {
   const server = createServer((request, response) => response.end(archiveFor(request.url ?? "", scratch)));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return { address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => void server.close() };
+}
+
+/** Points the artifact at the server of `serveDownloads`. */
+export function fetchHere(artifact: Json, server: string): void {
+  const [address = ""] = String(artifact.GetterSource).split("?");
+  const isFile = /\.\w+$/.test(basename(address)) && !address.startsWith("git") && !address.endsWith(".git");
+  artifact.GetterSource = `${server}/${isFile ? basename(address) : "repository.tar.gz"}`;
+  artifact.GetterOptions = {};
 }
 
 const TAR_WAYS: readonly (readonly [RegExp, readonly string[]])[] = [

@@ -1,150 +1,135 @@
-// node tools/real-jobs/main.ts FOLDER…
+// scripts/isolated.sh node tools/real-jobs/main.ts FOLDER…
 //
-// Tries each job file below the folders on a development agent with a Docker engine, and tells how many run with all that
-// they ask for, and why the others do not. See stand-ins.ts for what of a file is replaced. Nothing outside of this machine
-// is reached.
-import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+// Runs each job file below the folders on Steppe and on Nomad, and compares the arguments, environment, user, working
+// directory and files of every task. See recorder.ts for what of a file is replaced. Exits with 1 if a task differs in
+// a way that the compatibility page does not list.
+import { mkdtempSync, rmSync } from "node:fs";
+import { networkInterfaces, tmpdir } from "node:os";
+import { dirname, join, relative } from "node:path";
 import { findEngine } from "../../test/docker/engine.ts";
 import { importSmallImage } from "../../test/docker/small-image.ts";
+import { compare, type Mismatch } from "../../test/nomad-parity/compare.ts";
+import { needNomad } from "../../test/nomad-parity/systems.ts";
 import { call } from "../../test/support/api.ts";
-import { startAgent } from "../../test/support/steppe.ts";
 import { serveDownloads } from "./downloads.ts";
-import { jobFilesIn, parse } from "./job-files.ts";
-import { asksVault, hostNetworksOf, hostVolumesOf, namesInTemplates, outOfScope, variablesOf } from "./needs.ts";
-import { type StandIns, withStandIns } from "./stand-ins.ts";
-import { tryJob } from "./try-job.ts";
-import { type StandInVault, startVault } from "./vault.ts";
+import { jobFilesIn, parse, readWithFiles } from "./job-files.ts";
+import { listedAs } from "./listed.ts";
+import { argumentsOf, namesInTemplates } from "./needs.ts";
+import { IMAGE, type TaskRecord, withRecorders } from "./recorder.ts";
+import { runOn, type Side, startSide, taskNames } from "./side.ts";
+import { startVault } from "./vault.ts";
 
-const SMALL = "steppe-test/real-jobs";
+const JOBS_AT_ONCE = 4;
+const STATIC_PORTS_PER_JOB = 200;
 
 type Verdict =
-  | { readonly kind: "runs"; readonly asksVault: boolean }
-  | { readonly kind: "fails"; readonly asksVault: boolean; readonly reasons: readonly string[] }
-  | { readonly kind: "not-parsed" | "out-of-scope"; readonly reasons: readonly string[] };
+  | "equal"
+  | "equal but for listed differences"
+  | "different"
+  | "starts only on Nomad"
+  | "starts only on Steppe"
+  | "starts on neither"
+  | "file that only Nomad parses"
+  | "file that only Steppe parses"
+  | "file that neither parses";
+const FAULTS: readonly Verdict[] = ["different", "starts only on Nomad", "file that only Nomad parses"];
+const counts = new Map<Verdict, number>();
+const tasksBySubject = new Map<string, number>();
 
 async function main(folders: readonly string[]): Promise<void> {
+  if (Object.keys(networkInterfaces()).join() !== "lo") throw new Error("run this under scripts/isolated.sh");
+  needNomad();
+  const engine = findEngine();
+  process.env.DOCKER_HOST = engine;
+  importSmallImage(IMAGE);
   const scratch = mkdtempSync(join(tmpdir(), "steppe-real-jobs-"));
-  process.env.DOCKER_HOST = findEngine();
-  const standIns = await prepare(scratch);
-  const files = folders.flatMap((folder) => jobFilesIn(folder).map((file) => ({ file, name: relative(folder, file) })));
-  const wanted = await wantedOfNode(files.map(({ file }) => file));
-  const vault = await startVault();
-  const { process: agent, http } = await startAgent("-dev", "-config", configFor(wanted, scratch, vault.address));
-  const verdicts: Verdict[] = [];
+  const [downloads, vault] = await Promise.all([serveDownloads(scratch), startVault()]);
+  const sides = await Promise.all([
+    startSide("Steppe", engine, vault.address),
+    startSide("Nomad", engine, vault.address),
+  ]);
+  const files = folders.flatMap((folder) =>
+    jobFilesIn(folder).map((path) => ({ path, folder, name: relative(dirname(folder), path) })),
+  );
   try {
-    for (const { file, name } of files) {
-      const verdict = await judge(http, readFileSync(file, "utf8"), standIns.parts, vault);
-      verdicts.push(verdict);
-      console.log(`${verdict.kind.padEnd(12)} ${name}${"reasons" in verdict ? `  ${verdict.reasons.join("; ")}` : ""}`);
+    const parsed = [];
+    for (const { path, folder, name } of files) {
+      const jobs = await parseOnBoth(name, readWithFiles(path, folder), sides);
+      if (jobs !== undefined) parsed.push({ name, jobs });
     }
+    const withSecrets = parsed.map(({ jobs }) => jobs[1]).filter((job) => argumentsOf(job, "secret").length > 0);
+    vault.names = [...new Set(withSecrets.flatMap(namesInTemplates))];
+    const queue = parsed.entries();
+    const work = async (_: unknown, lane: number) => {
+      for (const [n, { name, jobs }] of queue) {
+        const firstPort = 10_000 + lane * STATIC_PORTS_PER_JOB;
+        const surroundings = { namespace: `file-${n}`, downloads: downloads.address, firstPort };
+        // One after the other, since both use the same static ports.
+        const steppe = await runOn(sides[0], withRecorders(jobs[0], surroundings));
+        const nomad = await runOn(sides[1], withRecorders(jobs[1], surroundings));
+        for (const task of taskNames(jobs[1])) judge(`${name} ${task}`, steppe.get(task), nomad.get(task));
+      }
+    };
+    await Promise.all(Array.from({ length: JOBS_AT_ONCE }, work));
   } finally {
-    await agent.stop(30_000);
-    standIns.close();
+    await Promise.all(sides.map((side) => side.close()));
+    downloads.close();
     vault.close();
     rmSync(scratch, { recursive: true, force: true });
   }
-  summarize(verdicts);
+  print(`${files.length} files. Tasks, and files that were not run:`, counts);
+  print("Tasks with each listed difference:", tasksBySubject);
+  process.exitCode = FAULTS.some((it) => counts.has(it)) ? 1 : 0;
 }
 
-async function judge(http: string, JobHCL: string, standIns: StandIns, vault: StandInVault): Promise<Verdict> {
-  const parsed = await parse(http, JobHCL);
-  if (parsed.status !== 200) return { kind: "not-parsed", reasons: [parsed.text.slice(0, 150).replaceAll("\n", " ")] };
-  const needs = outOfScope(parsed.body);
-  if (needs !== undefined) return { kind: "out-of-scope", reasons: [needs] };
-  vault.names = namesInTemplates(parsed.body);
-  for (const [Path, Items] of variablesOf(parsed.body)) {
-    await call("PUT", `${http}/v1/var/${Path}`, { Path, Items });
-  }
-  const reasons = await tryJob(http, withStandIns(parsed.body, standIns));
-  const base = { asksVault: asksVault(parsed.body) };
-  return reasons.length === 0 ? { kind: "runs", ...base } : { kind: "fails", ...base, reasons: [...new Set(reasons)] };
+/** Each system runs what its own parser makes of the file. */
+async function parseOnBoth(name: string, JobHCL: string, [steppe, nomad]: readonly [Side, Side]) {
+  const ours = await parse(steppe.http, JobHCL);
+  const request = { JobHCL, Variables: ours.Variables, Canonicalize: true };
+  const theirs = await call("POST", `${nomad.http}/v1/jobs/parse`, request);
+  if (ours.status === 200 && theirs.status === 200) return [ours.body, theirs.body] as const;
+  if (theirs.status === 200) report("file that only Nomad parses", name, [ours.text]);
+  else report(ours.status === 200 ? "file that only Steppe parses" : "file that neither parses", name, [theirs.text]);
+  return undefined;
 }
 
-function summarize(verdicts: readonly Verdict[]): void {
-  const count = (kind: Verdict["kind"]) => verdicts.filter((it) => it.kind === kind).length;
-  const tried = verdicts.filter((it) => it.kind === "runs" || it.kind === "fails");
-  const share = (them: typeof tried) => {
-    const runs = them.filter((it) => it.kind === "runs").length;
-    return `${runs} of ${them.length} (${Math.round((100 * runs) / them.length)} %)`;
-  };
-  console.log(
-    `\n${verdicts.length} files: ${count("not-parsed")} do not parse, ${count("out-of-scope")} need CSI or Consul Connect.`,
-  );
-  console.log(`Of the others run with all they ask for: ${share(tried.filter((it) => !it.asksVault))}`);
-  const withVault = tried.filter((it) => it.asksVault);
-  if (withVault.length > 0) console.log(`and of those that ask for Vault: ${share(withVault)}`);
-  const fails = verdicts.filter((it) => it.kind === "fails");
-  const counts = new Map<string, number>();
-  for (const verdict of fails) {
-    // Names and numbers of one file would keep what is the same apart.
-    const kinds = verdict.reasons.map((it) => it.replace(/"[^"]*"|[\w./-]*\d[\w./-]*/g, "…"));
-    for (const kind of new Set(kinds)) counts.set(kind, (counts.get(kind) ?? 0) + 1);
-  }
-  for (const [reason, count] of [...counts].sort(([, a], [, b]) => b - a))
-    console.log(`${String(count).padStart(4)}  ${reason}`);
-}
-
-async function prepare(scratch: string): Promise<{ readonly parts: StandIns; readonly close: () => void }> {
-  importSmallImage(`${SMALL}:base`);
-  const made = (tag: string, entrypoint: readonly string[]) => {
-    const file = `FROM ${SMALL}:base\nENTRYPOINT ${JSON.stringify(entrypoint)}\n`;
-    execFileSync("docker", ["build", "-q", "-t", `${SMALL}:${tag}`, "-"], {
-      input: file,
-      stdio: ["pipe", "ignore", "inherit"],
-    });
-    return `${SMALL}:${tag}`;
-  };
-  // Its arguments become the shell's, which looks at none of them.
-  const sleeping = made("sleeping", ["/bin/sh", "-c", "trap exit TERM INT; sleep 100000 & wait"]);
-  const ending = made("ending", ["/bin/true"]);
-  const folder = join(scratch, "host");
-  mkdirSync(folder);
-  const { address, close } = await serveDownloads(scratch);
-  const privileged = spawnSync("docker", ["run", "--rm", "--privileged", ending]).status === 0;
-  return { parts: { sleeping, ending, folder, server: address, privileged }, close };
-}
-
-interface Wanted {
-  readonly volumes: readonly string[];
-  readonly networks: readonly string[];
-}
-
-/** The node's configuration has to name them, so the files are read once before. */
-async function wantedOfNode(files: readonly string[]): Promise<Wanted> {
-  const { process: agent, http } = await startAgent("-dev");
-  try {
-    const [volumes, networks] = [new Set<string>(), new Set<string>()];
-    for (const file of files) {
-      const parsed = await parse(http, readFileSync(file, "utf8"));
-      if (parsed.status !== 200) continue;
-      for (const name of hostVolumesOf(parsed.body)) volumes.add(name);
-      for (const name of hostNetworksOf(parsed.body)) networks.add(name);
-    }
-    return { volumes: [...volumes], networks: [...networks] };
-  } finally {
-    await agent.stop();
+function judge(name: string, steppe: TaskRecord | string = "no such task", nomad: TaskRecord | string = ""): void {
+  if (typeof steppe === "string" && typeof nomad === "string") {
+    report("starts on neither", name, [`Steppe: ${steppe}`, `Nomad: ${nomad}`]);
+  } else if (typeof steppe === "string") report("starts only on Nomad", name, [steppe]);
+  else if (typeof nomad === "string") report("starts only on Steppe", name, [nomad]);
+  else {
+    const mismatches = compare("", steppe, nomad);
+    const subjects = mismatches.map((it) => listedAs(it, steppe, nomad));
+    for (const subject of new Set(subjects)) if (subject !== undefined) increment(tasksBySubject, subject);
+    const unlisted = mismatches.filter((_, n) => subjects[n] === undefined);
+    if (unlisted.length > 0) report("different", name, unlisted.map(describe));
+    else report(mismatches.length > 0 ? "equal but for listed differences" : "equal", name, []);
   }
 }
 
-/** A machine that is as large as any of the jobs wants it. */
-function configFor({ volumes, networks }: Wanted, scratch: string, vault: string): string {
-  const blocks = volumes.map((name, i) => {
-    const path = join(scratch, `volume-${i}`);
-    mkdirSync(path);
-    return `  host_volume ${JSON.stringify(name)} { path = ${JSON.stringify(path)} }`;
-  });
-  const named = networks.map((name) => `  host_network ${JSON.stringify(name)} { cidr = "127.0.0.0/8" }`);
-  const sizes = ["  cpu_total_compute = 1000000", "  memory_total_mb = 1000000", "  disk_total_mb = 1000000"];
-  const file = join(scratch, "agent.hcl");
-  const docker = 'plugin "docker" {\n  config {\n    allow_privileged = true\n    allow_caps = ["all"]\n  }\n}\n';
-  const ofVault = `vault {\n  enabled = true\n  address = "${vault}"\n  token = "t"\n  create_from_role = "r"\n}\n`;
-  writeFileSync(file, ["client {", ...sizes, ...blocks, ...named, "}", docker, ofVault].join("\n"));
-  return file;
+/** Of two long texts, shows the part where they begin to differ. */
+function describe({ path, steppe, nomad }: Mismatch): string {
+  const [ours = "nothing", theirs = "nothing"] = [JSON.stringify(steppe), JSON.stringify(nomad)];
+  const from = Math.max(0, ours.split("").findIndex((character, n) => character !== theirs[n]) - 60);
+  return `${path}: Steppe ${ours.slice(from, from + 160)}, Nomad ${theirs.slice(from, from + 160)}`;
+}
+
+function report(verdict: Verdict, name: string, details: readonly string[]): void {
+  increment(counts, verdict);
+  const lines = details.map((it) => `    ${it.replace(/\s*\n\s*/g, " ").slice(0, 500)}`);
+  console.log([`${verdict}: ${name}`, ...lines].join("\n"));
+}
+
+function increment<Key>(map: Map<Key, number>, key: Key): void {
+  map.set(key, (map.get(key) ?? 0) + 1);
+}
+
+function print(title: string, map: ReadonlyMap<string, number>): void {
+  console.log(`\n${title}`);
+  for (const [key, count] of [...map].sort()) console.log(`${String(count).padStart(5)}  ${key}`);
 }
 
 const folders = process.argv.slice(2);
-if (folders.length === 0) throw new Error("usage: node tools/real-jobs/main.ts FOLDER…");
+if (folders.length === 0) throw new Error("usage: scripts/isolated.sh node tools/real-jobs/main.ts FOLDER…");
 await main(folders);

@@ -1,23 +1,5 @@
-// What a job needs beside the node itself, and what has to be there for its templates.
+// What has to be there for a job's templates.
 import type { Json } from "../../test/support/api.ts";
-
-/** Of those that the figure leaves out; undefined: none. */
-export function outOfScope(job: Json): string | undefined {
-  for (const group of job.TaskGroups ?? []) {
-    const tasks: Json[] = group.Tasks ?? [];
-    const services: Json[] = [...(group.Services ?? []), ...tasks.flatMap((task) => task.Services ?? [])];
-    const isCsi = Object.values(group.Volumes ?? {}).some((it: Json) => it.Type === "csi");
-    if (isCsi || tasks.some((task) => task.CSIPluginConfig != null)) return "CSI";
-    if (services.some((service) => service.Connect != null)) return "Consul Connect";
-  }
-  return undefined;
-}
-
-export function asksVault(job: Json): boolean {
-  const tasks: Json[] = (job.TaskGroups ?? []).flatMap((group: Json) => group.Tasks ?? []);
-  const reads = (template: Json) => /\{\{[^}]*\b(secret|secrets|pkiCert)\b/.test(template.EmbeddedTmpl ?? "");
-  return tasks.some((task) => task.Vault != null || (task.Templates ?? []).some(reads));
-}
 
 /** Variables that its templates read, by path, with every name that could be an item of them. */
 export function variablesOf(job: Json): Map<string, Record<string, string>> {
@@ -48,19 +30,6 @@ export function namesInTemplates(job: Json): string[] {
     .flatMap((task) => task.Templates ?? [])
     .map((template: Json) => String(template.EmbeddedTmpl ?? ""));
   return texts.flatMap((text) => [...text.matchAll(/[."]([A-Za-z_][\w-]*)/g)].map(([, name = ""]) => name));
-}
-
-/** Names of the node's networks that it has ports on. */
-export function hostNetworksOf(job: Json): string[] {
-  const networks: Json[] = (job.TaskGroups ?? []).flatMap((group: Json) => group.Networks ?? []);
-  const ports: Json[] = networks.flatMap((it) => [...(it.DynamicPorts ?? []), ...(it.ReservedPorts ?? [])]);
-  return ports.map((it) => it.HostNetwork).filter((name) => name && name !== "default");
-}
-
-/** Names of the node's folders that it mounts. */
-export function hostVolumesOf(job: Json): string[] {
-  const requests: Json[] = (job.TaskGroups ?? []).flatMap((group: Json) => Object.values(group.Volumes ?? {}));
-  return requests.filter((it) => it.Type === "host").map((it) => (it.PerAlloc ? `${it.Source}[0]` : it.Source));
 }
 
 /** The first arguments with which its templates call a function, such as `service` or `key`. */

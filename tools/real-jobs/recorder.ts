@@ -6,7 +6,7 @@
 import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Json } from "../../test/support/api.ts";
-import { fetchHere } from "./stand-ins.ts";
+import { fetchHere } from "./downloads.ts";
 
 export const IMAGE = "steppe-test/recorder:1";
 export const BUSYBOX = "/bin/busybox";

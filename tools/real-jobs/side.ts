@@ -2,14 +2,18 @@
 import { chmodSync, mkdirSync, mkdtempSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "@steppe/cluster";
 import { freePort } from "@steppe/log/internal";
-import { eventually } from "@steppe/runtime/internal";
 import { type RealProgram, startConsul } from "../../test/integrations/real-programs.ts";
 import { normalize } from "../../test/nomad-parity/compare.ts";
 import { nomadFrom, removeFolder, steppeFrom } from "../../test/nomad-parity/systems.ts";
 import { call, type Json, watchUntil } from "../../test/support/api.ts";
+import { watch } from "../watch.ts";
 import { argumentsOf, variablesOf } from "./needs.ts";
 import { BUSYBOX, IMAGE, readRecord, type TaskRecord } from "./recorder.ts";
+
+/** Some tasks never start, so this much is spent on each of their jobs. */
+const RUN_MS = 45_000;
 
 export interface Side {
   readonly http: string;
@@ -115,10 +119,10 @@ export async function runOn(side: Side, job: Json): Promise<Outcomes> {
       const Meta = Object.fromEntries((dispatch.MetaRequired ?? []).map((key: string) => [key, `some ${key}`]));
       await put(`${path}/dispatch`, { Meta, Payload: dispatch.Payload === "forbidden" ? null : btoa("a payload") });
     } else if (job.Periodic != null) await put(`${path}/periodic/force`, {});
-    const collect = async () => {
-      if (!(await readOutcomes(side, job, outcomes))) throw new Error("some tasks have not started");
-    };
-    await eventually("all tasks have started or failed", collect).catch(() => undefined);
+    const collect = () => readOutcomes(side, job, outcomes);
+    await until("all tasks have started or failed", collect, { timeoutMs: RUN_MS, pauseMs: 250 }).catch(
+      () => undefined,
+    );
     // Once more: a task's record includes the files that its siblings have added to the shared directory since.
     await readOutcomes(side, job, outcomes);
   } catch (error) {
@@ -128,7 +132,7 @@ export async function runOn(side: Side, job: Json): Promise<Outcomes> {
     await call("DELETE", `${url(`job/${encodeURIComponent(ID)}`)}&purge=false`);
   }
   const hasEnded = (it: Json) => !["pending", "running"].includes(it.ClientStatus);
-  await watchUntil(url("allocations"), (list: Json[]) => list.every(hasEnded)).catch(() => undefined);
+  await watch(url("allocations"), (list: Json[]) => list.every(hasEnded), RUN_MS).catch(() => undefined);
   return new Map(taskNames(job).map((name) => [name, outcomes.get(name) ?? whyNone]));
 }
 
@@ -166,7 +170,7 @@ async function provideFor(job: Json, side: Side, put: (path: string, body: unkno
   });
   const count = new Set(Services.map((it) => it.Name)).size;
   const listed = `${side.http}/v1/services?namespace=${job.Namespace}`;
-  await watchUntil(listed, (list: Json) => list?.[0]?.Services.length === count);
+  await watch(listed, (list: Json) => list?.[0]?.Services.length === count, RUN_MS);
 }
 
 const PROVIDER = "services-for-templates";

@@ -3,9 +3,9 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 
-export interface StandInVault {
+interface StandInVault {
   readonly address: string;
-  /** Of the file that is tried now. */
+  /** The items that every secret has. */
   names: readonly string[];
   close(): void;
 }

@@ -1,4 +1,4 @@
-// Pictures of each page, or of those named: `npm run screenshots -- jobs job`. They are for looking at, not for the tree.
+// Pictures of each page, or of those named: `node tools/screenshots/main.ts jobs job`. They are not committed.
 import { mkdir } from "node:fs/promises";
 import { until } from "@steppe/cluster";
 import type { Page } from "playwright-core";

@@ -5,7 +5,7 @@
 // - empty lists, maps and objects that are absent are written as null;
 // - bytes are base64, points in time RFC 3339, durations integers of nanoseconds.
 //
-// Both directions are compiled once from the schema table that `npm run generate` makes, so a new
+// Both directions are compiled once from the schema table that `npm run setup` makes, so a new
 // field of the contract needs no line here.
 import { own, setOwn } from "@steppe/proto";
 import { empty, type FieldName, type FieldSchema } from "@steppe/proto/schema";

@@ -1,7 +1,7 @@
 /**
  * A service of the contract as a plain object of functions: what a handler calls, whether the
  * work is done here or by a server of another region. `D` is a definition that
- * `npm run generate` makes (`JobsDefinition`, …). Failures are `SteppeError`. A stream of answers lasts
+ * `npm run setup` makes (`JobsDefinition`, …). Failures are `SteppeError`. A stream of answers lasts
  * until the call's signal aborts, and is not bound to the call's time.
  */
 export type Service<D extends ServiceDefinition> = {

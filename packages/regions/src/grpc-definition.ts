@@ -20,7 +20,7 @@ type Methods<D extends ServiceDefinition> = {
   >;
 };
 
-/** The methods of a definition that `npm run generate` makes, by their names there. */
+/** The methods of a definition that `npm run setup` makes, by their names there. */
 export function grpcMethods<D extends ServiceDefinition>(definition: D): Methods<D> {
   const methods: Record<string, GrpcMethod> = {};
   for (const [name, method] of Object.entries(definition.methods)) {

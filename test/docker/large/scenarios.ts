@@ -26,14 +26,17 @@ export interface Scenario {
   readonly targets: readonly Target[];
 }
 
+export type Pauses = Pick<RegionFigures, "longestGapMs" | "longestSchedulingGapMs">;
+
 /** What a figure of the region under fault, or of another, should be at most. */
-export interface Target {
+export type Target = {
   readonly what: string;
-  readonly of: "faulted" | "others";
-  figure(region: RegionFigures): number;
-  /** Milliseconds, or for `relative` a ratio. */
+  /** Milliseconds, or a ratio. */
   readonly most: number;
-}
+} & (
+  | { readonly of: "faulted"; figure(region: Pauses): number }
+  | { readonly of: "others"; figure(region: RegionFigures): number }
+);
 
 const writesWithin = (ms: number): Target => ({
   what: "longest time without a write",

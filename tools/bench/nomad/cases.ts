@@ -1,13 +1,14 @@
 // What both systems are given to do.
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "@steppe/runtime/internal";
-import { type Json, watchUntil } from "../../../test/support/api.ts";
+import type { Json } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
 import { HUNG, KILLED, LEASES_MS, type Loss, loseUnderLoad } from "../../../test/support/steady-writes.ts";
+import { watch } from "../../watch.ts";
 import { proportionalMb } from "../live/processes.ts";
 import { wrk } from "../live/wrk.ts";
 import { figure, median } from "../scenario.ts";
-import { ok } from "./leader.ts";
+import { ok, STUCK_MS } from "./leader.ts";
 import { evaluate, JOB, OTHER_REGION, REGION, type Region } from "./region.ts";
 
 /** Fewer than in other scenarios, since there are so many rows. */
@@ -165,7 +166,7 @@ async function startTasks(region: Region): Promise<number[]> {
     const Job = mockTaskJob(`task-${n}`, { driver: "raw_exec", config: { command: "/bin/sleep", args: ["600"] } });
     const from = Date.now();
     await ok("PUT", `${http}/v1/jobs`, { Job });
-    const { body } = await watchUntil(`${http}/v1/job/${Job.ID}/allocations`, runs);
+    const { body } = await watch(`${http}/v1/job/${Job.ID}/allocations`, runs, STUCK_MS);
     reported.push(Date.now() - from);
     started.push(Date.parse(body[0].TaskStates.task.StartedAt) - from);
   }
@@ -190,7 +191,7 @@ async function placeLarge(region: Region): Promise<number[]> {
   const { http } = await region.leader();
   const place = async (id: string) => {
     await ok("PUT", `${http}/v1/jobs`, { Job: mockTaskJob(id, { count, type: "batch" }) });
-    await watchUntil(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count);
+    await watch(`${http}/v1/job/${id}/summary`, ({ Summary }) => Summary.group.Starting >= count, STUCK_MS);
   };
   await place("large-warm");
   await region.rest();

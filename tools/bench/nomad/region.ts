@@ -6,8 +6,9 @@ import { nodeAgentBlocks, nomadFrom, removeFolder, steppeFrom } from "../../../t
 import { type Json, watchUntil } from "../../../test/support/api.ts";
 import { mockTaskJob } from "../../../test/support/jobs.ts";
 import { type Launch, type Machine, Machines } from "../../../test/support/machines.ts";
+import { watch } from "../../watch.ts";
 import { cpuMs } from "../live/processes.ts";
-import { leaderOf, ok } from "./leader.ts";
+import { leaderOf, ok, STUCK_MS } from "./leader.ts";
 import { registerWithNomad, registerWithSteppe } from "./silent-nodes.ts";
 
 export const REGION = "here";
@@ -123,6 +124,6 @@ export class Region implements AsyncDisposable {
 /** Registers a job, and waits until its evaluation is complete. Rejects if it found no room. */
 export async function evaluate({ http }: Machine, Job: object): Promise<void> {
   const { EvalID } = await ok<{ EvalID: string }>("PUT", `${http}/v1/jobs`, { Job });
-  const { body } = await watchUntil(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete");
+  const { body } = await watch(`${http}/v1/evaluation/${EvalID}`, ({ Status }) => Status === "complete", STUCK_MS);
   if (body.BlockedEval) throw new Error(`not all was placed: ${JSON.stringify(body.FailedTGAllocs)}`);
 }

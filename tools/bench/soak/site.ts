@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { ApiClient } from "@steppe/api-client";
+import { until } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { HeapProbes } from "../../../test/support/heap.ts";
 import { type Machine, Machines } from "../../../test/support/machines.ts";
@@ -117,11 +118,10 @@ export function rpcAddress({ ports }: Machine): string {
   return `127.0.0.1:${ports.rpc}`;
 }
 
-function untilReplicaAnswers(api: ApiClient, region: string): Promise<void> {
-  return eventually("a read replica answers", async () => {
-    const { copied } = await api.reply("GET /v1/jobs", { region, query: { max_stale: "10s" } });
-    if (copied.length === 0) throw new Error("the region itself answered");
-  });
+async function untilReplicaAnswers(api: ApiClient, region: string): Promise<void> {
+  const isCopied = async () =>
+    (await api.reply("GET /v1/jobs", { region, query: { max_stale: "10s" } })).copied.length > 0;
+  await until("a read replica answers", isCopied, { timeoutMs: 2 * TIMEOUT_MS });
 }
 
 function serverSettings(token: string, joined: readonly Machine[], garbageSeconds: number): string {

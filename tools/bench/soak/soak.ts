@@ -1,8 +1,8 @@
 // An hour, or the minutes given, of churn on a replicated region: does anything grow, and does anything stay?
 import { setMaxListeners } from "node:events";
 import { setTimeout } from "node:timers/promises";
+import { until } from "@steppe/cluster";
 import type { LogLine } from "@steppe/cluster/internal";
-import { eventually } from "@steppe/runtime/internal";
 import type { Machine } from "../../../test/support/machines.ts";
 import { mean, peakResidentMb } from "../live/footprint.ts";
 import { percentile } from "../live/rounds.ts";
@@ -19,6 +19,8 @@ const SLICE_MS = (MINUTES * 60_000) / SLICES;
 const SAMPLES = Math.min(7, Math.ceil(SLICE_MS / 30_000));
 /** What ended is garbage after a tenth of the time, so that there is a level for it to stay at. */
 const GARBAGE_SECONDS = Math.ceil(MINUTES * 6);
+/** Each attempt forces a garbage collection, which is a write. */
+const COLLECTING = { timeoutMs: 300_000, pauseMs: 2_000 };
 
 /** A figure is flat if the last quarter's mean exceeds the third quarter's by no more than this share, or its `NOISE`. */
 const GROWTH_MAX = 0.05;
@@ -92,9 +94,9 @@ async function collectAll(site: Site): Promise<Table> {
       await api.call("PUT /v1/system/gc");
       const { nodes: _nodes, "acl/tokens": _tokens, ...ofJobs } = await site.count(region);
       left = Object.entries(ofJobs).filter(([, count]) => count > 0);
-      if (left.length > 0) throw new Error("not yet");
+      return left.length === 0;
     };
-    await eventually("an empty state", collect).catch(() => undefined);
+    await until("an empty state", collect, COLLECTING).catch(() => undefined);
     rows.push([region, left.map(([kind, count]) => `${count} ${kind}`).join(", "), verdict(left.length === 0)]);
   }
   return { title: "After all jobs were stopped and collected", columns: ["region", "left", "empty"], rows };

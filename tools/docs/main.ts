@@ -1,0 +1,19 @@
+// npm run docs: writes the generated pages of the manual.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { compatibilityPage } from "../../test/nomad-parity/page.ts";
+import { commandsPage } from "./commands-page.ts";
+import { configurationPage } from "./configuration-page.ts";
+import { libraryPage } from "./library-page.ts";
+import { metricsPage } from "./metrics-page.ts";
+
+const PAGES: Readonly<Record<string, string>> = {
+  "commands.md": await commandsPage(),
+  "compatibility.md": compatibilityPage(),
+  "configuration.md": configurationPage(),
+  "library.md": libraryPage(),
+  "metrics.md": metricsPage(),
+};
+
+for (const [name, text] of Object.entries(PAGES))
+  writeFileSync(join(import.meta.dirname, "../../docs/reference", name), text);
