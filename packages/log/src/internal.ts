@@ -5,6 +5,7 @@ export { GapJudge } from "./jetstream/jetstream-gaps.ts";
 export type { SnapshotStore } from "./jetstream/jetstream-snapshots.ts";
 export { regionNames } from "./jetstream/region-name.ts";
 export { type CopiesTold, majorityHeardMs, StreamLeader } from "./jetstream/stream-leader.ts";
+export { encodeRecord, readSegment, SEGMENT_SUFFIX } from "./journal/segment.ts";
 export { encodeCommand, encodeEntry } from "./proposer/entry-bytes.ts";
 export {
   freePort,

@@ -55,3 +55,17 @@ test("its state differs from the leader's, starts again three times, then ends",
   expect(fatal).toEqual([last]);
   expect(starts.length).toBe(4);
 });
+
+test("a server that diverges during each of its starts is closed each time, and the process ends", async () => {
+  const events: string[] = [];
+  const start = async ({ onFatal }: StartNeeds) => {
+    events.push("start");
+    await Promise.resolve();
+    onFatal(new DigestMismatchError("differs"));
+    return { close: async () => void events.push("close") } as unknown as Server;
+  };
+  const ended = Promise.withResolvers();
+  await new ServerKeeper(start, { clock: createClock(), logger: silentLogger, onFatal: ended.resolve }).start();
+  expect(await ended.promise).toBeInstanceOf(DigestMismatchError);
+  expect(events.join(" ")).toBe("start close start close start close start");
+});

@@ -48,13 +48,20 @@ export class ServerKeeper {
   async start(lost?: LogGapError): Promise<void> {
     const { clock, logger } = this.#needs;
     const { signal } = this.#closing;
-    const start = () => this.#start({ signal, lost, onFatal: (error) => this.#failed(error) });
-    this.#server = await retry(clock, signal, start, (err) => {
+    const start = () => {
+      const onFatal = (error: Error) => this.#failed(error, started);
+      const started: Promise<Server> = this.#start({ signal, lost, onFatal }).then((server) => {
+        this.#server = server;
+        return server;
+      });
+      return started;
+    };
+    const server = await retry(clock, signal, start, (err) => {
       if (!(err instanceof SteppeError && err.code === "no-quorum")) throw err;
       logger.warn({ err }, `not serving: ${err.message}; trying again`);
       return RETRY_MS;
     });
-    if (this.#server === undefined) throw signal.reason;
+    if (server === undefined) throw signal.reason;
   }
 
   /** Closes the server and starts it again, unless the agent is shutting down. */
@@ -77,9 +84,16 @@ export class ServerKeeper {
     await this.#server?.close();
   }
 
-  #failed(error: Error): void {
-    if (error instanceof LogGapError || this.#mayBeOfAnotherLog(error)) void this.restart(error);
+  #failed(error: Error, started: Promise<Server>): void {
+    if (error instanceof LogGapError || this.#mayBeOfAnotherLog(error)) void this.#replace(started, error);
     else this.#needs.onFatal(error);
+  }
+
+  /** A server can fail before its start has ended, as when its journal leads to another state, or after it was replaced. */
+  async #replace(started: Promise<Server>, why: Error): Promise<void> {
+    const server = await started.catch(() => undefined);
+    await this.#restarting;
+    if (server !== undefined && server === this.#server) await this.restart(why);
   }
 
   /**
