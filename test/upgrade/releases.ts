@@ -43,3 +43,6 @@ function build(commit: string): string {
   }
   return folder;
 }
+
+// `node test/upgrade/releases.ts COMMIT…` builds releases for tests that have no network.
+if (import.meta.main) for (const commit of process.argv.slice(2)) releaseCommand(commit);

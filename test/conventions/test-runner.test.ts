@@ -1,0 +1,96 @@
+// The gate's verdict is only as good as its runner.
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { type Result, runSteps, type Step } from "../../tools/test-runner/run-steps.ts";
+import { Search } from "../../tools/test-runner/search.ts";
+import { summarize } from "../../tools/test-runner/summary.ts";
+import { filesOf, GATE, RELEASE, testSteps } from "../../tools/test-runner/tiers.ts";
+
+function directory() {
+  const path = mkdtempSync(join(tmpdir(), "steppe-runner-"));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
+async function run(steps: Iterable<Step>, lanes = 2, interrupt = new AbortController()) {
+  const results: Result[] = [];
+  await runSteps(steps, { lanes, logs: directory(), signal: interrupt.signal, onResult: (it) => results.push(it) });
+  onTestFinished(() => {
+    for (const { temporary } of results) rmSync(temporary, { recursive: true, force: true });
+  });
+  return results;
+}
+
+test("every step runs once despite failures, and the summary names what failed and how to repeat it", async () => {
+  const runs = join(directory(), "runs");
+  const results = await run(
+    [
+      { replay: "first", command: `echo 1 >>${runs}; echo " FAIL  |gate| a.test.ts > breaks" >&2; false; true` },
+      { replay: "second", command: `echo 2 >>${runs}; kill -9 $$` },
+      { replay: "third", command: `echo 3 >>${runs}; echo "      Tests  7 passed (7)"` },
+    ],
+    1,
+  );
+
+  expect(readFileSync(runs, "utf8")).toBe("1\n2\n3\n");
+  expect(results.map(({ hasPassed, temporary }) => [hasPassed, existsSync(temporary)])).toEqual([
+    [false, true],
+    [false, true],
+    [true, false],
+  ]);
+  const summary = summarize(results, 90);
+  expect(summary).toContain(`To repeat it: first\n  test:  a.test.ts > breaks\n  log:   ${results[0]?.log}`);
+  expect(summary).toContain("To repeat it: second");
+  expect(summary).toMatch(/1 steps passed, 2 failed, in 1.5 min. 7 tests passed.$/);
+});
+
+test("steps share the lanes, and a step that runs alone has them all", async () => {
+  const events = join(directory(), "events");
+  // Each of a pair ends only when the other has started.
+  const step = (name: string, other: string, isAlone = false) => ({
+    replay: name,
+    command: `echo +${name} >>${events}; until grep -q +${other} ${events}; do sleep 0.01; done; echo - >>${events}`,
+    isAlone,
+  });
+  await run([step("a", "b"), step("b", "a"), step("c", "c"), step("d", "d", true), step("e", "e")]);
+
+  const lines = readFileSync(events, "utf8").trim().split("\n");
+  let running = 0;
+  expect(Math.max(...lines.map((line) => (running += line === "-" ? -1 : 1)))).toBe(2);
+  expect(lines.slice(6)).toEqual(["+d", "-", "+e", "-"]);
+});
+
+test("no step starts after an interruption", async () => {
+  const interrupt = new AbortController();
+  function* steps() {
+    yield { replay: "first", command: "true" };
+    interrupt.abort();
+    yield { replay: "second", command: "true" };
+  }
+  expect((await run(steps(), 1, interrupt)).map(({ step }) => step.replay)).toEqual(["first"]);
+});
+
+test.each([GATE, RELEASE])("each file of the $name tier is in one step", (tier) => {
+  const files = filesOf(tier, []);
+  const named = testSteps(tier, files, "/project").flatMap(({ command }) => command.match(/\S+\.test\.ts/g));
+  expect(files.length).toBeGreaterThan(50);
+  expect(named.sort()).toEqual(files);
+});
+
+test("a search draws fresh seeds, and shares the time equally among its targets", () => {
+  const seconds = { short: 1, long: 10 };
+  const targets = Object.keys(seconds).map((name) => ({
+    name,
+    step: (seed: number) => ({ command: name, replay: `${seed}` }),
+  }));
+  const search = new Search(targets);
+  const steps: Step[] = [];
+  for (const step of search.steps(() => steps.length === 22)) {
+    steps.push(step);
+    search.record({ step, seconds: seconds[step.command as "short"], hasPassed: true, log: "", temporary: "" });
+  }
+  expect(steps.filter(({ command }) => command === "long")).toHaveLength(2);
+  expect(new Set(steps.map(({ replay }) => replay)).size).toBeGreaterThan(20);
+});

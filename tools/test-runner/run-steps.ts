@@ -1,0 +1,69 @@
+// Runs shell commands a few at a time. Each runs once, whatever happened to the others, and has a log of its own.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, closeSync, mkdirSync, mkdtempSync, openSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { removeTree } from "@steppe/runtime/remove-tree";
+
+export const ROOT: string = join(import.meta.dirname, "../..");
+
+export interface Step {
+  /** Runs in the checkout. */
+  readonly command: string;
+  /** What a person types to repeat the step. */
+  readonly replay: string;
+  /** The step needs every processor, or later steps need its result. */
+  readonly isAlone?: boolean;
+}
+
+export interface Result {
+  readonly step: Step;
+  readonly hasPassed: boolean;
+  readonly seconds: number;
+  readonly log: string;
+  /** The step's `TMPDIR`, which is kept only after a failure. */
+  readonly temporary: string;
+}
+
+export interface RunOptions {
+  /** The most steps at a time. */
+  readonly lanes: number;
+  /** A directory for the logs. */
+  readonly logs: string;
+  /** No step starts after the signal. A step that ends after the signal has no result. */
+  readonly signal: AbortSignal;
+  onResult(result: Result): void;
+}
+
+/** Takes the next step only when a lane is free, so `steps` can depend on the time and on earlier results. */
+export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onResult }: RunOptions): Promise<void> {
+  mkdirSync(logs, { recursive: true });
+  const running = new Set<Promise<void>>();
+  for (const step of steps) {
+    if (step.isAlone) await Promise.all(running);
+    if (signal.aborted) break;
+    const run = runStep(step, logs).then((result) => {
+      running.delete(run);
+      if (!signal.aborted) onResult(result);
+    });
+    running.add(run);
+    if (step.isAlone || running.size >= lanes) await Promise.race(running);
+  }
+  await Promise.all(running);
+}
+
+async function runStep(step: Step, logs: string): Promise<Result> {
+  const log = join(logs, `${step.replay.replace(/\W+/g, "-").replace(/^-/, "").slice(0, 200)}.log`);
+  const temporary = mkdtempSync(join(tmpdir(), "t"));
+  // Like /tmp, because some tests act as another user.
+  chmodSync(temporary, 0o1777);
+  const output = openSync(log, "w");
+  const startMs = performance.now();
+  const env = { ...process.env, TMPDIR: temporary, NO_COLOR: "1" };
+  const child = spawn("bash", ["-ec", step.command], { cwd: ROOT, env, stdio: ["ignore", output, output] });
+  closeSync(output);
+  const [code] = await once(child, "exit");
+  if (code === 0) await removeTree(temporary);
+  return { step, hasPassed: code === 0, seconds: (performance.now() - startMs) / 1000, log, temporary };
+}

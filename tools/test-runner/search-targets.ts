@@ -1,0 +1,35 @@
+// What `npm run test:search` runs. The other tiers run the same tests with fixed seeds.
+import type { Target } from "./search.ts";
+import { RELEASE, testSteps } from "./tiers.ts";
+
+function simulation(name: string, flag = ""): Target {
+  const sim = `npm run sim --${flag && ` ${flag}`}`;
+  return {
+    name,
+    step: (seed) => ({ command: `${sim} --seeds 1 --first ${seed} --threads 1`, replay: `${sim} --seed ${seed}` }),
+  };
+}
+
+/** A file of the release tests that reads `SEED`, or whose rounds differ by their timing alone. */
+function releaseFile(name: string, path: string): Target {
+  const [step] = testSteps(RELEASE, [`${path}.release.test.ts`], "");
+  if (step === undefined) throw new Error(`${path} has no step`);
+  const seeded = (seed: number, command: string) => `STEPPE_SEED=${seed} ${command}`;
+  return {
+    name,
+    step: (seed) => ({ ...step, command: seeded(seed, step.command), replay: seeded(seed, step.replay) }),
+  };
+}
+
+export const TARGETS: readonly Target[] = [
+  simulation("sim"),
+  simulation("sim-failover", "--failover"),
+  simulation("sim-singleton", "--singleton"),
+  releaseFile("generated-jobs", "test/nomad-parity/generated-jobs"),
+  releaseFile("health", "test/servers/health-promise"),
+  releaseFile("redis", "test/chaos/databases/redis"),
+  releaseFile("etcd", "test/chaos/databases/etcd"),
+  releaseFile("postgres", "test/chaos/databases/postgres"),
+  releaseFile("store", "test/chaos/store/store"),
+  releaseFile("containers", "test/docker/large/scenarios"),
+];

@@ -1,0 +1,81 @@
+// The steps of the gate and of the release tests. A file's suffix decides its tier, and its directory how it is started.
+import { globSync } from "node:fs";
+import { dirname } from "node:path";
+import { RELEASES } from "../../test/upgrade/releases.ts";
+import { ROOT, type Step } from "./run-steps.ts";
+
+export interface Tier {
+  /** Of its vitest project, and in the suffix of its files. */
+  readonly name: "gate" | "release";
+  readonly command: string;
+  /** conda-forge packages, beyond those that scripts/install-test-programs.sh always installs. */
+  readonly programs: string;
+  /** The releases that its tests upgrade from. */
+  readonly releases: readonly string[];
+}
+
+export const GATE: Tier = { name: "gate", command: ".ci/run", programs: "", releases: RELEASES.slice(-1) };
+
+export const RELEASE: Tier = {
+  name: "release",
+  command: "npm run test:release --",
+  programs: `traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql \
+    pytest go-nocgo:go actionlint`,
+  releases: RELEASES,
+};
+
+const ISOLATED = "scripts/isolated.sh";
+/** As a machine that has a network. The command fails if it uses any address but loopback. */
+const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
+
+/** What `.ci/run` does before its files. Each step keeps all processors busy. */
+export const CHECKS: readonly Step[] = [
+  { command: "npm run lint", replay: "npm run lint", isAlone: true },
+  {
+    // As on macOS, the temporary directory is behind a link.
+    command: `ln -s . "$TMPDIR/link"; TMPDIR="$TMPDIR/link" ${ON_LOOPBACK} npm test --no-update-notifier`,
+    replay: "npm test",
+    isAlone: true,
+  },
+];
+
+/** The tier's files whose paths start with one of `prefixes`, or all of them. */
+export function filesOf({ name }: Tier, prefixes: readonly string[]): string[] {
+  const files = globSync(`{packages/*/src,test}/**/*.${name}.test.ts`, { cwd: ROOT }).sort();
+  return files.filter((file) => prefixes.length === 0 || prefixes.some((prefix) => file.startsWith(prefix)));
+}
+
+/** Tests have no network, so what the files need is installed first. `project` is an empty directory. */
+export function preparation({ programs, releases }: Tier, files: readonly string[], project: string): Step[] {
+  const has = (directory: string) => files.some((file) => file.startsWith(directory));
+  return [
+    `scripts/install-test-programs.sh ${programs.replace(/ +/g, " ")}`.trim(),
+    (has("test/upgrade/") || has("test/docker/large/")) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
+    // Outside the checkout, the package cannot use anything that was not packed.
+    has("test/manual/") && `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
+  ]
+    .filter((command) => command !== false)
+    .map((command) => ({ command, replay: command, isAlone: true }));
+}
+
+/** A step for each file. The files of a directory in test/docker are one step, because they share an engine's images. */
+export function testSteps(tier: Tier, files: readonly string[], project: string): Step[] {
+  const steps = [...Map.groupBy(files, (file) => (file.startsWith("test/docker/") ? dirname(file) : file))].map(
+    ([path, group]) => ({
+      command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
+      replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
+      // Dozens of containers need every processor.
+      isAlone: path === "test/docker/large",
+      count: group.length,
+    }),
+  );
+  // The longest step starts first, so that it does not end long after the others.
+  return steps.sort((a, b) => Number(a.isAlone) - Number(b.isAlone) || b.count - a.count);
+}
+
+function wrapperOf(path: string, project: string): string {
+  // These tests download packages, and isolate what they start themselves.
+  if (path.startsWith("test/install/")) return "";
+  if (path.startsWith("test/manual/")) return `STEPPE_PACKAGE=${project}/node_modules/steppe ${ON_LOOPBACK}`;
+  return ISOLATED;
+}
