@@ -1,7 +1,7 @@
 // A light load that shows when a region stops and resumes its work. Times are from `performance.now()`.
 import { randomUUID } from "node:crypto";
-import { type FailoverClient, Writer } from "@steppe/cluster";
-import { until } from "@steppe/runtime/internal";
+import { type FailoverClient, until, Writer } from "@steppe/cluster";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { call } from "./api.ts";
 import { mockTaskJob } from "./jobs.ts";
 import { cutRoutes, type Machine, type Treatment } from "./machines.ts";
@@ -12,6 +12,8 @@ const PAUSE_MS = 25;
 const TIMEOUT_MS = 15_000;
 /** Where a machine hangs. Nomad keeps a write that it has forwarded there waiting long after the election. */
 const IMPATIENT_MS = 250;
+/** Benchmarks report these waits, so their pause must not grow as that of `eventually` does. */
+const CLOSELY = { timeoutMs: DEADLINE_MS, pauseMs: 10 };
 /** After a start or an election, Steppe's servers grant no read leases for 5 s. A loss is at its worst under those. */
 export const LEASES_MS = 5500;
 
@@ -74,11 +76,11 @@ export class SteadyWrites implements AsyncDisposable {
 
   async #resumedOn(server: string, from: number): Promise<Resumed> {
     const first = () => this.#acknowledged.find((it) => it.start >= from && it.server === server);
-    const { evalId, end } = await until(`${server} acknowledges a write`, first);
+    const { evalId, end } = await until(`${server} acknowledges a write`, first, CLOSELY);
     // Stale, so that the read itself waits for no leader.
     const isComplete = async () =>
       (await call("GET", `${server}/v1/evaluation/${evalId}?stale`)).body.Status === "complete";
-    await until(`${server} sees evaluation ${evalId} complete`, isComplete);
+    await until(`${server} sees evaluation ${evalId} complete`, isComplete, CLOSELY);
     return { writesMs: end - from, schedulingMs: performance.now() - from };
   }
 }

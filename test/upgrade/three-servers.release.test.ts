@@ -1,7 +1,7 @@
 // Three servers of mixed versions that run their own NATS.
 
 import { expect, test } from "vitest";
-import { loseLeader } from "../servers/elections.ts";
+import { disableElectionTimeout, loseLeader } from "../servers/elections.ts";
 import { startAll, untilReplicas } from "../servers/replicated.ts";
 import type { Machine } from "../support/machines.ts";
 import { cutOff } from "../support/steady-writes.ts";
@@ -34,5 +34,6 @@ test("no election is started early while a server of 3dc1b24a trusts the leader 
   expect(await loseLeader(three, cutOff("reject"))).toEqual({ lost: leader, isEarly: false });
   expect((await loseLeader(three, cutOff("drop"))).isEarly).toBe(false);
   await restart(leader, CURRENT);
+  await disableElectionTimeout(machines, three);
   expect((await loseLeader(three, cutOff("drop"))).isEarly).toBe(true);
 });
