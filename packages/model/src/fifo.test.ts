@@ -1,14 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { countReachable } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Fifo } from "./fifo.ts";
-
-function collectGarbage(): void {
-  setFlagsFromString("--expose-gc");
-  (runInNewContext("gc") as () => void)();
-}
 
 describe("Fifo", () => {
   const moves = fc.array(fc.tuple(fc.constantFrom("push", "shift"), fc.integer({ min: 1, max: 3_000 })), {
@@ -45,9 +38,7 @@ describe("Fifo", () => {
     fifo.push(left.deref() as object);
     for (let n = 0; n < 10; n++) fifo.push({ n });
     fifo.shift();
-    await nextTurn();
-    collectGarbage();
-    expect(left.deref()).toBeUndefined();
+    expect(await countReachable([left])).toBe(0);
     expect(fifo.length).toBe(10);
   });
 });

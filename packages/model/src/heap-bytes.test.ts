@@ -1,16 +1,8 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 import { Job } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { boundedCache, heapBytes } from "./heap-bytes.ts";
-
-setFlagsFromString("--expose-gc");
-const collect = runInNewContext("gc");
-
-function heapUsed() {
-  collect();
-  return process.memoryUsage().heapUsed;
-}
+import { boundedCache } from "./heap-bytes.ts";
 
 const jobWith = (task: object) =>
   Job.fromPartial({ ID: "web", TaskGroups: [{ Name: "g", Tasks: [{ Name: "t", ...task }] }] });
@@ -21,11 +13,9 @@ test.each([
   ["a template beyond Latin-1", 50, { Templates: [{ EmbeddedTmpl: "ж".repeat(200_000) }] }],
   ["many variables", 50, { Env: Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`NAME_${i}`, `${i}.`])) }],
 ])("the estimate for %s is about its share of the heap, or up to four times that", (_name, copies, task) => {
-  const encoded = Job.encode(jobWith(task)).finish();
-  const before = heapUsed();
-  const jobs = Array.from({ length: copies }, () => Job.decode(encoded));
-  const ratio = heapBytes(jobs) / (heapUsed() - before);
-  expect(jobs).toHaveLength(copies);
+  const program = join(import.meta.dirname, "testing/estimate-ratio-process.ts");
+  const input = Job.encode(jobWith(task)).finish();
+  const ratio = Number(execFileSync(process.execPath, [program, `${copies}`], { input, encoding: "utf8" }));
   expect(ratio).toBeGreaterThan(0.9);
   expect(ratio).toBeLessThan(4);
 });

@@ -1,4 +1,4 @@
 export { createClock } from "./clock.ts";
 export { createFiles } from "./files.ts";
-export { LiveHeap } from "./live-heap.ts";
+export { collectGarbage, LiveHeap } from "./live-heap.ts";
 export { createRandom } from "./random.ts";

@@ -4,6 +4,12 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { oldSpaceLimit } from "./heap.ts";
 
+/** Runs a full garbage collection, which blocks the process. */
+export function collectGarbage(): void {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
+}
+
 export class LiveHeap {
   readonly limitBytes: number = oldSpaceLimit();
   /** In use after the last full garbage collection. */
@@ -17,10 +23,8 @@ export class LiveHeap {
     }).observe({ type: "gc" });
   }
 
-  /** Runs a full garbage collection, which blocks the process. */
   collect(): void {
-    setFlagsFromString("--expose-gc");
-    runInNewContext("gc")();
+    collectGarbage();
     this.#measure();
   }
 
