@@ -1,17 +1,9 @@
 import { expect, test } from "vitest";
-import { type Plan, run } from "../run.ts";
-import { EPISODE_NAMES, type EpisodeName } from "./episodes.ts";
+import { expectNoFailure } from "../testing/expect-run.ts";
+import type { EpisodeName } from "./episodes.ts";
 import { BEGIN_MS, failoverPlanOf } from "./plan.ts";
 
-async function expectNoFailure(plan: Plan): Promise<void> {
-  expect((await run(plan)).failures).toEqual([]);
-}
-
-// `npm run sim -- --failover` runs any seed.
-const TITLE = "simulator: regional failover keeps its promises in seed %i";
-const keepsPromises = (seed: number) => expectNoFailure(failoverPlanOf(seed));
-test.each([1])(TITLE, keepsPromises);
-test.each(EPISODE_NAMES.map((_, n) => 100 + n))(TITLE, { tags: ["slow"] }, keepsPromises);
+// Seeds that once failed.
 // A local start during a rollout, extras that outlast a failback, a long restart delay, nodes lost with a canary,
 // a first region that returns to a bad version, a revert between two samples, a revert beside a lost, stopped region,
 // a takeover during a held update that moves counts, a revert beside extras that had no room,
@@ -21,7 +13,9 @@ const RARE = [
   5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719, 623982772, 623982777, 623982834, 623982849,
   623982853,
 ];
-test.each(RARE)(TITLE, { tags: ["slow"] }, keepsPromises);
+test.each([1, ...RARE])("simulator: regional failover keeps its promises in seed %i", (seed) =>
+  expectNoFailure(failoverPlanOf(seed)),
+);
 
 test.each<EpisodeName>([
   "drain into bad tasks",
@@ -46,7 +40,7 @@ test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the t
   await expectNoFailure({ ...plan, calmMs: BEGIN_MS + 13_000, failover: quick });
 });
 
-test("simulator: regions take turns when all of them are covered", { tags: ["slow"] }, async () => {
+test("simulator: regions take turns when all of them are covered", async () => {
   const { failover, ...plan } = failoverPlanOf(3, { episode: "drain into bad tasks" });
   if (failover === undefined) return expect.unreachable();
   const update = { kind: "bad update", region: "eu", atMs: BEGIN_MS + 25_000 } as const;

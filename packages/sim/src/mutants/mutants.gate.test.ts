@@ -1,59 +1,63 @@
-// The judges judged: each deliberate bug must be found.
-import { expect, test } from "vitest";
-import { run } from "../run.ts";
-import { earlyElections, lateAnswers, MUTANTS, type Mutant } from "./mutants.ts";
+// A deliberate bug for each promise in docs/architecture.md that has one, and for the lease, garbage collection,
+// failover and singletons. The checks must find each.
+import { test } from "vitest";
+import { planOf } from "../run.ts";
+import { expectCaught, type Mutant } from "../testing/expect-run.ts";
+import { dropPlanCheck, ignoreFencing, keepAbandoned, loseWakeUp } from "./apply.ts";
+import { needNoMajority } from "./failover.ts";
+import { blankRecords, ignoreReadLeases } from "./log.ts";
+import { earlyElections, failoverEpisode, leadersCutOff, racingWorkers, stubborn } from "./plans.ts";
+import { acknowledgeEarly, serveStale } from "./services.ts";
+import { countFromResponse, countUnconfirmed, grantByMinority, ignoreDeadline, waitForNothing } from "./singleton.ts";
 
-/** Seeds tried until one finds it. */
-const SEEDS_MAX = 40;
-const SLOW = { tags: ["slow"] };
-
-/** One for each promise in docs/architecture.md that has a mutant, and for the lease, garbage collection, failover and singletons. */
-const IN_THE_GATE = [
-  "a write is acknowledged before it is appended",
-  "a replica applies other bytes than the log's",
-  "plans are not checked",
-  "a consistent read is stale",
-  "a leader is trusted without read leases",
-  "a wake-up of blocking queries is lost",
-  "fencing is ignored",
-  "a stopped allocation outlives its node",
-  "failover needs no majority",
-  "no region waits for a singleton's lease",
-  "a minority grants a lease",
-  "a wiped voter counts at once",
-  "a node counts its lease from the response",
-  "a node ignores its deadline",
+const MUTANTS: [string, Mutant][] = [
+  ["fencing is ignored", { parts: { apply: ignoreFencing }, caughtBy: ["lease"], plan: leadersCutOff }],
+  ["plans are not checked", { parts: { apply: dropPlanCheck }, caughtBy: ["scheduler"], plan: racingWorkers }],
+  [
+    "a write is acknowledged before it is appended",
+    { parts: { serve: acknowledgeEarly }, caughtBy: ["exactly once", "linearizable", "index"], plan: planOf },
+  ],
+  [
+    "a consistent read is stale",
+    { parts: { serve: serveStale }, caughtBy: ["linearizable"], plan: planOf, firstSeed: 6 },
+  ],
+  [
+    "a leader is trusted without read leases",
+    { parts: { log: ignoreReadLeases }, caughtBy: ["linearizable"], plan: earlyElections },
+  ],
+  ["a wake-up of blocking queries is lost", { parts: { apply: loseWakeUp }, caughtBy: ["blocking"], plan: planOf }],
+  [
+    "a replica applies other bytes than the log's",
+    { parts: { log: blankRecords }, caughtBy: ["digest", "fatal"], plan: planOf },
+  ],
+  [
+    "a stopped allocation outlives its node",
+    { parts: { apply: keepAbandoned }, caughtBy: ["ends"], plan: planOf, firstSeed: 7 },
+  ],
+  [
+    "failover needs no majority",
+    { parts: { decideFailover: needNoMajority }, caughtBy: ["takeover"], plan: failoverEpisode("bad link") },
+  ],
+  [
+    "no region waits for a singleton's lease",
+    { parts: { leaseRules: waitForNothing }, caughtBy: ["one holder"], plan: stubborn("isolate") },
+  ],
+  [
+    "a minority grants a lease",
+    { parts: { leaseRules: grantByMinority }, caughtBy: ["one holder"], plan: stubborn("isolate") },
+  ],
+  [
+    "a wiped voter counts at once",
+    { parts: { leaseRules: countUnconfirmed }, caughtBy: ["one holder"], plan: stubborn("wiped voter") },
+  ],
+  [
+    "a node counts its lease from the response",
+    { parts: { allocationLease: countFromResponse }, caughtBy: ["one holder"], plan: stubborn("late grant") },
+  ],
+  [
+    "a node ignores its deadline",
+    { parts: { allocationLease: ignoreDeadline }, caughtBy: ["one holder"], plan: stubborn("isolate") },
+  ],
 ];
 
-test("the gate's mutants exist", () => {
-  expect(MUTANTS.map(({ name }) => name)).toEqual(expect.arrayContaining(IN_THE_GATE));
-});
-
-test.each([1, 2, 3])(
-  "simulator: under read leases, early elections leave no read stale, seed %i",
-  SLOW,
-  async (seed) => {
-    expect((await run(earlyElections(seed))).failures).toEqual([]);
-  },
-);
-
-test.each([1, 2, 3])("simulator: in an outside NATS, late answers leave no read stale, seed %i", SLOW, async (seed) => {
-  expect((await run(lateAnswers(seed))).failures).toEqual([]);
-});
-
-for (const mutant of MUTANTS) {
-  const options = IN_THE_GATE.includes(mutant.name) ? {} : { tags: ["slow"] };
-  test(`simulator, where ${mutant.name}, notices`, { ...options }, () => expectCaught(mutant));
-}
-
-async function expectCaught({ parts, caughtBy, plan }: Mutant): Promise<void> {
-  // Snapshots are made by the real `apply`, so that a replica of another one may fail to make one before anything else
-  // shows.
-  const others: string[] = [];
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    const { failures } = await run(plan(seed), { parts });
-    if (failures.some(({ check }) => caughtBy.includes(check))) return;
-    others.push(...failures.map(({ check, text }) => `seed ${seed}, ${check}: ${text}`));
-  }
-  expect.unreachable(`none of ${SEEDS_MAX} seeds noticed as it should: ${others.join("\n")}`);
-}
+test.each(MUTANTS)("simulator, where %s, notices", (_, mutant) => expectCaught(mutant));

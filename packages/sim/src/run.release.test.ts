@@ -1,0 +1,34 @@
+import { expect, test } from "vitest";
+import { runSeeds } from "./pool.ts";
+import { planOf, run } from "./run.ts";
+
+// `npm test` runs the first ten, and `npm run sim` any.
+test("simulator: seeds 11 to 50, find nothing wrong", async () => {
+  const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
+  const reports: string[] = [];
+  let operations = 0;
+  await runSeeds(plans, 1, (outcome) => {
+    operations += outcome.operations;
+    if (!outcome.ok) reports.push(outcome.report);
+  });
+  expect(reports.join("\n\n")).toBe("");
+  expect(operations).toBeGreaterThan(20 * plans.length);
+});
+
+test.each([40, 100_000])(
+  "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
+  async (snapshotEntries) => {
+    const plan = planOf(1);
+    const regions = ["eu", "us"].map((name) => ({ name, servers: 2, workers: 0, nodes: 3 }));
+    const server = { snapshotEntries, numSchedulers: 1, durability: "journal" } as const;
+    const { failures, copiesBehindAtMs } = await run({
+      ...plan,
+      world: { ...plan.world, regions, server },
+      calmMs: 75_000,
+      faults: [{ kind: "regions-apart", region: "us", way: "both", atMs: 10_000, forMs: 60_000 }],
+    });
+    expect(failures).toEqual([]);
+    expect(copiesBehindAtMs).toHaveLength(2);
+    for (const atMs of copiesBehindAtMs) expect(Math.abs(atMs - 70_000)).toBeLessThan(1000);
+  },
+);
