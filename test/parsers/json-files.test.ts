@@ -3,6 +3,7 @@
 
 import { createParseJob } from "@steppe/job-files";
 import { SteppeError, toJson } from "@steppe/model";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 
@@ -153,6 +154,6 @@ test("any JSON where a job may be, and any text in it, gives a job or an error o
         if (!(error instanceof SteppeError) || error.code !== "invalid") throw error;
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: runs(2000) },
   );
 });

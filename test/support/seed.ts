@@ -1,9 +1,10 @@
+// Every test file loads this first.
+import { runs, SEED } from "@steppe/runtime/internal";
 import fc from "fast-check";
 
-/** Of every property test and fuzzer. Fixed, so that a failure repeats; `npm run test:search` draws a fresh one. */
-export const SEED: number = Number(process.env.STEPPE_SEED ?? 1);
+export { SEED };
 
 /** Inputs that each fuzzer tries. */
-export const FUZZ_RUNS: number = Number(process.env.STEPPE_FUZZ_RUNS ?? 2_000);
+export const FUZZ_RUNS: number = runs(2_000);
 
-fc.configureGlobal({ seed: SEED });
+fc.configureGlobal({ seed: SEED, numRuns: runs(100) });

@@ -13,7 +13,9 @@ afterEach(() => {
 
 test("warm-up, registers jobs at a server of its own and leaves nothing on disk", async () => {
   vi.stubEnv("TMPDIR", folder);
+  let nowMs = 0;
+  const clock = { ...createClock(), monotonicMs: () => nowMs++ };
 
-  expect(await warmUp(3_000, createClock())).toBeGreaterThan(0);
+  expect(await warmUp(100, clock)).toBeGreaterThan(0);
   expect(readdirSync(folder)).toEqual([]);
 });

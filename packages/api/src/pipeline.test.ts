@@ -4,13 +4,14 @@ import { openLocalRegion } from "@steppe/agent/internal";
 import { Queued } from "@steppe/federation";
 import { HOUR, silentLogger } from "@steppe/model";
 import { EventStreamRequest, JobEvaluateRequest, JobGetRequest, QueryOptions } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { apiOver } from "./api.ts";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 import type { Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
 
-const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
 const eu = await openLocalRegion(silentLogger, { name: "eu" });
 const others = new Map(Object.entries({ eu: eu.services, ap: undefined }));
 const us = await openLocalRegion(silentLogger, { name: "us", others });

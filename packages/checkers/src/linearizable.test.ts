@@ -1,3 +1,4 @@
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Operation } from "./history.ts";
@@ -188,7 +189,7 @@ test("linearizable: any small history, is judged as by trying every order", () =
       seen[expected ? "right" : "wrong"] += 1;
       expect(checkLinearizable(history, cell).length === 0).toBe(expected);
     }),
-    { numRuns: 2000 },
+    { numRuns: runs(2000) },
   );
   expect(Math.min(seen.right, seen.wrong)).toBeGreaterThan(200);
 });

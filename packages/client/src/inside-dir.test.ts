@@ -7,7 +7,6 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
-  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -16,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { makeExecutableInside, pinInside, readInside, writeInside } from "./inside-dir.ts";
+import { makeExecutableInside, readInside, writeInside } from "./inside-dir.ts";
 
 let root: string;
 let outside: string;
@@ -94,12 +93,4 @@ test("FIFO, and hard link to a private file: neither read nor made executable", 
   expect(() => readInside(root, join(root, "fifo"), 100)).toThrow("is not a file");
   for (const name of ["hard", "fifo"]) expect(makeExecutableInside(root, join(root, name))).toBe(false);
   expect(statSync(join(outside, "file")).mode & 0o777).toBe(0o600);
-});
-
-test("folder that is swapped for a link after the check, still the one that was checked", { tags: ["system"] }, () => {
-  using folder = pinInside(root, join(root, "a/b"), { create: true });
-  renameSync(join(root, "a/b"), join(root, "moved"));
-  symlinkSync(outside, join(root, "a/b"));
-  writeFileSync(folder.entry("file"), "");
-  expect([readdirSync(join(root, "moved")), readdirSync(outside)]).toEqual([["file"], []]);
 });

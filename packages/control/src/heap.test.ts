@@ -18,7 +18,7 @@ test("items that became invalid behind a valid one do not pile up", () => {
 });
 
 test("valid items leave in order, across compactions", () => {
-  const dues = fc.sample(fc.nat(), { seed: 1, numRuns: 5_000 });
+  const dues = fc.sample(fc.nat(), { numRuns: 5_000 });
   const isValid = (due: number) => due % 3 === 0;
   const heap = new Heap<number>((a, b) => a < b, isValid);
   for (const due of dues) heap.push(due);

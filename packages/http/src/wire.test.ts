@@ -292,7 +292,7 @@ describe("a request", () => {
 
   it.each(["", request("GET /a")])("nothing more after %j: the connection ends in time", async (first) => {
     const { port, app } = await serve({});
-    Object.assign(app.server, { keepAliveTimeout: 20, requestTimeout: 20 });
+    app.server[first === "" ? "requestTimeout" : "keepAliveTimeout"] = 20;
     const { reply } = await talk(port, first);
     expect(await reply).toMatch(first === "" ? /^$/ : /^HTTP\/1.1 404 /);
   });
@@ -300,10 +300,13 @@ describe("a request", () => {
   it("a blocked query outlives the time that a silent connection has", async () => {
     const { get, arrived } = blockedGet();
     const { port, app } = await serve({ answers: { jobs: { get } } });
-    Object.assign(app.server, { keepAliveTimeout: 20, requestTimeout: 20 });
+    app.server.keepAliveTimeout = 20;
     const { socket } = await talk(port, request("GET /v1/job/web?index=5"));
     const call = await arrived;
-    for (let n = 0; n < 3; n++) await (await talk(port, request("GET /a"))).reply;
+    await (await talk(port, request("GET /a"))).reply;
+    // Only now, or a request could be late on a busy machine.
+    app.server.requestTimeout = 20;
+    for (let n = 0; n < 2; n++) await (await talk(port, "")).reply;
     expect([call.signal.aborted, socket.closed]).toEqual([false, false]);
   });
 });

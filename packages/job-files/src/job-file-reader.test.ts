@@ -1,5 +1,4 @@
-import { execFileSync } from "node:child_process";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually, watchChildProcesses } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, test } from "vitest";
 import { JobFileReader } from "./job-file-reader.ts";
 
@@ -12,13 +11,6 @@ const groups = Array.from({ length: 6_500 }, (_, i) => `group "g${i}" {\n  task 
 const large = { ...small, text: `job "j" {\n${groups.join("")}}` };
 
 const jobOf = (json: Uint8Array): object => JSON.parse(new TextDecoder().decode(json));
-
-/** The parser's processes among the children of this one. */
-function parserPids(): number[] {
-  const lines = execFileSync("ps", ["-A", "-ww", "-o", "ppid=,pid=,args="], { encoding: "utf8" }).split("\n");
-  const rows = lines.filter((line) => line.includes("job-file-process")).map((line) => line.trim().split(/ +/));
-  return rows.filter(([parent]) => Number(parent) === process.pid).map(([, pid]) => Number(pid));
-}
 
 describe("a job file reader", () => {
   test("gives answers in the order of the files, errors too", async () => {
@@ -43,7 +35,7 @@ describe("a job file reader", () => {
   });
 
   test("a file that takes too much memory, is refused; the next one is read", async () => {
-    reader = new JobFileReader("eu", { timeMs: 60_000, heapMb: 30 });
+    reader = new JobFileReader("eu", { timeMs: DEADLINE_MS, heapMb: 30 });
     await expect(reader.read({ ...large, canonicalize: true })).rejects.toMatchObject({
       code: "invalid",
       message: "the job file is too complex: parsing used more than 30 MB of memory",
@@ -52,22 +44,25 @@ describe("a job file reader", () => {
   });
 
   test("a fatal error of the engine fails only the file that was being read", async () => {
+    using children = watchChildProcesses();
     reader = new JobFileReader("eu");
     await reader.read(small);
-    const [pid] = parserPids();
+    const [parser] = children.running("job-file-process");
     const reading = reader.read(large);
     // How V8 ends a process when one of its own checks fails.
-    process.kill(pid as number, "SIGTRAP");
+    parser?.kill("SIGTRAP");
 
     await expect(reading).rejects.toThrow("the process that parses job files exited with SIGTRAP");
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
   });
 
   test("no process is kept while there is nothing to read", async () => {
+    using children = watchChildProcesses();
     reader = new JobFileReader("eu", { idleMs: 1 });
     await reader.read(small);
+    expect(children.running("job-file-process")).toHaveLength(1);
 
-    await eventually(() => expect(parserPids()).toEqual([]));
+    await eventually(() => expect(children.running("job-file-process")).toEqual([]));
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
   });
 });

@@ -1,3 +1,4 @@
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { deriveId, formatId, parseId } from "./ids.ts";
@@ -32,7 +33,7 @@ describe("ids", () => {
         expect(new Set(ids).size).toBe(200);
         expect(deriveId(bytes, 199)).toBe(ids[199]);
       }),
-      { numRuns: 20 },
+      { numRuns: runs(20) },
     );
   });
 

@@ -1,6 +1,7 @@
 import * as proto from "@steppe/proto";
 import { Job } from "@steppe/proto";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SteppeError } from "./errors.ts";
@@ -91,7 +92,7 @@ describe("json", () => {
         const bytes = Job.encode(fromJson<Job>("Job", plain(given))).finish();
         expect(JSON.parse(toJson("Job", Job.decode(bytes)))).toEqual(plain(shown("Job", given)));
       }),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     );
   });
 
@@ -102,7 +103,7 @@ describe("json", () => {
         const bytes = codec.encode(fromJson(name, plain(given))).finish();
         expect(JSON.parse(toJson(name, codec.decode(bytes)))).toEqual(plain(shown(name, given)));
       }),
-      { numRuns: 15 },
+      { numRuns: runs(15) },
     );
   });
 

@@ -1,5 +1,7 @@
 // The shorter ways give what the library gives, byte for byte and value for value.
+
 import { BinaryReader as LibraryReader, BinaryWriter as LibraryWriter } from "@bufbuild/protobuf/wire";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BinaryReader, BinaryWriter } from "./wire.ts";
@@ -45,7 +47,7 @@ describe("wire", () => {
         expect(bytes).toEqual(write(new LibraryWriter(), values));
         expect(read(new BinaryReader(bytes), values)).toEqual(read(new LibraryReader(bytes), values));
       }),
-      { numRuns: 500 },
+      { numRuns: runs(500) },
     );
   });
 
@@ -63,7 +65,7 @@ describe("wire", () => {
         };
         expect(outcome(new BinaryReader(bytes))).toEqual(outcome(new LibraryReader(bytes)));
       }),
-      { numRuns: 500 },
+      { numRuns: runs(500) },
     );
   });
 
@@ -82,7 +84,7 @@ describe("wire", () => {
         const shared = texts.map((text) => new BinaryWriter().string(text).finishShared());
         expect(shared).toEqual(texts.map((text) => new BinaryWriter().string(text).finish()));
       }),
-      { numRuns: 200 },
+      { numRuns: runs(200) },
     );
   });
 

@@ -8,7 +8,7 @@ import {
   JobGetResponse,
   JobsDefinition,
 } from "@steppe/proto";
-import { countReachable, createStepClock, eventually } from "@steppe/runtime/internal";
+import { countReachable, createStepClock, DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterEach, expect, test } from "vitest";
 import { asBuffer, grpcMethods } from "./grpc-definition.ts";
 import { Cleanup, call, caller, connect, deferred, serve, services } from "./testing/world.ts";
@@ -62,7 +62,7 @@ test("the rest of a long response is not sent once its caller has given up", asy
     (bytes) => MULTIPLEX.decodeResponse(bytes).Replies,
   );
   const Message = GET.encodeRequest(asked(32 * MIB));
-  stream.write({ ID: 1, Method: GET.path, TimeoutMs: 60_000, Message, TakesPieces: true });
+  stream.write({ ID: 1, Method: GET.path, TimeoutMs: DEADLINE_MS, Message, TakesPieces: true });
   const pieces: CallReply[] = [];
   for await (const replies of stream as AsyncIterable<CallReply[]>) {
     if (pieces.length === 0 && replies.length > 0) stream.end(CallRequest.create({ ID: 1 }));

@@ -178,7 +178,7 @@ describe("region forward, time", () => {
     const alone = caller(cleanup, [proxy.port, await silent(), await silent()]);
     const withOther = caller(cleanup, [proxy.port, (await answering(9)).port]);
     // Whichever is first: all have been tried, or its own 5 s are over.
-    const failed = expect(alone.forward("eu").jobs.get(getWeb, call())).rejects.toMatchObject({
+    const failed = expect(alone.forward("eu").jobs.get(getWeb, call({ timeoutMs: 5_000 }))).rejects.toMatchObject({
       code: expect.stringMatching(/^(no-path-to-region|timeout)$/),
     });
     const held = withOther.forward("eu").jobs.get(blocking, call());
@@ -221,7 +221,7 @@ describe("region forward, time", () => {
     const ports = [proxy.port, await listenTcp(cleanup, () => {})];
     const { forward } = caller(cleanup, ports, { time: clock });
     const failed = expect(
-      forward("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call()),
+      forward("eu").jobs.evaluate(JobEvaluateRequest.create({ JobID: "web" }), call({ timeoutMs: 5_000 })),
     ).rejects.toMatchObject({ code: "outcome-unknown" });
     await entered.promise;
     proxy.freeze();

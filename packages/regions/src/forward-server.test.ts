@@ -1,6 +1,6 @@
 import { type Call, silentLogger } from "@steppe/model";
 import { JobGetRequest, JobGetResponse, JobsDefinition } from "@steppe/proto";
-import { eventually } from "@steppe/runtime/internal";
+import { createStepClock, eventually } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { createGrpcServer } from "./forward-server.ts";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -60,7 +60,7 @@ describe("gRPC server", () => {
       return found;
     };
     const server = await serve(cleanup, { region: services({ "jobs.get": see }) });
-    await connect(cleanup)
+    await connect(cleanup, createStepClock())
       .to(`127.0.0.1:${server.port}`, undefined)
       .unary(get, web, call({ timeoutMs: 1_234 }));
 

@@ -27,16 +27,15 @@ async function farServer() {
   const { port } = await serve(cleanup, { region: services({ "jobs.get": get, "jobs.register": register }) });
   const line = await longLine(cleanup, port, DELAY_MS);
   const channel = connect(cleanup).to(`127.0.0.1:${line.port}`, undefined);
-  const patient = call({ timeoutMs: 50_000 });
   return {
     /** Resolves when the job is asked for there. */
     begun: (bytes: number) => new Promise<void>((resolve) => void asked.set(String(bytes), resolve)),
     /** How long the job's name is that comes back. */
     get: async (bytes: number) =>
-      (await channel.unary(GET, JobGetRequest.create({ JobID: String(bytes) }), patient)).Job?.Name?.length,
+      (await channel.unary(GET, JobGetRequest.create({ JobID: String(bytes) }), call())).Job?.Name?.length,
     register: (bytes: number) => {
       const blank = REGISTER.decodeRequest(new Uint8Array(0));
-      return channel.unary(REGISTER, { ...blank, Job: Job.create({ Name: "x".repeat(bytes) }) }, patient);
+      return channel.unary(REGISTER, { ...blank, Job: Job.create({ Name: "x".repeat(bytes) }) }, call());
     },
     /** How long the name is that arrives there. */
     registered: registered.promise,

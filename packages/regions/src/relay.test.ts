@@ -1,6 +1,6 @@
 // us calls eu through ap, over gRPC with mutual TLS.
 import { createAuthority } from "@steppe/certificates";
-import { type Call, SteppeError, silentLogger } from "@steppe/model";
+import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model";
 import {
   ClientInputRequest,
   JobEvaluateRequest,
@@ -11,7 +11,7 @@ import {
   RegionReportRequest,
 } from "@steppe/proto";
 import { eventually } from "@steppe/runtime/internal";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { createChannels } from "./channels.ts";
 import { createDirectory } from "./directory.ts";
 import { createForward } from "./forward-client.ts";
@@ -19,10 +19,14 @@ import { createGrpcServer } from "./forward-server.ts";
 import { type GrpcMethod, grpcMethods } from "./grpc-definition.ts";
 import { mapRegionServices, REGION_DEFINITIONS, type RegionServices } from "./region-services.ts";
 import { createRelay } from "./relay.ts";
-import { Cleanup, call, clock, longLine, member, REFUSING_PORT, random, services } from "./testing/world.ts";
+import { Cleanup, call, longLine, member, pacedClock, REFUSING_PORT, random, services } from "./testing/world.ts";
 import { TlsIdentity } from "./tls-identity.ts";
 
 const cleanup = new Cleanup();
+let clock: Clock;
+beforeEach(() => {
+  clock = pacedClock(cleanup);
+});
 afterEach(() => cleanup.run());
 
 const authority = await createAuthority("authority", 1);
@@ -100,7 +104,7 @@ it("a write whose response is lost is relayed with the same ID and token, in the
   });
   const request = JobEvaluateRequest.create({ Write: { AuthToken: "callers" } });
 
-  expect(await us.forward("eu").jobs.evaluate(request, call())).toMatchObject({ EvalID: "done" });
+  expect(await us.forward("eu").jobs.evaluate(request, call({ timeoutMs: 5_000 }))).toMatchObject({ EvalID: "done" });
   const same = { id: arrivals[0]?.id, token: "callers" };
   expect(arrivals).toMatchObject([same, same]);
   expect(same.id).not.toBe("");

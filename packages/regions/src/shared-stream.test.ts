@@ -12,6 +12,7 @@ import {
   JobRegisterResponse,
   JobsDefinition,
 } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { MESSAGE_BYTES_MAX } from "./call-batches.ts";
 import { grpcMethods } from "./grpc-definition.ts";
@@ -94,11 +95,7 @@ describe("unary calls over one stream", () => {
     const { port } = await serve(cleanup, { region: services({ "jobs.register": register }) });
     const channel = channelTo(port);
     const registered = (ID: string, bytes: number) =>
-      channel.unary(
-        REGISTER,
-        { ...blank(), Job: Job.create({ ID, Name: "x".repeat(bytes) }) },
-        call({ timeoutMs: 20_000 }),
-      );
+      channel.unary(REGISTER, { ...blank(), Job: Job.create({ ID, Name: "x".repeat(bytes) }) }, call());
     const blank = () => REGISTER.decodeRequest(new Uint8Array(0));
 
     const small = registered("small", 10);
@@ -115,7 +112,7 @@ describe("unary calls over one stream", () => {
     const stream = client.makeBidiStreamRequest(MULTIPLEX.path, encode, MULTIPLEX.decodeResponse);
     const reply = new Promise<CallReplyBatch>((resolve) => stream.once("data", resolve));
     stream.write([
-      CallRequest.create({ ID: 1, Method: GET.path, TimeoutMs: 5_000, Message: GET.encodeRequest(asked("web")) }),
+      CallRequest.create({ ID: 1, Method: GET.path, TimeoutMs: DEADLINE_MS, Message: GET.encodeRequest(asked("web")) }),
     ]);
 
     const [only] = (await reply).Replies;

@@ -1,4 +1,4 @@
-// Transfers that take longer than every timeout and keepalive, in real time. The tests wait side by side.
+// Transfers that take longer than every timeout and keepalive, on real sockets. The tests wait side by side.
 import { once } from "node:events";
 import { connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -21,11 +21,12 @@ import { grpcMethods } from "./grpc-definition.ts";
 import { InboundConnections } from "./inbound-connections.ts";
 import { listenForGrpc } from "./listener.ts";
 import { SocketProgress } from "./socket-progress.ts";
-import { Cleanup, call, clock, deferred, listenTcp, pass, services, slowLine } from "./testing/world.ts";
+import { Cleanup, call, deferred, listenTcp, pacedClock, pass, services, slowLine } from "./testing/world.ts";
 import { TlsIdentity } from "./tls-identity.ts";
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup.run());
+const clock = pacedClock(cleanup);
 
 const { get: GET, register: REGISTER } = grpcMethods(JobsDefinition);
 const { stream: EVENTS } = grpcMethods(EventsDefinition);
@@ -53,7 +54,7 @@ async function slowServer(secure: { tls?: TlsIdentity }, timeoutMs = 2_500) {
   const deps = { clock, logger: silentLogger, ...secure };
   const server = await createGrpcServer({ host: "127.0.0.1", port: 0, region: "eu", ...deps }, { region });
   cleanup.add(() => server.close(0));
-  const line = await slowLine(cleanup, server.port, RATE);
+  const line = await slowLine(cleanup, server.port, RATE, clock);
   const channels = createChannels(deps);
   cleanup.add(() => channels.close());
   const channel = channels.to(`127.0.0.1:${line.port}`, "eu");
@@ -88,7 +89,7 @@ describe.concurrent.each([
     const mutedMs = clock.monotonicMs();
 
     await expect(large).rejects.toMatchObject({ kind: "lost", reached: true });
-    // 3 s, and room for a busy machine.
+    // 3 s, after the line has drained the sender's buffer.
     expect(clock.monotonicMs() - mutedMs).toBeLessThan(10_000);
   });
 

@@ -1,11 +1,11 @@
 import { SECOND } from "@steppe/model";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FailoverWorld } from "./testing/failover-world.ts";
 import { violations } from "./testing/invariants.ts";
 
-/** More by environment: STEPPE_PROPERTY_RUNS=5000. */
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 100);
+const RUNS = runs(100);
 
 const EVENTS = {
   // More versions would push the stable one out of the job's history.

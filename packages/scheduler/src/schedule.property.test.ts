@@ -2,7 +2,7 @@
 import { SECOND } from "@steppe/model";
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { type Constraint, type Job, NetworkResource, type Node, Plan, RequestedDevice } from "@steppe/proto";
-import { seededRandom } from "@steppe/runtime/internal";
+import { runs, seededRandom } from "@steppe/runtime/internal";
 import type { AllocationView } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -10,8 +10,7 @@ import { schedule } from "./schedule.ts";
 import { brokenConstraints, violations } from "./testing/invariants.ts";
 import { World } from "./testing/world.ts";
 
-/** More by environment: STEPPE_PROPERTY_RUNS=5000. */
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 300);
+const RUNS = runs(300);
 
 interface JobShape {
   readonly type: "service" | "batch" | "system";

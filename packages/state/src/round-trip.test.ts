@@ -1,8 +1,10 @@
 // The contract loses nothing: a job as a client sends it, through the log, the state machine, a
 // snapshot and back to JSON. Catches: a field that the state drops, or that no snapshot keeps.
+
 import { fromJson, parseId, toJson } from "@steppe/model";
 import { jsonOf } from "@steppe/model/internal";
 import { Entry, type Job, RegisterJob } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { apply } from "./apply.ts";
@@ -47,6 +49,6 @@ test("any job, JSON in -> log -> state -> snapshot -> JSON out, loses nothing", 
       const stored = [...restored.jobs.byKey.values()][0]?.job as Job;
       expect(clientPart(toJson("Job", stored))).toEqual(clientPart(toJson("Job", job)));
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });

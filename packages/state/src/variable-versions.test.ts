@@ -1,9 +1,10 @@
 import { VariableVersion } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { addsTo, isNewer, mergeVersions, nextVersion } from "./variable-versions.ts";
 
-const SEEDED = { seed: 51, numRuns: 500 };
+const OPTIONS = { numRuns: runs(500) };
 
 const written = (held: VariableVersion | undefined, Time: number, ID: string, Regions: string[]) =>
   nextVersion(held, { ...VariableVersion.create(), Time, ID, Regions });
@@ -43,7 +44,7 @@ test("the result depends on neither order, repetition nor grouping", () => {
       const halves = [shuffled.slice(0, cut), shuffled.slice(cut)].flatMap((it) => merged(it) ?? []);
       expect(merged(halves)).toEqual(merged(all));
     }),
-    SEEDED,
+    OPTIONS,
   );
 });
 
@@ -55,6 +56,6 @@ test("a version is sent exactly if merging it changes something", () => {
       expect(addsTo(arrived, held)).toBe(JSON.stringify(after) !== JSON.stringify(held));
       expect(addsTo(arrived, after)).toBe(false);
     }),
-    SEEDED,
+    OPTIONS,
   );
 });

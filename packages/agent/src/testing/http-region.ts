@@ -7,7 +7,7 @@ import { JobFileReader } from "@steppe/job-files/reader";
 import { type Call, toJson } from "@steppe/model";
 import type { Command, Job, Outcome } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
-import { recordingLogger } from "@steppe/runtime/internal";
+import { DEADLINE_MS, recordingLogger } from "@steppe/runtime/internal";
 import { agentControls } from "../agent-controls.ts";
 import { LogTap } from "../log-tap.ts";
 import { type LocalRegion, openLocalRegion, type RegionOptions } from "./local-region.ts";
@@ -73,7 +73,7 @@ export async function openHttpRegion(options: RegionOptions = {}): Promise<HttpR
     get errors() {
       return logger.lines.filter(({ level }) => level === "error");
     },
-    run: (kind) => writer.write(undefined, { signal: new AbortController().signal, timeoutMs: 10_000 }, kind),
+    run: (kind) => writer.write(undefined, { signal: new AbortController().signal, timeoutMs: DEADLINE_MS }, kind),
     call: (method, url, body, headers) => send(app, method, url, body && JSON.stringify(body), headers),
     register: (job) => send(app, "PUT", "/v1/jobs", `{"Job":${toJson("Job", job)}}`),
     async close() {

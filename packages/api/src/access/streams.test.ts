@@ -3,6 +3,7 @@
 import { openGuardedRegion } from "@steppe/agent/internal";
 import { mockJob } from "@steppe/model/internal";
 import { AclObjects, ChangeAcl, EventStreamRequest, RegisterJob } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 
 async function world(rules = 'namespace "default" { policy = "read" }') {
@@ -22,7 +23,7 @@ async function world(rules = 'namespace "default" { policy = "read" }') {
       FromNow: true,
     });
     const batches = region.services.events
-      .stream(request, { signal: closing.signal, timeoutMs: 5_000 })
+      .stream(request, { signal: closing.signal, timeoutMs: DEADLINE_MS })
       [Symbol.asyncIterator]();
     await batches.next();
     return async () => (await batches.next()).value.Events;

@@ -5,6 +5,7 @@ import { operationsOf, ROUTES } from "@steppe/http/internal";
 import { toJson } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, EventStreamRequest, ScalingPolicy, Service } from "@steppe/proto";
+import { DEADLINE_MS, runs } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -95,7 +96,7 @@ test("no answer tells of another namespace", async () => {
       expect(leaked(request, (await as(token, ...request)).text), JSON.stringify(request)).toEqual([]);
     }
   };
-  await fc.assert(fc.asyncProperty(RULES, holds), { seed: 25, numRuns: 30 });
+  await fc.assert(fc.asyncProperty(RULES, holds), { numRuns: runs(30) });
 });
 
 const ALL_BUT_DEFAULT = `namespace "*" {\npolicy = "write"\n${VARIABLES}\n}\nnamespace "default" { policy = "deny" }`;
@@ -132,7 +133,7 @@ test.each([
   const keys = [];
   for await (const { Events } of region.services.events.stream(request, {
     signal: new AbortController().signal,
-    timeoutMs: 5_000,
+    timeoutMs: DEADLINE_MS,
   })) {
     keys.push(...Events.map(({ Key }) => Key));
     if (keys.includes("last")) break;

@@ -13,6 +13,7 @@ import {
   NodeAnswer,
   Stops,
 } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { createNodeAgents } from "./node-agents.ts";
@@ -53,7 +54,7 @@ async function realServer(): Promise<Subject> {
     heard: () => undefined,
     heartbeatTtlMs: () => 10_000,
   });
-  const call = (signal: AbortSignal) => ({ signal, timeoutMs: 10_000 });
+  const call = (signal: AbortSignal) => ({ signal, timeoutMs: DEADLINE_MS });
   let placed = 0;
   const plan = async (rows: [number, string][]) => {
     const { json } = await region.register(job);

@@ -5,7 +5,7 @@ import { packReports, silentLogger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { createNodeAgents, type NodeAgentNeeds } from "./node-agents.ts";
@@ -14,7 +14,7 @@ import { NodeStreams } from "./node-streams.ts";
 
 const OWN = "00000000-0000-4000-8000-000000000001";
 const OTHER = "00000000-0000-4000-8000-000000000002";
-const call = () => ({ signal: new AbortController().signal, timeoutMs: 10_000 });
+const call = () => ({ signal: new AbortController().signal, timeoutMs: DEADLINE_MS });
 const own = { NodeID: OWN, SecretID: "own secret" };
 const other = { NodeID: OTHER, SecretID: "other secret" };
 

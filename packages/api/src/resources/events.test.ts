@@ -14,6 +14,7 @@ import {
   ServiceRegistration,
   UpdateNodeStatus,
 } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { takeSnapshot } from "@steppe/server";
 import { Changes, State } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
@@ -24,7 +25,7 @@ import { createEvents, LARGE_MIN } from "../events/event-source.ts";
 async function world() {
   const region = await openLocalRegion(silentLogger);
   onTestFinished(() => region.close());
-  const call: Call = { signal: new AbortController().signal, timeoutMs: 5000 };
+  const call: Call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const write = (kind: Parameters<typeof region.writer.write>[2]) => region.writer.write(undefined, call, kind);
   const register = (job: Job) =>
     write({

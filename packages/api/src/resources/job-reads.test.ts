@@ -2,6 +2,7 @@ import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { toJson } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { JobListRequest, JobListResponse, type JobListStub, QueryOptions } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 interface Row {
@@ -18,7 +19,7 @@ afterEach(() => region.close());
 
 test("rows of a list, tell the moment of the read, whenever they are written", async () => {
   await region.register(mockJob({ ID: "web", Priority: 40, Meta: { owner: "a" } }));
-  const call = { signal: new AbortController().signal, timeoutMs: 10_000 };
+  const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const rows = async (Meta: boolean) => (await region.services.jobs.list(JobListRequest.create({ Meta }), call)).Jobs;
   const written = (row: JobListStub | undefined) => row && JSON.parse(toJson("JobListStub", row));
   const [read] = await rows(true);
@@ -39,7 +40,7 @@ test("rows of a list, tell the moment of the read, whenever they are written", a
 
 test("who asks the same of the same state, is given the same list, object for object", async () => {
   await region.register(mockJob({ ID: "web" }));
-  const call = { signal: new AbortController().signal, timeoutMs: 10_000 };
+  const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const list = async (query: Partial<QueryOptions> = {}) =>
     (await region.services.jobs.list({ Query: QueryOptions.create(query), Meta: false }, call)).Jobs;
   const first = await list();

@@ -15,9 +15,10 @@ import {
   WriteOptions,
 } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 
-const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
 const clock = createClock();
 
 const policy = (Name: string) => AclPolicy.create({ Name, Rules: `namespace "default" { policy = "${Name}" }` });

@@ -6,7 +6,7 @@ import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, RegisterJob, Service, ServiceCheck } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
 import { createClock } from "@steppe/runtime";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { createReader } from "@steppe/server";
 import { decodeSnapshot, encodeSnapshot, failingServicesOf, LOG_VERSION } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
@@ -82,9 +82,10 @@ async function lookUp(query: string, region = us) {
 /** Starts a blocking lookup, and returns once it waits in that region. */
 async function blocked(query: string, where = us) {
   const { index } = await lookUp(query);
-  const before = where.replica.watches.waiting;
+  // An earlier lookup ends its other waits only after it has responded.
+  await eventually(() => expect(where.replica.watches.waiting).toBe(0));
   const answer = lookUp(`${query}&index=${index}&wait=5m`);
-  await eventually(() => expect(where.replica.watches.waiting).toBeGreaterThan(before));
+  await eventually(() => expect(where.replica.watches.waiting).toBeGreaterThan(0));
   return { answer };
 }
 
@@ -169,7 +170,7 @@ describe("passing", () => {
 
   test("failing checks make a multiregion job's instance unhealthy", async () => {
     await failing(us, ["shop"], []);
-    const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+    const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
     const { Parts } = await us.services.jobs.parts({ JobID: "web", Query: undefined }, call);
     expect(Parts[0]?.Groups).toMatchObject([{ Running: 2, Healthy: 1, Current: 1 }]);
   });

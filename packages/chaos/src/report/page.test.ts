@@ -1,3 +1,4 @@
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ChaosResult, ExpectationResult, FaultRecord, RegionSample } from "../schema/result.ts";
@@ -117,7 +118,7 @@ test.each([
       expect(structure(source)).toBe(plain);
       expect(source).not.toMatch(/[^\n -\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u);
     }),
-    { numRuns: 30 },
+    { numRuns: runs(30) },
   );
 });
 

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Program } from "../target/program.ts";
 import { Programs } from "../target/programs.ts";
@@ -16,7 +16,7 @@ function start(command: string) {
   const [cluster, stop] = [new FakeCluster(), new AbortController()];
   const context = { programs: new Programs(cluster), services: new Services(cluster, [], stop.signal) };
   const started = vi.spyOn(context.programs, "startLater");
-  const applied = runWithUndo(context, { command, undo: "echo undo >>log", dir, timeoutMs: 60_000 }, stop.signal);
+  const applied = runWithUndo(context, { command, undo: "echo undo >>log", dir, timeoutMs: DEADLINE_MS }, stop.signal);
   /** Once the guard has ended. */
   const log = async (): Promise<string> => {
     const guard: Program = await started.mock.results[0]?.value;

@@ -1,7 +1,9 @@
 // Workloads whose clients are real processes, against a store in a file.
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { checkSavedHistory, readSavedHistory } from "../report/history-file.ts";
 import { describeResult } from "../report/text.ts";
@@ -19,9 +21,9 @@ beforeEach(() => {
 
 /** Lasts until the clients have made that many calls, each of which must add a line to the file `calls`. */
 function scenarioOf(workload: Partial<Workload>, calls = 5, scenario: Scenario = {}): Scenario {
-  const wait = { atMs: 0, withinMs: 60_000, name: "calls", dir, command: `[ $(wc -l <calls) -ge ${calls} ]` };
+  const wait = { atMs: 0, withinMs: DEADLINE_MS, name: "calls", dir, command: `[ $(wc -l <calls) -ge ${calls} ]` };
   const set = { write: "echo $STEPPE_VALUE | tee -a calls >>store", read: "cat store" };
-  const common = { name: "orders", model: "set", dir, rate: 50, timeoutMs: 60_000, recoveryTimeoutMs: 0 } as const;
+  const common = { name: "orders", model: "set", dir, rate: 50, timeoutMs: DEADLINE_MS, recoveryTimeoutMs: 0 } as const;
   return {
     durationMs: 20,
     workloads: [
@@ -242,7 +244,8 @@ test("a long-lived client is replaced when it dies, hangs or prints something el
     });`;
   writeFileSync(join(dir, "client.cjs"), script);
   const report = join(dir, "out");
-  const scenario = scenarioOf({ client: `"${process.execPath}" client.cjs`, timeoutMs: 1_000 }, 8);
+  // The call that hangs waits this long. Each new client must start within it.
+  const scenario = scenarioOf({ client: `"${process.execPath}" client.cjs`, timeoutMs: 15_000 }, 8);
   expect(await runChaos(new FakeCluster(), scenario, { report })).toMatchObject({ verdict: "passed" });
   const history = readFileSync(join(report, "history.jsonl"), "utf8");
   expect(history).toMatch(/v4".*"unknown","error":"exit code 9"/);

@@ -1,3 +1,4 @@
+import { runs, SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { Operation } from "../history.ts";
 import { seededRandom } from "../testing/histories.ts";
@@ -125,10 +126,10 @@ function hasTwoHolders(history: readonly Answer[]): boolean {
 const hasIntrusion = (history: readonly Answer[]) => stretchesOf(history).some((it) => it.intrusions.length > 0);
 
 test("exclusive: any small history, is judged as by trying all answers, and so is its witness", () => {
-  const random = seededRandom(1);
+  const random = seededRandom(SEED);
   const below = (n: number): number => Math.floor(random() * n);
   let violated = 0;
-  for (let run = 0; run < 3_000; run++) {
+  for (let run = 0; run < runs(3_000); run++) {
     const history = ["a", "b", "c"].flatMap((instance) => {
       const call = { op: "read", instance } as const;
       let end = below(4);

@@ -1,3 +1,4 @@
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Operation, Outcome } from "../history.ts";
@@ -163,7 +164,7 @@ test("set: any small history, is judged as by trying every subset of the writes"
         expect(status).toBe(bruteForce([...b, ...a]));
       },
     ),
-    { numRuns: 4_000, seed: 1 },
+    { numRuns: runs(4_000) },
   );
   for (const kind of ["held", "unchecked", "lost", "doubled", "never written"]) {
     expect(seen.filter((it) => it === kind).length, kind).toBeGreaterThan(200);

@@ -1,4 +1,4 @@
-// A singleton's allocation on a node agent, in stepped time. watchdog.release.test.ts has real processes.
+// A singleton's allocation on a node agent, in stepped time. watchdog.gate.test.ts has real processes.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
-import { execFileSync } from "node:child_process";
-import { appendFile, link, mkdir, mkdtemp, rename, rm, symlink, writeFile } from "node:fs/promises";
+import { appendFile, mkdir, mkdtemp, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClock } from "@steppe/runtime";
@@ -126,20 +125,6 @@ describe("logs", () => {
     expect(await read({ fromEnd: true, offset: 5 })).toBe("bbccc");
     expect(await read({ fromEnd: true, offset: 0 })).toBe("ccc");
     expect(await read({ offset: 100 })).toBe("");
-  });
-
-  test("a device, a FIFO and links with a log file's name are passed over", { tags: ["system"] }, async () => {
-    const path = (n: number) => join(root, `alloc/logs/t.stdout.${n}`);
-    await writeFile(join(root, "task/secrets/token"), "secret", { mode: 0o600 });
-    await link(join(root, "task/secrets/token"), path(0));
-    await symlink("../text", path(1));
-    execFileSync("mkfifo", [path(2)]);
-    // /dev/zero.
-    execFileSync("mknod", [path(3), "c", "1", "5"]);
-    await write(4, "own");
-    for await (const piece of streamLogs(source(true), PLAIN, clock, signal()))
-      expect(["", "own"]).toContain(String(piece));
-    expect(await textOf(streamLogs(source(true), { ...PLAIN, offset: 1 }, clock, signal()))).toBe("wn");
   });
 
   test("followed through a rotation, nothing is lost or told twice; ends with its task", async () => {

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HostVolume, Node } from "@steppe/proto";
@@ -27,15 +27,6 @@ function create(Parameters: Record<string, string> = {}, ID: string = randomUUID
 test.each(["uid", "gid"])("a %s that no system has is refused, and no directory is left", async (name) => {
   await expect(create({ [name]: "99999999999" })).rejects.toThrow("uid and gid must be at most 4294967294");
   expect(readdirSync(volumesDir)).toEqual([]);
-});
-
-test("an owner that the agent may not give: no directory is left", { tags: ["system"] }, async () => {
-  for (const path of [dir, volumesDir]) chmodSync(path, 0o777);
-  process.seteuid?.(65_534);
-  const refusal = await create({ uid: "1" })
-    .catch(String)
-    .finally(() => process.seteuid?.(0));
-  expect([refusal, readdirSync(volumesDir)]).toEqual([expect.stringContaining("EPERM"), []]);
 });
 
 test("a record that cannot be written: a new volume is deleted, and one that existed is kept", async () => {

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse, request as sen
 import { type AddressInfo, connect, createServer as createTcpServer, type Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
-import { eventually } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type RequestOptions, request } from "../http/request.ts";
 import { ApiProxy, type ApiWrite, type RequestRule } from "./api-proxy.ts";
@@ -215,5 +215,5 @@ test("event loop blocked on a client: the proxy still answers", async () => {
   const { listener, inject } = await api();
   await inject("reject");
   const script = `http.get("${listener.url}", (response) => response.pipe(process.stdout))`;
-  expect(String(execFileSync(process.execPath, ["-e", script], { timeout: 50_000 }))).toContain("api-refuse");
+  expect(String(execFileSync(process.execPath, ["-e", script], { timeout: DEADLINE_MS }))).toContain("api-refuse");
 });

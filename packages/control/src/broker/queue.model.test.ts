@@ -1,6 +1,8 @@
 // The queue against the promises in its header, whatever is done to it in whatever order. Would
 // catch: an evaluation lost in one of its places, two of a job out at once, a wrong order.
+
 import { Evaluation } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { EvaluationQueue } from "./queue.ts";
@@ -126,6 +128,6 @@ test("evaluation queue, any history: one out a job, best first, nothing forgotte
       }
       expect([...watched.open]).toEqual([]);
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });

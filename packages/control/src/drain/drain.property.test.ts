@@ -1,13 +1,13 @@
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, ClaimLease, RegisterJob } from "@steppe/proto";
-import { seededRandom } from "@steppe/runtime/internal";
+import { runs, seededRandom } from "@steppe/runtime/internal";
 import { schedule } from "@steppe/scheduler";
 import { Ledger } from "@steppe/state/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decideDrains } from "./decide.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 60);
+const RUNS = runs(60);
 const HOUR = 3_600e9;
 
 /** State, drainer, scheduler and agents, each moving when the test says so. */

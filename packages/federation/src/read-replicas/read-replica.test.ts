@@ -9,7 +9,7 @@ import { type Call, type Clock, SteppeError, silentLogger } from "@steppe/model"
 import { mockJob } from "@steppe/model/internal";
 import { JobListRequest, JobListResponse, RegisterJob } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { eventually, until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually, until } from "@steppe/runtime/internal";
 import { createReader, createWriter, keepSnapshots, openRegion, openReplica } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { expect, onTestFinished, test } from "vitest";
@@ -19,7 +19,7 @@ import { Recorder } from "./recorder.ts";
 import type { Recording } from "./remote-log.ts";
 
 const deps = { clock: createClock(), random: createRandom(), logger: silentLogger };
-const call: Call = { signal: new AbortController().signal, timeoutMs: 10_000 };
+const call: Call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
 
 async function openWorld() {
   const dataDir = await mkdtemp(join(tmpdir(), "steppe-copy-"));
@@ -112,7 +112,7 @@ test("its age: grows while the link is cut, and reads report it", async () => {
   expect(readReplica.ageMs).toBeGreaterThan(100);
   const request = JobListRequest.create({ Query: { AllowStale: true } });
   const reader = readReplica.serving && createReader(readReplica.serving.replica, createClock(), () => 0);
-  const asked = { region: "eu", method: "jobs.list", request, rights: undefined, ageMaxMs: 0, timeoutMs: 5_000 };
+  const asked = { region: "eu", method: "jobs.list", request, rights: undefined, ageMaxMs: 0, timeoutMs: DEADLINE_MS };
   const bytes = reader && (await serveFromReplica(reader, asked, call.signal));
   const response = bytes && JobListResponse.decode(bytes);
   expect(response?.Jobs.map(({ ID }) => ID)).toEqual(["web"]);

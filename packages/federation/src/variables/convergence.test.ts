@@ -1,6 +1,8 @@
 // Real states, commands and the real sender, under seeded histories of writes, skewed clocks, wipes and restores.
+
 import { parseId, SECOND } from "@steppe/model";
 import { type Command, Entry, MergeVariable, Variable, type VariableTakeRequest, WriteVariable } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import { type AclConfig, IN_CLEAR } from "@steppe/server";
 import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import fc from "fast-check";
@@ -9,7 +11,7 @@ import { variableSender } from "./send.ts";
 
 const NAMES = ["ap", "eu", "sa", "us"];
 const NAME = { Namespace: "default", Path: "db" };
-const SEEDED = { seed: 51, numRuns: 300 };
+const OPTIONS = { numRuns: runs(300) };
 const CALL = { signal: new AbortController().signal, timeoutMs: 1_000 };
 
 class World {
@@ -127,7 +129,7 @@ test("after any history, all peers agree, and exactly the named regions have the
         expect(variables.get("default", "db") !== undefined).toBe(version?.Regions.includes(name) ?? false);
       }
     }),
-    SEEDED,
+    OPTIONS,
   );
 });
 
@@ -152,7 +154,7 @@ test("a write made after seeing the others wins, and a deletion outlasts all but
       expect(world.values()).toBe("- - - -");
     },
   );
-  await fc.assert(property, SEEDED);
+  await fc.assert(property, OPTIONS);
 });
 
 test("a deletion spares a variable that a region has made since, also after a wipe", async () => {

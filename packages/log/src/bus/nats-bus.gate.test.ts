@@ -1,6 +1,7 @@
 import type { NatsConnection } from "@nats-io/nats-core";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { connectNats } from "../jetstream/nats-connection.ts";
 import { describeBusContract } from "../testing/bus-contract.ts";
@@ -48,7 +49,7 @@ test("NATS bus: another region on the same servers, hears nothing", async () => 
     createNatsBus(connection, "us", { clock, logger }),
   ];
   us.serve("s", async (payload) => payload, new AbortController().signal);
-  await expect(eu.request("s", new Uint8Array(1), 2000)).rejects.toThrow("no responders on s");
+  await expect(eu.request("s", new Uint8Array(1), DEADLINE_MS)).rejects.toThrow("no responders on s");
 });
 
 test("NATS bus: a subject that the asking process serves itself, is asked here, and of others once it serves no more", async () => {
@@ -59,7 +60,7 @@ test("NATS bus: a subject that the asking process serves itself, is asked here, 
   here?.serve("s", served("here"), stop.signal);
   there?.serve("s", served("there"), new AbortController().signal);
   await two.flush();
-  const ask = async () => new TextDecoder().decode(await here?.request("s", new Uint8Array(1), 2000));
+  const ask = async () => new TextDecoder().decode(await here?.request("s", new Uint8Array(1), DEADLINE_MS));
   for (let i = 0; i < 20; i++) expect(await ask()).toBe("here");
   stop.abort();
   await one.flush();
@@ -72,7 +73,7 @@ test("NATS bus: a request to a process that hangs, fails as soon as the asking o
   const ever = new AbortController().signal;
   there?.serve("s", () => new Promise(() => undefined), ever);
   await two.flush();
-  const asked = here?.request("s", new Uint8Array(1), 60_000);
+  const asked = here?.request("s", new Uint8Array(1), DEADLINE_MS);
   here?.serve("s", async (payload) => payload, ever);
   await expect(asked).rejects.toThrow("s has moved to this process");
 });

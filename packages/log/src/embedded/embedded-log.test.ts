@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 import { silentLogger } from "@steppe/model";
-import { smallDisk } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { recordsIn } from "../journal/read-journal.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
@@ -283,37 +282,6 @@ describe("embedded log", () => {
     await expect(log.append(new Uint8Array(101))).rejects.toThrow(
       "log entry of 101 bytes is larger than the limit of 100 bytes",
     );
-  });
-});
-
-describe("embedded log on a disk of 1 MiB", { tags: ["system"] }, () => {
-  test("that fills up, refuses for certain and takes records again once there is room", async () => {
-    using disk = smallDisk(1024);
-    const filler = join(disk.folder, "filler");
-    await writeFile(filler, new Uint8Array(300_000));
-    const path = join(disk.folder, "log.db");
-    const log = await openEmbeddedLog({ path, logger });
-    let acknowledged = 0;
-    const big = new Uint8Array(20_000);
-    const error = await (async () => {
-      for (;;) acknowledged = await log.append(big);
-    })().catch((it: unknown) => it);
-    expect(error).toMatchObject({ outcome: "refused", message: expect.stringContaining("full") });
-    expect(acknowledged).toBeGreaterThan(1);
-    await rm(filler);
-    expect(await log.append(payload(1))).toBe(acknowledged + 1);
-    await log.close();
-    const again = await openEmbeddedLog({ path, logger });
-    expect(await again.lastIndex()).toBe(acknowledged + 1);
-    await again.close();
-  });
-
-  test("that is read-only, cannot be opened, and the error says so", async () => {
-    using disk = smallDisk(1024);
-    const path = join(disk.folder, "log.db");
-    await (await openEmbeddedLog({ path, logger })).close();
-    disk.readOnly(true);
-    await expect(openEmbeddedLog({ path, logger })).rejects.toThrow(`the log at ${path}`);
   });
 
   test("begun again behind a snapshot: older records are gone, indexes go on, a reader and a writer learn of it", async () => {

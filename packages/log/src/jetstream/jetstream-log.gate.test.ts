@@ -6,7 +6,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { Objm } from "@nats-io/obj";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
-import { eventually, recordingLogger, until } from "@steppe/runtime/internal";
+import { DEADLINE_MS, eventually, recordingLogger, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { AppendError, LogGapError, type LogRecord, type RegionLog } from "../log.ts";
 import {
@@ -27,9 +27,11 @@ import { regionNames } from "./region-name.ts";
 
 const logger = silentLogger;
 const clock = createClock();
+/** An append that is sent again is stored twice, so a stall of the machine would shift the indexes that tests expect. */
+const PATIENT = { logger, clock, ackTimeoutMs: DEADLINE_MS, resendMs: 15_000 };
 
 async function connectTo(urls: readonly string[]): Promise<NatsConnection> {
-  return connectNats({ servers: urls, name: "test", logger });
+  return connectNats({ servers: urls, name: "test", logger, connectTimeoutMs: DEADLINE_MS });
 }
 
 /** One region after another on the same servers: a stream of its own for each test. */
@@ -41,7 +43,7 @@ function worldOn(servers: readonly NatsServer[], replicas: number): () => Promis
     const connection = await connectTo(servers.map(({ url }) => url));
     return {
       open: ({ base } = {}) =>
-        openJetStreamLog({ connection, region, replicas, logger, clock, ...(base !== undefined && { base }) }),
+        openJetStreamLog({ connection, region, replicas, ...PATIENT, ...(base !== undefined && { base }) }),
       // All at once, as when the power fails.
       async crash() {
         await Promise.all(servers.map((server) => server.kill()));
@@ -76,7 +78,7 @@ async function alone(options: Partial<JetStreamLogOptions> = {}, args: readonly 
   const connection = await connectTo([server.url]);
   onTestFinished(() => connection.close());
   const open = (more: Partial<JetStreamLogOptions> = {}) =>
-    openJetStreamLog({ connection, region: "eu", replicas: 1, logger, clock, ...options, ...more });
+    openJetStreamLog({ connection, region: "eu", replicas: 1, ...PATIENT, ...options, ...more });
   const log = await open();
   onTestFinished(() => log.close());
   return { server, connection, log, open };
@@ -91,7 +93,7 @@ describe("JetStream log under faults (1 server)", () => {
   test("append: the server is paused, the outcome is unknown; sent again, all copies have an index", async () => {
     const { server, log } = await alone({ ackTimeoutMs: 300 });
     const tail = follow(log, 0);
-    await log.append(payload(1));
+    await appendSurely(log, 1);
 
     await server.pause();
     const append = log.append(payload(2));
@@ -135,7 +137,7 @@ describe("JetStream log under faults (1 server)", () => {
   });
 
   test("append: not acknowledged, sent again and then refused, the outcome is unknown and the record is there", async () => {
-    const { connection, log } = await alone();
+    const { connection, log } = await alone({ resendMs: 1000 });
     const manager = await jetstreamManager(connection);
     await manager.streams.update("STEPPE_eu", { no_ack: true });
     const refusal = { error: { code: 503, err_code: 10023, description: "insufficient resources" } };
@@ -240,13 +242,13 @@ describe("JetStream log under faults (1 server)", () => {
     await server.pause();
     await expect(log.lastIndex()).rejects.toThrow("No cluster leader");
     server.resume();
-    await until("answers again", async () => (await endOf(log)) === 0);
+    expect(await endOf(log)).toBe(0);
   });
 
   test("open: by ten at once, all see one stream", async () => {
     const { connection } = await alone();
     const logs = await Promise.all(
-      range(1, 10).map(() => openJetStreamLog({ connection, region: "ap", replicas: 1, logger, clock })),
+      range(1, 10).map(() => openJetStreamLog({ connection, region: "ap", replicas: 1, ...PATIENT })),
     );
     for (const log of logs) onTestFinished(() => log.close());
     const indexes = await Promise.all(logs.map((log, i) => log.append(payload(i))));
@@ -264,7 +266,7 @@ describe("JetStream log under faults (1 server)", () => {
     const { connection } = await alone();
     const warned = recordingLogger();
     const options = { connection, region: "late", replicas: 1, clock };
-    const waiting = openJetStreamLog({ ...options, logger: warned, create: false, openTimeoutMs: 60_000 });
+    const waiting = openJetStreamLog({ ...options, logger: warned, create: false, openTimeoutMs: DEADLINE_MS });
     await eventually(() => expect(JSON.stringify(warned.lines)).toContain("stream not found"));
     for (const log of [await openJetStreamLog({ ...options, logger }), await waiting]) await log.close();
   });
@@ -336,7 +338,7 @@ async function onThree(more: Partial<JetStreamLogOptions> = {}) {
 
 /** The server that leads the log's stream. */
 async function leaderOf({ servers }: NatsCluster, log: RegionLog): Promise<NatsServer> {
-  const leader = (await log.replicas?.())?.find((copy) => copy.leader)?.name;
+  const leader = await until("a leader", async () => (await log.replicas?.())?.find((copy) => copy.leader)?.name);
   return servers.find((_, i) => leader === `steppe-test-${i + 1}`) as NatsServer;
 }
 
@@ -359,8 +361,10 @@ describe("JetStream log under faults (3 servers)", () => {
     const asked = other.subscribe("$JS.API.STREAM.INFO.>", { callback: () => undefined });
     let last = 0;
     for (let n = 1; n <= 50; n++) {
-      last = (await other.request(regionNames("eu").logSubject, payload(n))).json<{ seq: number }>().seq;
-      expect(await log.lastIndex()).toBe(last);
+      const ack = await other.request(regionNames("eu").logSubject, payload(n), { timeout: DEADLINE_MS });
+      last = ack.json<{ seq: number }>().seq;
+      // A read lease lapses while the machine stalls, and then there is no index.
+      expect(await until("a last index", () => log.lastIndex())).toBe(last);
     }
     // Before nats-server 2.12 the state is the cheapest thing to ask for.
     expect(asked.getReceived() < 25).toBe(!/^2\.(\d|10|11)\./.test(other.info?.version ?? ""));
@@ -392,7 +396,7 @@ describe("JetStream log under faults (3 servers)", () => {
     const cluster = await startNatsCluster(3);
     onTestFinished(() => cluster[Symbol.asyncDispose]());
     const opening = await connectTo(cluster.urls);
-    const options = { region: "eu", replicas: 3, logger, clock, ackTimeoutMs: 20_000 };
+    const options = { region: "eu", replicas: 3, logger, clock, ackTimeoutMs: DEADLINE_MS };
     const opened = await openJetStreamLog({ ...options, connection: opening });
     await opened.append(payload(1));
     const hung = await leaderOf(cluster, opened);
@@ -411,7 +415,7 @@ describe("JetStream log under faults (3 servers)", () => {
 
   test("append: two of three are down, no append is acknowledged; all are back, it goes on", async () => {
     const { cluster, log } = await onThree();
-    await log.append(payload(1));
+    await appendSurely(log, 1);
 
     const [, second, third] = cluster.servers as [NatsServer, NatsServer, NatsServer];
     await Promise.all([second.kill(), third.kill()]);

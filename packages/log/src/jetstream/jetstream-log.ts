@@ -39,6 +39,8 @@ export interface JetStreamLogOptions {
   readonly create?: boolean;
   /** How long an append waits for its acknowledgement, milliseconds; default 5 s. */
   readonly ackTimeoutMs?: number;
+  /** After how long an append without an acknowledgement is sent again. Default: 1 s. */
+  readonly resendMs?: number;
   /** How long to wait for a cluster that is still coming up, milliseconds; default 30 s. */
   readonly openTimeoutMs?: number;
   /** Absent with an outside NATS: `lastIndex` is then undefined for a stream of several replicas. */
@@ -171,8 +173,9 @@ class JetStreamLog implements RegionLog {
     if (this.#closed.signal.aborted) throw new AppendError("refused", "the log is closed");
     const before = this.#highest;
     const { term } = this.#watch.leader;
+    const { resendMs = RESEND_MS } = this.#options;
     try {
-      const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, RESEND_MS);
+      const answer = await this.#requests.request(this.#names.logSubject, payload, this.#timeoutMs, signal, resendMs);
       const ack = parse<{ stream: string; seq: number }>(answer);
       const index = this.#acknowledged(ack.stream, this.identity.base + ack.seq, before);
       this.#watch.tookRecord(term);

@@ -1,9 +1,11 @@
 // A region's NATS that knows its servers and workers by their certificates, as deploy/ sets it up.
+
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Authority, createAuthority } from "@steppe/certificates";
 import { silentLogger } from "@steppe/model";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type NatsServer, startNats } from "../testing/nats-server.ts";
 import { connectNats } from "./nats-connection.ts";
@@ -39,9 +41,12 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-async function connect(tls: { certFile?: string; keyFile?: string; caFile?: string }): Promise<string> {
+async function connect(
+  tls: { certFile?: string; keyFile?: string; caFile?: string },
+  connectTimeoutMs = DEADLINE_MS,
+): Promise<string> {
   try {
-    const options = { servers: [nats.url], name: "test", logger: silentLogger, connectTimeoutMs: 500 };
+    const options = { servers: [nats.url], name: "test", logger: silentLogger, connectTimeoutMs };
     const connection = await connectNats({ ...options, tls: { caFile: file("ca.pem"), ...tls } });
     await connection.flush();
     await connection.close();
@@ -66,7 +71,7 @@ describe("NATS that knows its region's certificates", () => {
   it("refuses a certificate of another authority, and none", async () => {
     const foreign = await createAuthority("authority", 1);
 
-    expect(await connect(await certificate("server.eu.steppe", foreign))).toMatch("cannot reach NATS");
-    expect(await connect({})).toMatch("cannot reach NATS");
+    expect(await connect(await certificate("server.eu.steppe", foreign), 500)).toMatch("cannot reach NATS");
+    expect(await connect({}, 500)).toMatch("cannot reach NATS");
   });
 });

@@ -1,4 +1,4 @@
-// The journal keeps what it said is durable: cut at every byte, on a disk that fills up, with rotten bytes.
+// The journal keeps what it said is durable: cut at every byte, with rotten bytes.
 import {
   chmodSync,
   copyFileSync,
@@ -11,45 +11,17 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { silentLogger } from "@steppe/model";
-import { createFiles } from "@steppe/runtime";
-import { smallDisk, unprivileged } from "@steppe/runtime/internal";
+import { unprivileged } from "@steppe/runtime/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { markOf } from "../identity.ts";
 import type { LogRecord } from "../log.ts";
-import { type Journal, openJournal } from "./journal.ts";
-
-const logger = silentLogger;
-const files = createFiles();
-const LOG = { epoch: 0, id: "", base: 0 };
+import { LOG, open, readAll, records, textOf } from "../testing/journals.ts";
 
 function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "steppe-journal-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return folder;
 }
-
-async function open(folder: string, segmentBytes = 1 << 20): Promise<Journal> {
-  const journal = await openJournal({ files, folder, logger, segmentBytes });
-  onTestFinished(() => journal.close());
-  return journal;
-}
-
-const records = (from: number, to: number, size = 20): LogRecord[] =>
-  Array.from({ length: to - from + 1 }, (_, i) => ({
-    index: from + i,
-    payload: Buffer.from(`record ${from + i} `.padEnd(size, ".")),
-  }));
-
-async function readAll(journal: Journal): Promise<LogRecord[]> {
-  const all: LogRecord[] = [];
-  for (let next = journal.first; next <= journal.last; next = (all.at(-1)?.index ?? 0) + 1) {
-    all.push(...(await journal.read(next)));
-  }
-  return all;
-}
-
-const textOf = (all: readonly LogRecord[]) => all.map(({ index, payload }) => [index, Buffer.from(payload).toString()]);
 
 describe("journal", () => {
   test("opened again, has what was appended and goes on", async () => {
@@ -209,47 +181,5 @@ describe("journal in a folder whose permissions are gone", () => {
     await journal.append(records(written + 1, written + 2));
     await journal.close();
     expect(textOf(await readAll(await open(folder, 200)))).toEqual(textOf(records(1, written + 2)));
-  });
-});
-
-describe("journal on a disk of 64 KiB", { tags: ["system"] }, () => {
-  test("that fills up, keeps what was durable; repaired, it goes on once there is room", async () => {
-    using disk = smallDisk(64);
-    await files.makeFolder(disk.folder);
-    writeFileSync(join(disk.folder, "filler"), Buffer.alloc(30_000));
-    const folder = join(disk.folder, "journal");
-    const journal = await open(folder);
-    await journal.restart(LOG, 0);
-    let written = 0;
-    const error = await (async () => {
-      for (;;) {
-        await journal.append(records(written + 1, written + 1, 1000));
-        written += 1;
-      }
-    })().catch((it: unknown) => it);
-    expect(error).toMatchObject({ code: "full" });
-    expect(journal.last).toBe(written);
-    await expect(journal.append(records(written + 1, written + 1))).rejects.toThrow("repaired first");
-
-    await journal.repair();
-    rmSync(join(disk.folder, "filler"));
-    await journal.append(records(written + 1, written + 2, 1000));
-    await journal.close();
-    expect(textOf(await readAll(await open(folder)))).toEqual(textOf(records(1, written + 2, 1000)));
-  });
-
-  test("that turns read-only, says so and keeps what was durable", async () => {
-    using disk = smallDisk(64);
-    const folder = join(disk.folder, "journal");
-    const journal = await open(folder);
-    await journal.restart(LOG, 0);
-    await journal.append(records(1, 3));
-    await journal.close();
-    disk.readOnly(true);
-    await expect(journal.append(records(4, 4))).rejects.toMatchObject({ code: "read-only" });
-    disk.readOnly(false);
-    await journal.repair();
-    await journal.append(records(4, 4));
-    expect((await readAll(journal)).length).toBe(4);
   });
 });

@@ -1,4 +1,5 @@
 import { Command, Entry } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeCommand, encodeEntry, entrySizeOf, framedSizeOf } from "./entry-bytes.ts";
@@ -29,7 +30,7 @@ test("entry bytes: any time and commands, are what Entry.encode gives", () => {
       const bound = others.reduce((size, part) => size + framedSizeOf(part), entrySizeOf(first));
       expect(bytes.length).toBeLessThanOrEqual(bound);
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 

@@ -1,3 +1,4 @@
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { BusError, type RegionBus } from "../bus/bus.ts";
 import { PayloadTooLargeError } from "../log.ts";
@@ -78,8 +79,8 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       const { here, there, settled } = await createWorld();
       there.serve("echo", async (payload) => bytes(`echo ${text(payload)}`), ever);
       await settled();
-      expect(text(await here.request("echo", bytes("hello"), 2000))).toBe("echo hello");
-      expect(text(await there.request("echo", new Uint8Array(0), 2000))).toBe("echo ");
+      expect(text(await here.request("echo", bytes("hello"), DEADLINE_MS))).toBe("echo hello");
+      expect(text(await there.request("echo", new Uint8Array(0), DEADLINE_MS))).toBe("echo ");
     });
 
     test("request: many at once, each gets its own answer", async () => {
@@ -87,7 +88,9 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       there.serve("echo", async (payload) => payload, ever);
       await settled();
       const questions = Array.from({ length: 100 }, (_, i) => `${i}`);
-      const answers = await Promise.all(questions.map((question) => here.request("echo", bytes(question), 2000)));
+      const answers = await Promise.all(
+        questions.map((question) => here.request("echo", bytes(question), DEADLINE_MS)),
+      );
       expect(answers.map(text)).toEqual(questions);
     });
 
@@ -105,13 +108,13 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
         );
       }
       await settled();
-      for (let i = 0; i < 10; i++) await here.request("count", bytes("x"), 2000);
+      for (let i = 0; i < 10; i++) await here.request("count", bytes("x"), DEADLINE_MS);
       expect(asked).toBe(10);
     });
 
     test("request: nobody serves the subject, rejects without waiting for its timeout", async () => {
       const { here } = await createWorld();
-      await expect(here.request("nobody", bytes("x"), 3_600_000)).rejects.toSatisfy(failure("no-responders"));
+      await expect(here.request("nobody", bytes("x"), DEADLINE_MS)).rejects.toSatisfy(failure("no-responders"));
     });
 
     test("request: the one who served it has stopped, nobody serves it", async () => {
@@ -119,10 +122,10 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       const stop = new AbortController();
       there.serve("s", async (payload) => payload, stop.signal);
       await settled();
-      await here.request("s", bytes("x"), 2000);
+      await here.request("s", bytes("x"), DEADLINE_MS);
       stop.abort();
       await settled();
-      await expect(here.request("s", bytes("x"), 10_000)).rejects.toSatisfy(failure("no-responders"));
+      await expect(here.request("s", bytes("x"), DEADLINE_MS)).rejects.toSatisfy(failure("no-responders"));
     });
 
     test("request: no answer in time, rejects with a timeout", async () => {
@@ -144,21 +147,21 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       there.serve("slow", () => new Promise(() => undefined), ever);
       await settled();
       const stop = new AbortController();
-      const request = here.request("slow", bytes("x"), 10_000, stop.signal);
+      const request = here.request("slow", bytes("x"), DEADLINE_MS, stop.signal);
       stop.abort(new Error("gone"));
       await expect(request).rejects.toThrow("gone");
-      await expect(here.request("slow", bytes("x"), 10_000, stop.signal)).rejects.toThrow("gone");
+      await expect(here.request("slow", bytes("x"), DEADLINE_MS, stop.signal)).rejects.toThrow("gone");
     });
 
     test("close: requests under way and later ones reject, publishing does nothing", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("slow", () => new Promise(() => undefined), ever);
       await settled();
-      const request = here.request("slow", bytes("x"), 10_000);
+      const request = here.request("slow", bytes("x"), DEADLINE_MS);
       const end = expect(request).rejects.toSatisfy(failure("closed"));
       await here.close();
       await end;
-      await expect(here.request("slow", bytes("x"), 10_000)).rejects.toSatisfy(failure("closed"));
+      await expect(here.request("slow", bytes("x"), DEADLINE_MS)).rejects.toSatisfy(failure("closed"));
       here.publish("slow", bytes("x"));
     });
 

@@ -313,10 +313,8 @@ export function range(first: number, last: number): number[] {
 }
 
 /** The last index; where only an append could tell it for certain, the one that the stream's leader tells. */
-export async function endOf(log: ReplicatedLog): Promise<number> {
-  const index = (await log.lastIndex()) ?? (await (log as RegionLog).span())?.last;
-  if (index === undefined) throw new Error("the log is gone");
-  return index;
+export function endOf(log: ReplicatedLog): Promise<number> {
+  return until("the log's end", async () => (await log.lastIndex()) ?? (await (log as RegionLog).span())?.last);
 }
 
 /** Appends until it is acknowledged, however often it must be sent. */

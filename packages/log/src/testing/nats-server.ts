@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "@steppe/runtime/internal";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 
 export interface NatsServerOptions {
@@ -41,7 +42,6 @@ export interface NatsCluster extends AsyncDisposable {
   readonly urls: readonly string[];
 }
 
-const READY_TIMEOUT_MS = 20_000;
 const STOP_TIMEOUT_MS = 15_000;
 const START_ATTEMPTS = 3;
 
@@ -154,7 +154,7 @@ class NatsProcess implements NatsServer {
   async pause(): Promise<void> {
     this.#child?.kill("SIGSTOP");
     // The signal is only on its way; each thread stops when it next runs.
-    while (!(await standsStill(this.#child?.pid))) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until("nats-server to stand still", () => standsStill(this.#child?.pid));
   }
 
   resume(): void {
@@ -180,14 +180,8 @@ class NatsProcess implements NatsServer {
   }
 
   async #ready(): Promise<void> {
-    const deadline = performance.now() + READY_TIMEOUT_MS;
-    while (!(await greets(this.port))) {
-      if (this.#child === undefined) throw new Error(`nats-server ended while starting:\n${this.#output}`);
-      if (performance.now() > deadline) {
-        throw new Error(`nats-server took no connections within ${READY_TIMEOUT_MS} ms:\n${this.#output}`);
-      }
-      await new Promise((resolve) => setTimeout(resolve, 25));
-    }
+    await until("nats-server to take connections", () => this.#child === undefined || greets(this.port));
+    if (this.#child === undefined) throw new Error(`nats-server ended while starting:\n${this.#output}`);
   }
 }
 

@@ -1,5 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
+
 import { Job } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { fromJson, toJson } from "../json.ts";
@@ -277,7 +279,7 @@ describe("canonicalize", () => {
         expect(toJson("Job", canonical(JSON.parse(text)))).toBe(text);
         validateJob(once, limits);
       }),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     );
   });
 

@@ -1,4 +1,5 @@
 import { Allocation, Deployment, type Job, type Node } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fromJson } from "../json.ts";
@@ -310,7 +311,7 @@ describe("filter, any job, against a reading of its JSON", () => {
           expect(error).toMatchObject({ name: "SteppeError", code: "invalid" });
         }
       }),
-      { numRuns: 2_000 },
+      { numRuns: runs(2_000) },
     );
   });
 });

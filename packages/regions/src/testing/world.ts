@@ -1,9 +1,9 @@
 // Worlds for the tests of this package: services that answer what a test says, servers on loopback.
 import { createConnection, createServer, type Server, type Socket } from "node:net";
-import { type Call, type Clock, silentLogger } from "@steppe/model";
+import { type Call, type Clock, pause, silentLogger } from "@steppe/model";
 import { Member } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import type { StepClock } from "@steppe/runtime/internal";
+import { createStepClock, DEADLINE_MS, type StepClock } from "@steppe/runtime/internal";
 import { type Channels, createChannels } from "../channels.ts";
 import { createDirectory, type Directory } from "../directory.ts";
 import { createForward, type Forward } from "../forward-client.ts";
@@ -12,6 +12,7 @@ import { type AnyMethod, type AnyStream, mapRegionServices, type RegionServices 
 
 export const clock = createClock();
 export const random = createRandom();
+const PACE_MS = 20;
 
 /** Region services in which only the named methods (`jobs.get`) answer. */
 export function services(
@@ -45,7 +46,7 @@ export function member(name: string, region: string, fields: Partial<Member> = {
 }
 
 export function call(fields: Partial<Call> = {}): Call {
-  return { signal: new AbortController().signal, timeoutMs: 5_000, ...fields };
+  return { signal: new AbortController().signal, timeoutMs: DEADLINE_MS, ...fields };
 }
 
 /** Closes what was opened, in reverse. */
@@ -119,6 +120,24 @@ export async function pass(clock: StepClock, ms: number): Promise<void> {
   for (let leftMs = ms; leftMs > 0; leftMs -= 50) await clock.advance(Math.min(leftMs, 50));
 }
 
+/**
+ * Time that passes by itself, never faster than real time, and only while this process runs. Sockets have their turn
+ * between any two steps, so a busy machine makes no deadline pass.
+ */
+export function pacedClock(cleanup: Cleanup): Clock {
+  const time = createStepClock();
+  const stop = new AbortController();
+  async function run(): Promise<void> {
+    while (!stop.signal.aborted) await Promise.all([pause(clock, PACE_MS, stop.signal), time.advance(PACE_MS)]);
+  }
+  const running = run();
+  cleanup.add(() => {
+    stop.abort();
+    return running;
+  });
+  return time;
+}
+
 /** Passes bytes between its port and `port` until told to stop doing so, as a stopped process does. */
 export async function freezableProxy(cleanup: Cleanup, port: number): Promise<{ port: number; freeze(): void }> {
   let frozen = false;
@@ -162,6 +181,7 @@ export async function slowLine(
   cleanup: Cleanup,
   port: number,
   rate: number,
+  time: Clock,
 ): Promise<{ port: number; mute(end: "near" | "far"): void }> {
   const muted = new Set<string>();
   const linePort = await listenTcp(cleanup, (near) => {
@@ -171,13 +191,10 @@ export async function slowLine(
     const pass = (end: string, from: Socket, to: Socket) =>
       from.on("data", (bytes: Buffer) => {
         from.pause();
-        setTimeout(
-          () => {
-            if (!muted.has(end) && to.writable) to.write(bytes);
-            from.resume();
-          },
-          (1000 * bytes.length) / rate,
-        );
+        void time.after((1000 * bytes.length) / rate).then(() => {
+          if (!muted.has(end) && to.writable) to.write(bytes);
+          from.resume();
+        });
       });
     pass("near", near, far);
     pass("far", far, near);

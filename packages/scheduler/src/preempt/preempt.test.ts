@@ -1,5 +1,6 @@
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { type Job, PreemptionConfig, SchedulerConfiguration } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import type { AllocationView } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -7,7 +8,7 @@ import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 import { preemptionScore } from "./preemption-score.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 300);
+const RUNS = runs(300);
 const EVERY = { SystemSchedulerEnabled: true, SysBatchSchedulerEnabled: true } as const;
 const ALL = { ...EVERY, BatchSchedulerEnabled: true, ServiceSchedulerEnabled: true };
 

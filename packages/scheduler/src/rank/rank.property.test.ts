@@ -1,11 +1,13 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: targets
+
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { type Job, type Node, PreemptionConfig, SchedulerConfiguration } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { World } from "../testing/world.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 300);
+const RUNS = runs(300);
 
 interface SpreadShape {
   readonly attribute: "dc" | "rack" | "host";

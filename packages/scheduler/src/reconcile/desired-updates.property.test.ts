@@ -1,14 +1,14 @@
 import { ALLOCATION_DESCRIPTIONS, SECOND } from "@steppe/model";
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { Evaluation, type Job, type Plan } from "@steppe/proto";
-import { seededRandom } from "@steppe/runtime/internal";
+import { runs, seededRandom } from "@steppe/runtime/internal";
 import { withJob } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { schedule } from "../schedule.ts";
 import { World } from "../testing/world.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
+const RUNS = runs(200);
 
 interface Shape {
   readonly type: "service" | "batch" | "system";

@@ -1,12 +1,13 @@
 import { SECOND } from "@steppe/model";
 import { mockBatchJob, mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { DisconnectStrategy, type Job, type TaskState, TaskState as TaskStates } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
+const RUNS = runs(200);
 const started = (at: number): Record<string, TaskState> => ({
   web: TaskStates.create({ State: "running", StartedAt: at }),
 });

@@ -1,14 +1,16 @@
 // Rollouts on nodes that drain, go without a word and come back.
+
 import { SECOND } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { DisconnectStrategy, type Job } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import type { AllocationView } from "@steppe/state";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
-const RUNS = Number(process.env.STEPPE_PROPERTY_RUNS ?? 200);
+const RUNS = runs(200);
 
 interface Shape {
   readonly count: number;

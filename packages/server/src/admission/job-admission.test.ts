@@ -1,5 +1,6 @@
 import { type GuardedRegion, openGuardedRegion } from "@steppe/agent/internal";
 import { JobsDefinition } from "@steppe/proto";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 const WRITE = 'namespace "default" { policy = "write" }';
@@ -113,7 +114,7 @@ test("a region that rejects registrations rejects reverts, and jobs from other r
     Write: { AuthToken: guarded.management },
     Owed: { Job: stored() },
   });
-  const call = { signal: new AbortController().signal, timeoutMs: 5_000 };
+  const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   await expect(guarded.region.services.jobs.takeCopy(copy, call)).rejects.toThrow("disabled");
 });
 

@@ -1,6 +1,6 @@
 // Snapshots made in a process out of the last one and the log behind it: the same state, verified; and
 // one that would hold another state is not kept.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeRecord, SnapshotFolder } from "@steppe/log";
@@ -8,7 +8,7 @@ import { silentLogger as logger } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { createFiles } from "@steppe/runtime";
-import { eventually } from "@steppe/runtime/internal";
+import { watchChildProcesses } from "@steppe/runtime/internal";
 import type { State } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, onTestFinished, test } from "vitest";
@@ -84,21 +84,6 @@ test("snapshot: what comes out is another state, nothing is kept of it", async (
   expect(readdirSync(folder)).toEqual([]);
 });
 
-/** Those with this text among their arguments. */
-function processesOf(text: string): number[] {
-  const isOf = (pid: string) => {
-    try {
-      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(text);
-    } catch {
-      // It ended meanwhile.
-      return false;
-    }
-  };
-  return readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name) && isOf(name))
-    .map(Number);
-}
-
 /** Gives out what there is, and then nothing more, until it is left alone. */
 function stalled(pieces: (from: number, to: number) => AsyncIterable<Uint8Array>) {
   const begun = Promise.withResolvers<void>();
@@ -124,16 +109,15 @@ test("snapshot: the server stops while it is made, it is given up at once and no
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("snapshot: its process is killed, it fails and says so", { tags: ["system"] }, async () => {
+test("snapshot: its process is killed, it fails and says so", async () => {
+  using children = watchChildProcesses();
   const { folder, ledger, make, pieces } = world();
   fill(ledger, 0, 2);
   const { source, begun } = stalled(pieces);
   const made = make(undefined, ledger.state.digest.value, source);
   const failed = expect(made).rejects.toThrow("process exited with SIGKILL");
   await begun;
-  // Linux shows a process's arguments only some time after `fork` has returned.
-  await eventually(() => expect(processesOf(folder)).toHaveLength(1));
-  for (const pid of processesOf(folder)) process.kill(pid, "SIGKILL");
+  expect(children.running(folder).map((child) => child.kill("SIGKILL"))).toEqual([true]);
   await failed;
 });
 

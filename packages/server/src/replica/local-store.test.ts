@@ -1,15 +1,14 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LogIdentity, RegionLog } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
-import { smallDisk } from "@steppe/runtime/internal";
 import { encodeSnapshot, State } from "@steppe/state";
 import { afterEach, describe, expect, onTestFinished, test } from "vitest";
+import { cutLog, FIRST, FOLLOW, storeWith } from "../testing/local-stores.ts";
 import { openLocalStore } from "./local-store.ts";
 
-const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };
 const REBUILT: LogIdentity = { epoch: 1, id: "b", base: 5 };
 
 /** A log that was rebuilt from somebody's journal and has no record of its own yet. */
@@ -23,30 +22,6 @@ function rebuiltLog(): RegionLog {
     loadSnapshot: async () => ({ index: REBUILT.base, data }),
   };
   return log as RegionLog;
-}
-
-/** The region's first log, cut behind a snapshot long after the server was last there. */
-function cutLog(index: number): RegionLog {
-  const state = new State();
-  state.goOnAt(index);
-  const data = Buffer.concat([...encodeSnapshot(state)]);
-  const log: Partial<RegionLog> = {
-    identity: FIRST,
-    firstIndex: async () => index - 9,
-    loadSnapshot: async () => ({ index, data }),
-  };
-  return log as RegionLog;
-}
-
-const FOLLOW = { identity: FIRST, verdict: { kind: "follow" }, rebuilt: false } as const;
-
-async function storeWith(folder: string, entries: number) {
-  const store = await openLocalStore({ files: createFiles(), folder, region: "eu", logger: silentLogger });
-  if (entries === 0) return store;
-  await store.journal.restart(FIRST, 0);
-  const payload = new Uint8Array([1]);
-  await store.journal.append(Array.from({ length: entries }, (_, n) => ({ index: n + 1, payload })));
-  return store;
 }
 
 describe("a server that was away for long, the log no longer has what comes next", () => {
@@ -64,37 +39,6 @@ describe("a server that was away for long, the log no longer has what comes next
     const again = await storeWith(folder, 0);
     expect(again.position()).toMatchObject({ identity: FIRST, last: 101 });
     expect((await again.loadSnapshot()).index).toBe(100);
-    await again.journal.close();
-  });
-
-  test("its disk is full or read-only, says so and keeps what it had", { tags: ["system"] }, async () => {
-    using disk = smallDisk(32);
-    const store = await storeWith(disk.folder, 5);
-    await store.journal.close();
-    writeFileSync(join(disk.folder, "filler"), Buffer.alloc(12_000));
-    const filler = join(disk.folder, "more");
-    for (let n = 0; ; n++) {
-      try {
-        writeFileSync(`${filler}-${n}`, Buffer.alloc(4096));
-      } catch {
-        break;
-      }
-    }
-    await expect(store.follow(cutLog(100), FOLLOW)).rejects.toMatchObject({
-      code: "full",
-      message: expect.stringContaining("disk is full"),
-    });
-    const opened = await storeWith(disk.folder, 0);
-    expect(opened.position()).toMatchObject({ identity: FIRST, last: 5 });
-    await opened.journal.close();
-    for (const name of readdirSync(disk.folder)) if (/^(filler|more)/.test(name)) rmSync(join(disk.folder, name));
-    disk.readOnly(true);
-    await expect(store.follow(cutLog(100), FOLLOW)).rejects.toMatchObject({ code: "read-only" });
-    disk.readOnly(false);
-    const again = await storeWith(disk.folder, 0);
-    expect(again.position()).toMatchObject({ identity: FIRST, last: 5 });
-    await again.follow(cutLog(100), FOLLOW);
-    expect(again.position()).toMatchObject({ last: 100 });
     await again.journal.close();
   });
 });

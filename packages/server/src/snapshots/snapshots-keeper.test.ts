@@ -5,6 +5,7 @@ import { silentLogger } from "@steppe/model";
 import { mockJob } from "@steppe/model/internal";
 import { RegisterJob } from "@steppe/proto";
 import { createClock } from "@steppe/runtime";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import type { Replica } from "../replica/replica.ts";
 import { keepSnapshots } from "./snapshots.ts";
@@ -50,7 +51,7 @@ async function world() {
     logger: silentLogger,
     leads: () => true,
   });
-  const call = { signal: new AbortController().signal, timeoutMs: 10_000 };
+  const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
   const register = async (ID: string) => {
     const value = { ...RegisterJob.create(), Job: mockJob({ ID }) };
     await writer.write(undefined, call, { $case: "RegisterJob", value });

@@ -2,6 +2,7 @@
 
 import { type Journal, type LogRecord, openJournal } from "@steppe/log";
 import { type AppendFile, FileError, type Files, silentLogger } from "@steppe/model";
+import { runs, SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { Kernel } from "../kernel/kernel.ts";
 import { Life } from "../kernel/life.ts";
@@ -101,10 +102,9 @@ class JournalRun {
   }
 }
 
-const SEEDS = Array.from({ length: 12 }, (_, n) => n);
-
 test("journal: processes die and power is lost at any moment, what was promised is there", async () => {
-  for (const seed of SEEDS) expect(await new JournalRun(seed, (files) => files).run(), `seed ${seed}`).toBeUndefined();
+  for (let seed = SEED; seed < SEED + runs(12); seed++)
+    expect(await new JournalRun(seed, (files) => files).run(), `seed ${seed}`).toBeUndefined();
 });
 
 test("journal: records acknowledged before they are durable, are noticed as lost", async () => {
@@ -118,6 +118,6 @@ test("journal: records acknowledged before they are durable, are noticed as lost
   });
   const hasty = (files: Files): Files => ({ ...files, open: async (path) => unsynced(await files.open(path)) });
   const found: (string | undefined)[] = [];
-  for (const seed of SEEDS) found.push(await new JournalRun(seed, hasty).run());
+  for (let seed = 0; seed < 12; seed++) found.push(await new JournalRun(seed, hasty).run());
   expect(found.some((fault) => fault?.includes("was promised"))).toBe(true);
 });

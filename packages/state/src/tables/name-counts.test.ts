@@ -1,3 +1,4 @@
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { NameCounts } from "./name-counts.ts";
@@ -18,6 +19,6 @@ test("holders of names, added and removed at random, are those of a plain map", 
       }
     }),
     // A list of 2 ** 24 names each time.
-    { numRuns: 50 },
+    { numRuns: runs(50) },
   );
 });

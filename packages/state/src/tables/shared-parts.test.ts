@@ -16,6 +16,7 @@ import {
   TaskGroup,
   UpdateStrategy,
 } from "@steppe/proto";
+import { runs } from "@steppe/runtime/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SharedParts } from "./shared-parts.ts";
@@ -124,7 +125,7 @@ describe("SharedParts", () => {
         for (const message of messages) share(shared, message);
         expect(messages.map((message) => toJson(name, message))).toEqual(before);
       }),
-      { numRuns: 200 },
+      { numRuns: runs(200) },
     );
   });
 });

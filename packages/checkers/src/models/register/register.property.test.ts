@@ -1,3 +1,4 @@
+import { runs, SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { registerHistory, seededRandom } from "../../testing/histories.ts";
 import { ended, ok } from "../../testing/operations.ts";
@@ -8,8 +9,7 @@ import { Budget } from "./budget.ts";
 import type { RegisterOperation, State } from "./operation.ts";
 import { search } from "./search.ts";
 
-/** `CHECKER_RUNS=100000` looks harder, and needs a longer `--testTimeout`. */
-const RUNS = Number(process.env.CHECKER_RUNS ?? 2_500);
+const RUNS = runs(2_500);
 
 /** Tries every order, and every subset of the unknown operations. */
 function isLinearizable(history: readonly RegisterOperation[]): boolean {
@@ -67,7 +67,7 @@ test.each([
   ["three values and mismatches", 3, true],
 ])("register: small histories with %s, are judged as by trying every order", (_, values, mismatches) => {
   let violated = 0;
-  for (let seed = 0; seed < RUNS; seed++) {
+  for (let seed = SEED; seed < SEED + RUNS; seed++) {
     const history = smallHistory(seed, values, mismatches);
     const { status, anomalies } = checkModel("register", history);
     expect(status === "violated", `seed ${seed}`).toBe(!isLinearizable(history));
@@ -102,7 +102,7 @@ function scarceHistory(seed: number): RegisterOperation[] {
 // A small history seldom gets past the first sweep, so the later ones are compared on their own.
 test("register search: each approximation, errs only to its own side", () => {
   const errors = { drop: 0, merge: 0 };
-  for (let seed = 0; seed < RUNS; seed++) {
+  for (let seed = SEED; seed < SEED + RUNS; seed++) {
     const history = searchable(seed % 2 === 0 ? scarceHistory(seed) : smallHistory(seed, 3, seed % 4 === 1));
     const isLegal = isLinearizable(history);
     expect(findUnplaceable(history, new Budget({})) === undefined, `seed ${seed}`).toBe(isLegal);
@@ -124,7 +124,7 @@ test("register search: each approximation, errs only to its own side", () => {
 });
 
 test("register search: any window of a linearizable history, is linearizable", () => {
-  for (let seed = 0; seed < RUNS / 2; seed++) {
+  for (let seed = SEED; seed < SEED + RUNS / 2; seed++) {
     const history = searchable(smallHistory(seed, 3, true));
     if (!isLinearizable(history)) continue;
     for (const last of history.filter(({ outcome }) => outcome === "ok")) {

@@ -5,7 +5,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -37,17 +36,6 @@ test("log appender: passes over whatever a task has put at the next names", () =
   log.close();
   expect(readdirSync(files.dir)).toEqual(["t.stdout.4", "t.stdout.6", "t.stdout.7"]);
   expect([readFileSync(logPath(files, 7), "utf8"), readFileSync(hosts, "utf8")]).toEqual(["7", "h"]);
-});
-
-test("log appender: stays in its directory when that is swapped for a link", { tags: ["system"] }, () => {
-  const log = new LogAppender(files);
-  renameSync(files.dir, join(root, "alloc/moved"));
-  symlinkSync(join(root, "host"), files.dir);
-  log.append(Buffer.from("000011112"));
-  log.close();
-  expect(readdirSync(join(root, "alloc/moved"))).toEqual(["t.stdout.1", "t.stdout.2"]);
-  expect(readdirSync(join(root, "host"))).toEqual(["t.stdout.0"]);
-  expect(() => new LogAppender(files)).toThrow("escapes");
 });
 
 test.each([1, 3, 100])("log appender: ends files with a line, when %i bytes come from each opening", (step) => {

@@ -1,0 +1,16 @@
+// Needs /proc.
+import { mkdtempDisposableSync, readdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { pinInside } from "./inside-dir.ts";
+
+test("folder that is swapped for a link after the check, still the one that was checked", () => {
+  using root = mkdtempDisposableSync(join(tmpdir(), "steppe-inside-"));
+  using outside = mkdtempDisposableSync(join(tmpdir(), "steppe-outside-"));
+  using folder = pinInside(root.path, join(root.path, "a/b"), { create: true });
+  renameSync(join(root.path, "a/b"), join(root.path, "moved"));
+  symlinkSync(outside.path, join(root.path, "a/b"));
+  writeFileSync(folder.entry("file"), "");
+  expect([readdirSync(join(root.path, "moved")), readdirSync(outside.path)]).toEqual([["file"], []]);
+});

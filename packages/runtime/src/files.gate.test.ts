@@ -1,0 +1,35 @@
+// Needs root, to mount a small disk.
+import { join } from "node:path";
+import { replaceFile } from "@steppe/log";
+import { FileError } from "@steppe/model";
+import { describe, expect, test } from "vitest";
+import { createFiles } from "./files.ts";
+import { smallDisk } from "./testing/small-disk.ts";
+
+const files = createFiles();
+const bytes = (text: string) => new TextEncoder().encode(text);
+const textOf = async (path: string) => new TextDecoder().decode(await files.read(path));
+
+describe("files on a disk of 64 KiB", () => {
+  test("that fills up, reject with what to do; a replacement leaves the old content", async () => {
+    using disk = smallDisk(64);
+    const path = join(disk.folder, "a");
+    await replaceFile(files, path, bytes("as it was"));
+    const error = await replaceFile(files, path, new Uint8Array(100_000)).catch((it: unknown) => it);
+    expect(error).toBeInstanceOf(FileError);
+    expect(error).toMatchObject({
+      code: "full",
+      message: `cannot write ${path}.new: the disk is full: free some space`,
+    });
+    expect(await textOf(path)).toBe("as it was");
+  });
+
+  test("that turns read-only, reject with what to do", async () => {
+    using disk = smallDisk(64);
+    const path = join(disk.folder, "a");
+    await replaceFile(files, path, bytes("as it was"));
+    disk.readOnly(true);
+    await expect(replaceFile(files, path, bytes("new"))).rejects.toMatchObject({ code: "read-only" });
+    expect(await textOf(path)).toBe("as it was");
+  });
+});
