@@ -41,8 +41,6 @@ class Region {
   readonly #draw: Record<"step" | "test", () => number>;
   readonly #written: string[] = [];
   #created = 0;
-  /** A machine has gone for good since the region was last healthy. */
-  #hasLostMachine = false;
 
   constructor(seed: number, machines: Machines, disks: AsyncDisposableStack) {
     this.#machines = machines;
@@ -141,12 +139,9 @@ class Region {
     for (const machine of this.members) freeDisk(machine);
     await this.#launchStopped();
     await untilHealthy(this.members);
-    this.#hasLostMachine = false;
   }
 
   async #damage(machine: Machine, pattern: string, fraction: number): Promise<void> {
-    // Otherwise two replicas may be lost, and a write may be in the lost machine's journal alone. That is for an operator.
-    if (this.#hasLostMachine) await this.#heal();
     await machine.stop();
     const files = filesOf(machine, pattern);
     if (files.length > 0) {
@@ -167,7 +162,6 @@ class Region {
 
   async #retire(machine: Machine, end: "stop" | "crash"): Promise<void> {
     await machine[end]();
-    this.#hasLostMachine = true;
     this.members = this.members.filter((it) => it !== machine);
   }
 

@@ -6,6 +6,7 @@ export { type JetStreamLogOptions, openJetStreamLog } from "./jetstream/jetstrea
 export {
   inspectNode,
   isUnrouted,
+  type LogReplicaState,
   metadataGroup,
   type NodeState,
   removeNode,
@@ -27,4 +28,5 @@ export {
   raftViews,
   startElection,
 } from "./jetstream/nats-raft.ts";
-export { openRegionLogs } from "./jetstream/region-logs.ts";
+export { logStreams, openRegionLogs } from "./jetstream/region-logs.ts";
+export { regionNames } from "./jetstream/region-name.ts";

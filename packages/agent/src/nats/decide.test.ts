@@ -12,6 +12,8 @@ const WELL = {
 const DAMAGED = { ...WELL, isHealthy: false, needsReset: true };
 const NEW = { ...DAMAGED, hasJournal: false, streams: {} };
 const UNWRITTEN = { ...NEW, streams: { log: 0 } };
+const LOG = { stream: "log", epoch: 0, group: "S", members: ["a", "b", "x"], generation: 0, clusterSize: 3 };
+const WITNESS = { ...DAMAGED, replica: { ...LOG, end: 9 } };
 
 const group = (name: string, names: string) => ({
   name,
@@ -22,6 +24,7 @@ const group = (name: string, names: string) => ({
 /** Of node a, with the reports of b, c and so on. */
 function view(own: NodeReport, others: (NodeReport | undefined)[], more: Partial<RepairView> = {}): RepairView {
   return {
+    name: "a",
     own,
     others: new Map(others.map((report, n) => ["bcd".charAt(n), report])),
     groups: [group("metadata", "abc"), group("log", "abc")],
@@ -57,6 +60,14 @@ test.each([
   ["the same, and a fourth member is away", view(DAMAGED, [DAMAGED, DAMAGED], { ...SILENT, clusterSize: 4 }), "none"],
   ["the same, and one could not follow", view(DAMAGED, [DAMAGED, DAMAGED, undefined], SILENT), "none"],
   ["the same, and a disk is full", view(DAMAGED, [DAMAGED, { ...DAMAGED, hasRoom: false }], SILENT), "none"],
+  [
+    "a machine was replaced, and the two that are left are stalled",
+    view(WITNESS, [WITNESS, NEW], SILENT),
+    "reset-cluster",
+  ],
+  ["the same, but their log still works", view(WITNESS, [WITNESS, NEW]), "none"],
+  ["the same, before the replacement has started", view(WITNESS, [WITNESS], SILENT), "none"],
+  ["the same, and one does not know where its replica ended", view(WITNESS, [DAMAGED, NEW], SILENT), "none"],
   ["a new cluster elects nobody", view(NEW, [NEW, NEW], SILENT), "reset-cluster"],
   ["nor does its first log", view(UNWRITTEN, [UNWRITTEN, NEW], SILENT), "reset-cluster"],
   ["the same, but one node has a record", view(UNWRITTEN, [{ ...NEW, streams: { log: 1 } }, NEW], SILENT), "none"],

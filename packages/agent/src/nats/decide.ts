@@ -5,14 +5,16 @@
  * 2. Reset the node, which then copies the log from the others: when its store is damaged, or a restart has not helped. Only
  *    while the others are a healthy majority of every group. Until then it avoids leading, so that nobody reads from it.
  * 3. Reset the cluster, after which the servers rebuild the log from their journals: when so many nodes need a reset that
- *    there is no such majority. Only with all members present and their journals whole, since an acknowledged write may be in
- *    a single journal; or when an operator asks for a rebuild.
+ *    there is no such majority. An acknowledged write may be in a single journal, so only with the journals of all members, or
+ *    with a majority of the log's replicas as witnesses (`witnesses.ts`); or when an operator asks for a rebuild.
  *
  * A reset of the cluster is a step to the next generation, and every node follows the highest that it hears of. Two servers
  * that decide at once therefore decide the same.
  */
 import type { RaftGroup } from "@steppe/log";
 import { majorityOf, REPLICAS_MAX } from "@steppe/server";
+import type { KnownReplica } from "./replica-record.ts";
+import { hasWitnesses } from "./witnesses.ts";
 
 /** What a node announces of itself. */
 export interface NodeReport {
@@ -24,9 +26,13 @@ export interface NodeReport {
   readonly hasJournal: boolean;
   /** By stream, the last sequence in its own replica. */
   readonly streams: Readonly<Record<string, number>>;
+  /** Of the log. Absent from a spare, and from servers of an earlier release. */
+  readonly replica?: KnownReplica | undefined;
 }
 
 export interface RepairView {
+  /** Of this node. */
+  readonly name: string;
   readonly own: NodeReport;
   /** The connected nodes by name. Servers of an earlier release announce no report. */
   readonly others: ReadonlyMap<string, NodeReport | undefined>;
@@ -92,7 +98,10 @@ function clusterReset(view: RepairView): Repair | undefined {
   const isEmpty =
     nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
-  const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && (hasAllJournals || isEmpty);
+  // A log that works has entries on their way to the journals, and the rebuild would wait for those.
+  const isWitnessed = view.groups === undefined && hasWitnesses(new Map(others).set(view.name, own), expected);
+  const isSafe = hasAllJournals || isEmpty || isWitnessed;
+  const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && isSafe;
   if (!isDue && !(view.isRebuildAsked && own.hasJournal)) return undefined;
   return { kind: "reset-cluster", isLossless: hasAllJournals };
 }

@@ -9,7 +9,7 @@
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
-import { type RaftGroup, ReadLeases, serverOfNode } from "@steppe/log";
+import { type Position, type RaftGroup, ReadLeases, serverOfNode } from "@steppe/log";
 import {
   connectNats,
   metadataGroup,
@@ -35,6 +35,7 @@ import { probe, type Sighting } from "./probe.ts";
 import { NodeStore } from "./store.ts";
 import { Supervisor } from "./supervisor.ts";
 import { Watchdog } from "./watchdog.ts";
+import { journalsNeeded } from "./witnesses.ts";
 
 const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
@@ -109,7 +110,7 @@ export async function startManagedNats(needs: ManagedNatsNeeds): Promise<Managed
     probe: (address) => probe(address, region, credential.route),
   });
   await peers.load();
-  const store = new NodeStore(folder);
+  const store = new NodeStore(folder, region);
   await store.load();
   const nats = new ManagedNats({ ...needs, binary, settings, credential, peers, store });
   await nats.start().catch(async (error: unknown) => {
@@ -187,7 +188,7 @@ export class ManagedNats implements LogPeers {
       await this.#connect(PEER_USER),
     ];
     this.#connections = { streams, system, peers };
-    const others = () => new Map(this.#others().map(({ name, report }) => [name, report]));
+    const others = () => this.#reports();
     const { expected } = managed;
     this.#watchdog = new Watchdog({ ...this.#parts, expected, supervisor, system, connection: streams, others });
     const { signal } = this.#closing;
@@ -273,6 +274,11 @@ export class ManagedNats implements LogPeers {
     return this.#leases.areHeld(nodes, this.#parts.clock.monotonicMs());
   }
 
+  journalsNeeded(best: Position): number | undefined {
+    const nodes = this.#reports().set(this.#supervisor.nodeName, this.#watchdog.report);
+    return journalsNeeded(nodes, this.#parts.managed.expected, best);
+  }
+
   async problem(): Promise<string | undefined> {
     const problem = await this.#watchdog.problem();
     const unrouted = this.#parts.peers.unrouted(this.#relayed());
@@ -336,6 +342,10 @@ export class ManagedNats implements LogPeers {
     const live = this.live();
     for (const name of this.#announcements.keys()) if (!live.has(name)) this.#announcements.delete(name);
     return [...this.#announcements.values()].filter(({ name }) => serverOfNode(name) !== this.#parts.settings.name);
+  }
+
+  #reports(): Map<string, NodeReport | undefined> {
+    return new Map(this.#others().map(({ name, report }) => [name, report]));
   }
 
   /** A message crosses only one route, and NATS dials a node that it was told of only once. So servers tell each other. */

@@ -23,6 +23,7 @@ export class NatsProcess {
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
   #storeFailure: string | undefined;
+  #hasShutDown = false;
   /** Resolves the reload that is under way. */
   #reloaded: (failure?: string) => void = () => undefined;
 
@@ -43,6 +44,7 @@ export class NatsProcess {
       logger[levelOf(level, text)]({ nats: true }, text);
       if (text.startsWith("Listening for client connections")) port = Number(text.split(":").at(-1));
       else if (text === "Server is ready") ready.resolve(port);
+      else if (text === "JetStream Shutdown") this.#hasShutDown = true;
       else if (text.startsWith("Reloaded server configuration")) this.#reloaded();
       else if (text.startsWith("Failed to reload server configuration")) this.#reloaded(text);
     });
@@ -65,6 +67,11 @@ export class NatsProcess {
   /** Why it ended, if the reason may be in its store. */
   get storeFailure(): string | undefined {
     return this.#storeFailure;
+  }
+
+  /** Whether JetStream has stopped in order, and so has written out its streams. */
+  get hasShutDown(): boolean {
+    return this.#hasShutDown;
   }
 
   /** Whether a signal has ended it, and not a fault of its configuration or store. */

@@ -6,6 +6,7 @@ import { replaceFile } from "@steppe/log";
 import { METADATA_GROUP } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
 import { accountsOf } from "./config-file.ts";
+import { ReplicaRecord } from "./replica-record.ts";
 import { findDamage } from "./scrub.ts";
 
 const FORMAT = 1;
@@ -21,6 +22,7 @@ export interface NodeIdentity {
 }
 
 export class NodeStore {
+  readonly replica: ReplicaRecord;
   readonly #folder: string;
   readonly #path: string;
   readonly #previous: string;
@@ -28,7 +30,8 @@ export class NodeStore {
   #damage: string | undefined;
 
   /** `folder`: NATS's `store_dir`. */
-  constructor(folder: string) {
+  constructor(folder: string, region: string) {
+    this.replica = new ReplicaRecord(folder, region);
     this.#folder = folder;
     this.#path = join(folder, "jetstream");
     this.#previous = join(folder, "jetstream.previous");
@@ -48,6 +51,7 @@ export class NodeStore {
   }
 
   async load(): Promise<void> {
+    await this.replica.load();
     const path = join(this.#folder, "node.json");
     if (!existsSync(path)) return;
     try {

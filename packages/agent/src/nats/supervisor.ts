@@ -141,6 +141,8 @@ export class Supervisor {
     return this.#inTurn(async () => {
       await this.#untilPortIsFree();
       await this.#untilDiskHasRoom();
+      const shutDown = this.#process?.hasShutDown ? this.nodeName : undefined;
+      await store.replica.measure(store.path, store.identity.generation, shutDown);
       await this.#whileStopped?.();
       this.#whileStopped = undefined;
       const scrubbingMs = clock.monotonicMs();

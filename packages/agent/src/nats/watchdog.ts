@@ -106,12 +106,15 @@ export class Watchdog {
 
   /** Why this node cannot be relied on for a quorum right now. */
   async problem(): Promise<string | undefined> {
-    const { store, system } = this.#needs;
+    const { config, store, system } = this.#needs;
     if (this.fault !== undefined) return this.fault;
     const others = this.#needs.others();
-    const node = await inspectNode(system).catch(() => undefined);
+    const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
-    return faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
+    const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
+    // Before the region is called healthy, and not only in the next round: a machine may be taken away at once.
+    if (problem === undefined) await this.#noteReplica(node, true);
+    return problem;
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -145,7 +148,7 @@ export class Watchdog {
     // Taken first: what the others held before must be in this node's replicas afterwards.
     const others = this.#needs.others();
     const [node, metadata, streams, hasRoom] = await Promise.all([
-      inspectNode(system),
+      inspectNode(system, config.region),
       metadataGroup(system).catch(() => undefined),
       streamGroups(connection, config.region).catch(() => undefined),
       store.hasRoom(),
@@ -174,6 +177,8 @@ export class Watchdog {
     const isHealthy = fault === undefined && lag === undefined && !isExcluded;
     if (isHealthy) this.#tried = { restarts: 0, resets: 0 };
     if ((isHealthy && streams?.length !== 0) || !hasRoom) await store.dropPrevious();
+    const isSpare = isHealthy && streams?.[0]?.members.every((it) => it.name !== name);
+    if (hasRoom) await (isSpare ? store.replica.forget() : this.#noteReplica(node, isHealthy));
     this.#report = {
       generation: store.identity.generation,
       isHealthy,
@@ -181,9 +186,11 @@ export class Watchdog {
       hasRoom,
       hasJournal: config.server.durability === "journal" && (await hasJournal(createFiles(), config.dataDir)),
       streams: Object.fromEntries(node.streams.map((it) => [it.name, it.last])),
+      replica: store.replica.known,
     };
     const isSilent = lasted("silent", groups === undefined && name) >= ELECTION_MS;
     return decideRepair({
+      name,
       own: this.#report,
       others,
       groups,
@@ -195,6 +202,15 @@ export class Watchdog {
       isRemoved: isExcluded && (!node.isEnabled || excludedMs >= JOIN_MS),
       isRebuildAsked: isSilent && (await isRebuildAsked(createFiles(), config.dataDir)),
     });
+  }
+
+  async #noteReplica(node: NodeState, isHealthy: boolean): Promise<void> {
+    const { store, supervisor, logger } = this.#needs;
+    // What was seen before a restart must not replace what is measured during it.
+    if (!supervisor.isReady) return;
+    await store.replica
+      .note(node, store.identity.generation, isHealthy)
+      .catch((err: unknown) => logger.warn({ err }, "cannot record this node's replica of the log"));
   }
 
   async #obstacleToWrites(groups: readonly StreamGroup[] | undefined): Promise<Lag | undefined> {

@@ -99,6 +99,7 @@ export async function streamState(
 
 /** As JetStream tells it; a single server that is in no cluster tells nothing, or only itself. */
 export interface ClusterInfo {
+  readonly raft_group?: string;
   readonly leader?: string;
   readonly replicas?: readonly {
     readonly name: string;

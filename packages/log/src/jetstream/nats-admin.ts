@@ -6,7 +6,7 @@ import type { RaftGroup } from "../log.ts";
 import { type ClusterInfo, copiesOf, JetStreamRefusal, LEADER_ELECTED, parse } from "./jetstream-api.ts";
 import { SNAPSHOT_STREAM_PREFIX } from "./jetstream-snapshots.ts";
 import { identityOf } from "./jetstream-stream.ts";
-import { logStreams, streamNames } from "./region-logs.ts";
+import { epochOf, logStreams, streamNames } from "./region-logs.ts";
 import { logNames, regionNames } from "./region-name.ts";
 
 /** A group without a leader answers nothing, and nobody who asks can wait for an election. */
@@ -27,6 +27,17 @@ export interface NodeState {
   readonly failure: { readonly text: string; readonly stream: string | undefined } | undefined;
   /** Its own replicas. */
   readonly streams: readonly { readonly name: string; readonly last: number; readonly missing: number }[];
+  /** Its replica of the region's newest log, while that has a leader. */
+  readonly log: LogReplicaState | undefined;
+}
+
+export interface LogReplicaState {
+  readonly stream: string;
+  readonly epoch: number;
+  /** The name of its Raft group. */
+  readonly group: string;
+  /** The nodes that have a replica, sorted. */
+  readonly members: readonly string[];
 }
 
 interface JetStreamReport {
@@ -53,7 +64,7 @@ interface StreamInfo {
 /** `subject`: of writes to the log; absent from a snapshot's group. */
 export type StreamGroup = RaftGroup & { readonly subject?: string };
 
-export async function inspectNode(system: NatsConnection): Promise<NodeState> {
+export async function inspectNode(system: NatsConnection, region: string): Promise<NodeState> {
   const node = `$SYS.REQ.SERVER.${system.info?.server_id}`;
   const [{ data: report }, { data: health }] = await Promise.all([
     request<{ data: JetStreamReport }>(system, `${node}.JSZ`, { accounts: true, streams: true }),
@@ -61,9 +72,19 @@ export async function inspectNode(system: NatsConnection): Promise<NodeState> {
   ]);
   const [failure] = health.errors ?? [];
   const streams = report.account_details?.flatMap(({ stream_detail = [] }) => stream_detail) ?? [];
+  const names = regionNames(region);
+  const stream = logStreams(
+    streams.map(({ name }) => name),
+    names,
+  ).at(-1);
+  const { cluster } = streams.find(({ name }) => name === stream) ?? {};
+  // A follower does not list itself.
+  const members = [...new Set([system.info?.server_name ?? "", ...copiesOf(cluster).map(({ name }) => name)])].sort();
+  const group = cluster?.leader && cluster.raft_group;
   return {
     isEnabled: report.disabled !== true,
     clusterSize: report.meta_cluster?.cluster_size ?? 0,
+    log: stream && group ? { stream, epoch: epochOf(stream, names), group, members } : undefined,
     failure: failure && { text: failure.error, stream: failure.stream },
     streams: streams.map(({ name, state: { messages, first_seq, last_seq } }) => ({
       name,

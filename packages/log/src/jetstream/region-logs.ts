@@ -143,10 +143,13 @@ async function streamNamesOnceElected(requests: NatsRequests): Promise<string[]>
 
 /** Those of the streams that are logs of the region, ascending by epoch. */
 export function logStreams(streams: readonly string[], names: RegionNames): string[] {
-  const epochOf = (stream: string) => Number(stream.slice(names.stream.length + 1));
   return streams
     .filter((name) => name === names.stream || (name.startsWith(`${names.stream}@`) && /@\d+$/.test(name)))
-    .sort((a, b) => epochOf(a) - epochOf(b));
+    .sort((a, b) => epochOf(a, names) - epochOf(b, names));
+}
+
+export function epochOf(stream: string, names: RegionNames): number {
+  return Number(stream.slice(names.stream.length + 1));
 }
 
 export function streamConfig(names: RegionNames, identity: LogIdentity, replicas: number, skipped = 0) {

@@ -107,7 +107,7 @@ export function nextMove(
     return wait(`the quorum for a rebuild is not configured: ${how}`, true);
   }
   if (holders.length < quorum) {
-    return wait(`${holders.length} of ${quorum} servers (server.bootstrap_expect) have reported their journals`, true);
+    return wait(`${holders.length} of ${quorum} servers have reported their journals`, true);
   }
   const absent = known.filter(({ name }) => !all.some((it) => it.name === name));
   const best = mostAdvanced([...holders, ...absent]);

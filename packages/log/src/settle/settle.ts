@@ -23,7 +23,16 @@ import { EMBEDDED_LOG, INDEX_GAP, type LogIdentity } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
-import { judge, type LogSight, type Move, nextMove, type Position, type Report, type Verdict } from "./decide.ts";
+import {
+  judge,
+  type LogSight,
+  type Move,
+  mostAdvanced,
+  nextMove,
+  type Position,
+  type Report,
+  type Verdict,
+} from "./decide.ts";
 import { DOUBT_MS } from "./fence.ts";
 import { decodeReport, encodeReport } from "./others.ts";
 
@@ -33,6 +42,8 @@ export interface SettleNeeds {
   /** Of this server, unique in the region. */
   readonly name: string;
   readonly quorum: number | undefined;
+  /** In place of `quorum` for a rebuild from `best`, where more is known about the lost log. */
+  journalsNeeded?(best: Position): number | undefined;
   readonly logs: RegionLogs;
   readonly bus: RegionBus;
   readonly clock: Clock;
@@ -115,7 +126,7 @@ class Settlement {
   }
 
   async #round(): Promise<Settled | undefined> {
-    const { logger, quorum } = this.#needs;
+    const { logger } = this.#needs;
     const own = this.#needs.position();
     const found = await this.#list();
     const open = found.findLast(({ sealed }) => !sealed);
@@ -133,6 +144,8 @@ class Settlement {
     const others = this.#reports();
     const asked = this.#isAsked || (await this.#needs.rebuildAsked());
     this.#isAsked = false;
+    const best = mostAdvanced([report, ...others]) ?? report;
+    const quorum = this.#needs.journalsNeeded?.(best.position) ?? this.#needs.quorum;
     const move = nextMove(report, others, quorum, asked, [...this.#known.values()]);
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
     if (move.kind === "wait") this.#wait(textOf(why, move, this.#needs.name));

@@ -14,6 +14,7 @@ import {
 import type { Clock, Files, Logger, Random } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
+import type { LogPeers } from "../autopilot/log-peers.ts";
 import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
 import type { ServerSettings } from "../settings.ts";
@@ -53,7 +54,7 @@ export interface RegionNeeds {
   /** Of the region; those that answer are heard before the log is relied on. */
   readonly others?: OtherServers;
   /** Where the servers run NATS themselves. */
-  readonly logPeers?: { holdsReadLeases(nodes: readonly string[]): boolean } | undefined;
+  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded"> | undefined;
   /** Why the log that was followed before was left. */
   readonly lost?: LogGapError | undefined;
   /** The log in this process, where it was begun before. */

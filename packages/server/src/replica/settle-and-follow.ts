@@ -68,6 +68,7 @@ export async function settleAndFollow(
         random: needs.random,
         logger,
         quorum,
+        journalsNeeded: (best) => needs.logPeers?.journalsNeeded(best),
         position: () => store.position(),
         saveState: async (identity) => {
           const state = await store.loadAll();

@@ -1,0 +1,107 @@
+/**
+ * Reads from the files of a stopped nats-server how far its replica of a stream reaches. The Raft log counts too: a follower
+ * confirms a message when it is there, and moves it to the stream only once it hears of the commit.
+ *
+ * A record of a Raft log has the leader's peer ID, 32 more bytes, the number of its entries (16 bits), and for each
+ * entry its length (32), its type (8) and its data. A normal entry's data is an operation (8);
+ * that of a message goes on with the sequence before the message's own (64). All is little-endian.
+ */
+import { hash } from "node:crypto";
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { readBlock } from "./blocks.ts";
+
+/** The end of a replica whose last record cannot be read. No journal reaches it. */
+export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
+
+const ENTRIES_AT = 42;
+const NORMAL_ENTRY = 0;
+const OPERATION = { message: 4, purge: 5, compressedMessage: 14 };
+const SEQUENCE_BYTES = 8;
+const PEER_ID_BYTES = 8;
+const PEER_ID_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+
+/**
+ * Resolves with a sequence beyond which the replica has neither confirmed nor committed a message.
+ *
+ * `shutDown`: the node's name, if nats-server has shut down in order. The stream then has all that the node committed as the
+ * leader, so the node's last proposals do not count. A leader that loses its majority always leaves some.
+ */
+export async function replicaEnd(stream: string, raftLog: string, shutDown?: string): Promise<number> {
+  try {
+    return Math.min(Math.max(await streamEnd(stream), await raftLogEnd(raftLog, shutDown)), UNKNOWN_END);
+  } catch {
+    return UNKNOWN_END;
+  }
+}
+
+async function streamEnd(folder: string): Promise<number> {
+  for await (const { sequence } of newestFirst(folder)) return sequence;
+  return 0;
+}
+
+async function raftLogEnd(folder: string, shutDown: string | undefined): Promise<number> {
+  let self = shutDown && peerIdOf(shutDown);
+  for await (const { content } of newestFirst(folder)) {
+    if (content.toString("latin1", 0, PEER_ID_BYTES) === self) continue;
+    // A later leader may have committed the earlier proposals.
+    self = undefined;
+    const last = lastMessageIn(content);
+    if (last > 0) return last;
+  }
+  return 0;
+}
+
+/** Leaves out tombstones, and throws on reaching damage. */
+async function* newestFirst(folder: string): AsyncIterable<{ sequence: number; content: Buffer }> {
+  const names = (await readdir(join(folder, "msgs"))).filter((name) => name.endsWith(".blk"));
+  for (const name of names.sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))) {
+    for (const part of [...(await readBlock(join(folder, "msgs", name)))].reverse()) {
+      if (part.kind === "damage") throw new Error(`${name} is damaged`);
+      if (part.content.length > 0) yield part;
+    }
+  }
+}
+
+function peerIdOf(node: string): string {
+  const bytes = hash("sha256", node, "buffer").subarray(0, PEER_ID_BYTES);
+  return Array.from(bytes, (byte) => PEER_ID_DIGITS[byte % PEER_ID_DIGITS.length]).join("");
+}
+
+function lastMessageIn(content: Buffer): number {
+  let last = 0;
+  for (let left = content.readUInt16LE(ENTRIES_AT - 2), at = ENTRIES_AT; left > 0; left--) {
+    const entry = content.subarray(at + 4, at + 4 + content.readUInt32LE(at));
+    at += 4 + entry.length;
+    const [type, operation] = entry;
+    if (type !== NORMAL_ENTRY || operation === undefined || operation === OPERATION.purge) continue;
+    if (operation !== OPERATION.message && operation !== OPERATION.compressedMessage) return UNKNOWN_END;
+    const data = entry.subarray(2);
+    last = Number((operation === OPERATION.message ? data : startOfS2(data)).readBigUInt64LE()) + 1;
+  }
+  return last;
+}
+
+/** The first bytes of a block in S2, which extends Snappy: its length as a varint, then literals and copies. */
+function startOfS2(block: Buffer): Buffer {
+  const bytes: number[] = [];
+  let at = block.findIndex((byte) => byte < 0x80) + 1;
+  const take = (count: number) => {
+    at += count;
+    return block.readUIntLE(at - count, count);
+  };
+  while (bytes.length < SEQUENCE_BYTES) {
+    const tag = take(1);
+    const [kind, size] = [tag & 3, tag >> 2];
+    if (kind === 0) {
+      const length = 1 + (size < 60 ? size : take(size - 59));
+      for (let n = 0; n < length && bytes.length < SEQUENCE_BYTES; n++) bytes.push(take(1));
+      continue;
+    }
+    const [length, offset] =
+      kind === 1 ? [4 + (size & 7), ((size >> 3) << 8) + take(1)] : [1 + size, take(2 * kind - 2)];
+    if (offset === 0 || offset > bytes.length) throw new Error("an S2 block begins in an unknown way");
+    for (let n = 0; n < length; n++) bytes.push(bytes.at(-offset) as number);
+  }
+  return Buffer.from(bytes);
+}
