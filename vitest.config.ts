@@ -46,7 +46,6 @@ export default defineConfig({
     reporters: ["default", new SkipReporter()],
     slowTestThreshold: 5_000,
     maxWorkers: availableParallelism(),
-    tags: [{ name: "system" }, { name: "slow" }],
     projects: [
       tier("unit", ".test.ts", {
         exclude: ["**/*.{gate,release}.test.ts"],

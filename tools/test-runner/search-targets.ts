@@ -21,10 +21,21 @@ function releaseFile(name: string, path: string): Target {
   };
 }
 
+/** The files of `npm test` that draw random input. */
+const PROPERTIES: Target = {
+  name: "properties",
+  step(seed) {
+    const files = String.raw`$(git grep -lE 'fast-check|\bSEED\b' -- '*.test.ts')`;
+    const command = `STEPPE_SEED=${seed} STEPPE_RUNS_FACTOR=10 npx vitest run --project unit --maxWorkers=1 ${files}`;
+    return { command, replay: command };
+  },
+};
+
 export const TARGETS: readonly Target[] = [
   simulation("sim"),
   simulation("sim-failover", "--failover"),
   simulation("sim-singleton", "--singleton"),
+  PROPERTIES,
   releaseFile("generated-jobs", "test/nomad-parity/generated-jobs"),
   releaseFile("health", "test/servers/health-promise"),
   releaseFile("redis", "test/chaos/databases/redis"),

@@ -46,13 +46,13 @@ job "store" {
       driver = "raw_exec"
 
       config {
-        command = abspath("../../node_modules/.bin/node")
+        command = abspath("../../../node_modules/.bin/node")
         args    = [abspath("member.ts")]
       }
 
       env {
         STORE_VARIANT      = var.variant
-        NODE_COMPILE_CACHE = abspath("../../.cache/compile")
+        NODE_COMPILE_CACHE = abspath("../../../.cache/compile")
       }
 
       template {
