@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 
-export const DIRECTORY = join(import.meta.dirname, "../../../.cache/screenshots");
+export const DIRECTORY = join(import.meta.dirname, "../../.cache/screenshots");
 
 const only = process.argv.slice(2);
 

@@ -14,18 +14,18 @@ job {
 workload "set" {
   model   = "set"
   service = "store"
-  client  = "exec ../../node_modules/.bin/node client.ts set"
+  client  = "exec ../../../node_modules/.bin/node client.ts set"
 }
 
 workload "register" {
   model   = "register"
   service = "store"
-  client  = "exec ../../node_modules/.bin/node client.ts register"
+  client  = "exec ../../../node_modules/.bin/node client.ts register"
   cas     = true
 }
 
 workload "leader" {
   model   = "exclusive"
   service = "store"
-  client  = "exec ../../node_modules/.bin/node client.ts exclusive"
+  client  = "exec ../../../node_modules/.bin/node client.ts exclusive"
 }
