@@ -1,5 +1,5 @@
 // The formats are private to NATS, so the files come from the nats-server that is in use.
-import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type NatsCluster, type NatsServer, startNatsCluster } from "@steppe/log/internal";
 import { connectNats } from "@steppe/log/nats";
@@ -43,6 +43,16 @@ test.for([
   mkdirSync(join(noStream, "msgs"), { recursive: true });
   const ends = await Promise.all(cluster.servers.map((it) => replicaEnd(noStream, raftLogOf(it))));
   expect(ends.sort().slice(1)).toEqual([3, 3]);
+});
+
+test("a snapshot counts while the stream lacks its messages", async () => {
+  await using cluster = await startNatsCluster(3);
+  await using written = await write(cluster, Array(130).fill("x"));
+  // An orderly stop saves a snapshot.
+  await written.leader.stop();
+  const [stream, raftLog] = [streamOf(written.leader), raftLogOf(written.leader)];
+  for (const block of globSync([join(stream, "msgs/*.blk"), join(raftLog, "msgs/*.blk")])) rmSync(block);
+  expect(await replicaEnd(stream, raftLog)).toBe(130);
 });
 
 test("a leader's last proposals count unless it has shut down, and damage matters only at the end", async () => {

@@ -4,10 +4,11 @@
  *
  * A record of a Raft log has the leader's peer ID, 32 more bytes, the number of its entries (16 bits), and for each
  * entry its length (32), its type (8) and its data. A normal entry's data is an operation (8);
- * that of a message goes on with the sequence before the message's own (64). All is little-endian.
+ * that of a message goes on with the sequence before the message's own (64). A snapshot has its term and index (64 each), the
+ * length of its peers (32), the peers, a magic byte and a version, and then the stream's state as varints. All is little-endian.
  */
 import { hash } from "node:crypto";
-import { readdir } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBlock } from "./blocks.ts";
 
@@ -17,6 +18,9 @@ export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
 const ENTRIES_AT = 42;
 const NORMAL_ENTRY = 0;
 const OPERATION = { message: 4, purge: 5, compressedMessage: 14 };
+const SNAPSHOT = /^snap\.\d+\.\d+$/;
+const PEERS_AT = 20;
+const STREAM_STATE_MAGIC = 42;
 const SEQUENCE_BYTES = 8;
 const PEER_ID_BYTES = 8;
 const PEER_ID_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -49,7 +53,22 @@ async function raftLogEnd(folder: string, shutDown: string | undefined): Promise
     const last = lastMessageIn(content);
     if (last > 0) return last;
   }
-  return 0;
+  // A replica that is sent a snapshot drops its Raft log before its stream has the snapshot's messages.
+  const names = (await readdir(join(folder, "snapshots"))).filter((name) => SNAPSHOT.test(name));
+  const snapshots = await Promise.all(names.map((name) => readFile(join(folder, "snapshots", name))));
+  return Math.max(0, ...snapshots.map(lastSequenceIn));
+}
+
+function lastSequenceIn(snapshot: Buffer): number {
+  let at = PEERS_AT + snapshot.readUInt32LE(PEERS_AT - 4);
+  if (snapshot.readUInt8(at) !== STREAM_STATE_MAGIC) return UNKNOWN_END;
+  at += 2;
+  const varint = (): number => {
+    const byte = snapshot.readUInt8(at++);
+    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * varint();
+  };
+  const [_messages, _bytes, _first, last] = [varint(), varint(), varint(), varint()];
+  return last;
 }
 
 /** Leaves out tombstones, and throws on reaching damage. */
