@@ -3,7 +3,6 @@ export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
 export { isHealthyReplica, majorityOf, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
 export { RegionInspector } from "./autopilot/inspect-region.ts";
-export type { LogPeers } from "./autopilot/log-peers.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
@@ -26,6 +25,7 @@ export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { guardHeap, type Heap } from "./replica/heap-guard.ts";
 export { hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
+export type { LogPeers } from "./replica/log-peers.ts";
 export {
   type LocalDisk,
   type OpenRegion,

@@ -3,10 +3,10 @@ import { type LogReplica, serverOfNode } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { FAILED } from "@steppe/regions";
 import type { Membership } from "../membership/membership.ts";
+import type { LogPeers } from "../replica/log-peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { DEAD_MS, decideAutopilot } from "./decide.ts";
-import type { LogPeers } from "./log-peers.ts";
 
 const ROUND_MS = 500;
 /** Two of Raft's heartbeats. */

@@ -5,9 +5,9 @@ import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@s
 import { ALIVE, joinAddress, LEFT } from "@steppe/regions";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { Membership } from "../membership/membership.ts";
+import type { LogPeers } from "../replica/log-peers.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import { catchUp } from "../replica/read.ts";
-import type { LogPeers } from "./log-peers.ts";
 
 /** A server that needs longer to apply what the log holds is lagging. */
 const CATCH_UP_MS = 1500;

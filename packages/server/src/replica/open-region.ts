@@ -14,12 +14,12 @@ import {
 import type { Clock, Files, Logger, Random } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
-import type { LogPeers } from "../autopilot/log-peers.ts";
 import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
 import type { ServerSettings } from "../settings.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest } from "./check-folder.ts";
 import type { LocalStore } from "./local-store.ts";
+import type { LogPeers } from "./log-peers.ts";
 import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 
