@@ -12,8 +12,8 @@ const files = globSync(["test/**/*.ts", "packages/*/src/**/{*.test.ts,testing/*.
 const page = read("docs/development/testing.md");
 
 test.each([
-  ["waits by `eventually` or `until`", /\bexpect\s*\.poll\b|\bvi\.wait(For|Until)\b/],
-  ["has no timeout of its own", /["`],\s*\{[^{}]*\btimeout: [^{}]*\},\s*(async )?\(|\b(test|hook)Timeout\b/],
+  ["waits by `eventually` or `until`", /(?<!-)\bexpect\s*\.poll\b|\bvi\.wait(For|Until)\b/],
+  ["has no timeout of its own", /["`],\s*\{[^{}]*\btimeout: [^{}]*\},\s*(async )?\(|(?<!-)\b(test|hook)Timeout\b/],
   ["is never retried", /["`],\s*\{[^{}]*\bretry: [^{}]*\},\s*(async )?\(/],
   ["imports no benchmark", /from "[./]*\/tools\/bench\//],
 ])("a test %s", (_rule, breach) => {

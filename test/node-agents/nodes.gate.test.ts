@@ -85,7 +85,7 @@ describe("a node that is never marked down (1 server, 1 node)", () => {
       await allocations(type, "running");
     }
     await cluster.pause("us/server-1");
-    await eventually(() => expect(cluster.region("us").clients[0]?.tasks()).toEqual([]));
+    await eventually(async () => expect(await cluster.region("us").clients[0]?.tasks()).toEqual([]));
     await cluster.resume("us/server-1");
     for (const type of types) await allocations(type, "complete", "running");
     for (const type of types) await call("DELETE", url(`job/${type}?purge=true`));

@@ -1,8 +1,7 @@
 // What one live allocation takes of a replica's memory: heap and typed arrays.
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+
 import { AllocationUpdate, type Entry, Plan, TaskEvent, TaskState } from "@steppe/proto";
-import { createRandom } from "@steppe/runtime";
+import { collectGarbage, createRandom } from "@steppe/runtime";
 import { schedule, VerdictCache } from "@steppe/scheduler";
 import type { AllocationView, State } from "@steppe/state";
 import { median, type Scenario } from "./scenario.ts";
@@ -103,9 +102,7 @@ function runningUpdate({ ID, DeploymentID, Job }: AllocationView, events: number
 }
 
 function used(): number {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as () => void;
-  for (let i = 0; i < 3; i++) collect();
+  for (let i = 0; i < 3; i++) collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }
