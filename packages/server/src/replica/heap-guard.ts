@@ -24,14 +24,18 @@ export function guardHeap(writer: Writer, heap: Heap, clock: Clock, logger: Logg
     `the server is nearly out of memory: ${mebibytes(heap.bytes)} of its heap of ${mebibytes(heap.limitBytes)} are in ` +
     "use. Purge jobs, run `steppe system gc`, or raise the limit with NODE_OPTIONS=--max-old-space-size=<MB>";
   let collectedMs = Number.NEGATIVE_INFINITY;
+  let isLogged = false;
   const check = () => {
     if (isFull() && clock.monotonicMs() - collectedMs >= COLLECT_EVERY_MS) {
       // The figure may be from before a purge, and V8 collects only when more is allocated.
       heap.collect();
       collectedMs = clock.monotonicMs();
-      if (isFull()) logger.error({}, `refusing new jobs and variables, because ${problem()}`);
+      isLogged = false;
     }
-    if (isFull()) throw new SteppeError("refused", problem());
+    if (!isFull()) return;
+    if (!isLogged) logger.error({}, `refusing new jobs and variables, because ${problem()}`);
+    isLogged = true;
+    throw new SteppeError("refused", problem());
   };
   return {
     ...writer,
