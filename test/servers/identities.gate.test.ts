@@ -50,8 +50,11 @@ test("a task gets its identities before it starts, (1 node)", async () => {
 });
 
 test("a task asks the API by its socket: with its identity, and not without, (1 node)", async () => {
-  const script = `const ask = (headers) => new Promise((done) => {
-    const socketPath = process.env.NOMAD_UNIX_ADDR.slice("unix://".length);
+  // The whole path may be too long for a socket's address.
+  const script = `const address = process.env.NOMAD_UNIX_ADDR.slice("unix://".length);
+  process.chdir(path.dirname(address));
+  const ask = (headers) => new Promise((done) => {
+    const socketPath = path.basename(address);
     require("http").get({ socketPath, path: "/v1/job/asks", headers }, (reply) => done(reply.resume().statusCode));
   });
   const tokens = ["", "eyJ.e30.x", process.env.NOMAD_TOKEN];
