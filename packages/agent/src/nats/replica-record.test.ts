@@ -15,6 +15,7 @@ function setUp() {
   const add = (path: string) => mkdirSync(join(folder, path, "msgs"), { recursive: true });
   add("STEPPE/streams/STEPPE_eu");
   add("SYSTEM/_js_/S-1");
+  mkdirSync(join(folder, "SYSTEM/_js_/S-1/snapshots"));
   const reopen = async () => {
     const record = new ReplicaRecord(folder, "eu");
     await record.load();
@@ -52,6 +53,7 @@ test("an end does not move back until the node is healthy", async () => {
   rmSync(join(folder, "SYSTEM"), { recursive: true });
   await record.measure(folder, 0);
   add("SYSTEM/_js_/S-1");
+  mkdirSync(join(folder, "SYSTEM/_js_/S-1/snapshots"));
   await record.measure(folder, 0);
   expect(record.known?.end).toBe(UNKNOWN_END);
   await record.note(NODE, 0, true);
