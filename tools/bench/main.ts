@@ -37,6 +37,7 @@ import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
+import { timeLimits } from "./time-limits.ts";
 import { workload } from "./workload.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -66,6 +67,7 @@ const SCENARIOS: readonly Scenario[] = [
   copies,
   failover,
   singleton,
+  timeLimits,
   traefik,
   workload,
   containerTimes,

@@ -13,8 +13,8 @@ const CHANGED = 'env { RELEASE = "second" }';
 
 /** A failed task waits for its restart for longer than the main task needs to count as healthy. */
 function poststart(script: string): Scenario {
-  const group = `update { min_healthy_time = "2s" }
-    restart {\nattempts = 1\ndelay = "3s"\nmode = "fail"\n}
+  const group = `update { min_healthy_time = "8s" }
+    restart {\nattempts = 1\ndelay = "15s"\nmode = "fail"\n}
     ${taskBlock("after", script, 'lifecycle { hook = "poststart" }')}`;
   return async (s) => {
     await s.register(jobFile({ group }));

@@ -28,6 +28,7 @@ export const scenarios: Scenarios = {
     s.observe("status", (await s.ended("app")).ClientStatus);
   },
 
+  /** Both systems renew in the last tenth or so of the TTL, which must outlast a stall of the machine. */
   async "vault-certificates"(s) {
     await mountAuthority(s.system.vault, "pki");
     const issued = (name: string, ttl: string) => `"pki/issue/any" "common_name=${name}" "ttl=${ttl}"`;
@@ -36,7 +37,7 @@ export const scenarios: Scenarios = {
       templateBlock("local/long", `{{ with secret ${issued("long", "72h")} }}{{ .Data.certificate }}{{ end }}`),
       templateBlock(
         "local/short",
-        `{{ with secret ${issued("short", "8s")} }}{{ .Data.certificate }}{{ end }}`,
+        `{{ with secret ${issued("short", "90s")} }}{{ .Data.certificate }}{{ end }}`,
         'change_mode = "noop"',
       ),
       templateBlock("local/own", `{{ with pkiCert ${issued("own", "72h")} }}{{ .Cert }}{{ .Key }}{{ end }}`),
