@@ -1,5 +1,4 @@
 // What the tests of early elections do to a region of three servers that run their own NATS.
-import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually, until } from "@steppe/runtime/internal";
@@ -9,7 +8,7 @@ import { call, type Json } from "../support/api.ts";
 import { FreshReads } from "../support/fresh-reads.ts";
 import type { Machine, Machines } from "../support/machines.ts";
 import { HUNG, type Loss, type Registration, SteadyWrites } from "../support/steady-writes.ts";
-import { startAll, untilReplicas } from "./replicated.ts";
+import { entriesPerRead, startAll, untilReplicas } from "./replicated.ts";
 
 /** Until the test ends, agents start a copy of the installed nats-server, in which `from` is replaced by `to`. */
 export function patchNatsServer({ folder }: Machines, from: string, to: string): void {
@@ -41,20 +40,10 @@ export async function startWithoutElectionTimeout(machines: Machines): Promise<r
   const three = await machines.three();
   await startAll(three);
   await disableElectionTimeout(machines, three);
-  await untilReadsAreFree(await untilReplicas(three));
+  const leader = await untilReplicas(three);
+  // Until the server holds all read leases, each default read costs a log entry.
+  await eventually(async () => expect(await entriesPerRead(leader)).toBeLessThan(0.5));
   return three;
-}
-
-/** Until the server holds all read leases, each default read costs a log entry. */
-async function untilReadsAreFree({ http }: Machine): Promise<void> {
-  const reads = 20;
-  const nextIndex = async (): Promise<number> =>
-    (await call("PUT", `${http}/v1/var/index`, { Items: { at: randomUUID() } })).body.ModifyIndex;
-  await eventually("default reads cost no log entry", async () => {
-    const first = await nextIndex();
-    for (let n = 0; n < reads; n++) expect((await call("GET", `${http}/v1/jobs`)).status).toBe(200);
-    expect((await nextIndex()) - first).toBeLessThan(reads / 2);
-  });
 }
 
 /**

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { call } from "../support/api.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { NatsLinks } from "../support/nats-links.ts";
-import { logged, put } from "./replicated.ts";
+import { entriesPerRead, logged, put } from "./replicated.ts";
 
 /** Creates the region's log. Resolves with the position of the node that leads it. */
 async function createLog(urls: readonly string[]): Promise<number> {
@@ -47,6 +47,8 @@ test("a deposed leader gets its followers' delayed answers: no default read is s
   ]);
   await logged(reader, "early elections are off, because the NATS cluster is an outside one");
   await put(reader, "before");
+  // The fault below shows a trusted leader only if the others elect before that leader steps down. The cost always does.
+  expect(await eventually(() => entriesPerRead(reader))).toBeGreaterThanOrEqual(1);
 
   const answers = followers.map((follower) => links.link(follower, leader));
   for (const link of answers) link.hold();

@@ -1,5 +1,6 @@
 // What the tests of servers that run their own NATS ask of a region.
 
+import { randomUUID } from "node:crypto";
 import { eventually } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 import { call, type Json } from "../support/api.ts";
@@ -101,4 +102,14 @@ export function recentWarnings(machines: readonly Machine[]): string {
         ({ time, msg, err, fault, why }) => `${name} ${time}: ${msg} ${(err as Error)?.message ?? fault ?? why ?? ""}`,
       );
   return machines.flatMap(ofMachine).join("\n");
+}
+
+/** Log entries for each of some default reads in a row. Entries of other origins count too. */
+export async function entriesPerRead({ http }: Machine): Promise<number> {
+  const reads = 20;
+  const nextIndex = async (): Promise<number> =>
+    (await call("PUT", `${http}/v1/var/index`, { Items: { at: randomUUID() } })).body.ModifyIndex;
+  const first = await nextIndex();
+  for (let n = 0; n < reads; n++) expect((await call("GET", `${http}/v1/jobs`)).status).toBe(200);
+  return ((await nextIndex()) - first) / reads;
 }
