@@ -13,15 +13,13 @@ export function describeResult({ step, hasPassed, seconds }: Result): string {
 export function summarize(results: readonly Result[], seconds: number): string {
   const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST);
   const failed = results.filter(({ hasPassed }) => !hasPassed);
-  const tests = results.flatMap((it) =>
-    linesOf(it).map((line) => Number(/^ +Tests .*?(\d+) passed/.exec(line)?.[1] ?? 0)),
-  );
+  const tests = results.reduce((sum, it) => sum + passedTestsOf(it), 0);
   const counts = `${results.length - failed.length} steps passed, ${failed.length} failed`;
   return [
     ["Slowest steps:", ...slowest.map(describeResult)],
     ...failed.map((it) => [`==> ${it.log}`, ...linesOf(it).slice(-EXCERPT_LINES)]),
     ...failed.map(describeFailure),
-    [`${counts}, in ${(seconds / 60).toFixed(1)} min. ${tests.reduce((a, b) => a + b, 0)} tests passed.`],
+    [`${counts}, in ${(seconds / 60).toFixed(1)} min.${tests > 0 ? ` ${tests} tests passed.` : ""}`],
   ]
     .map((lines) => lines.join("\n"))
     .join("\n\n");
@@ -35,6 +33,11 @@ function describeFailure(result: Result): string[] {
     `  log:   ${result.log}`,
     `  files: ${result.temporary}`,
   ];
+}
+
+/** As vitest counts them. */
+function passedTestsOf({ log }: Result): number {
+  return Number(/^ +Tests .*?(\d+) passed/m.exec(readFileSync(log, "utf8"))?.[1] ?? 0);
 }
 
 function linesOf({ log }: Result): string[] {
