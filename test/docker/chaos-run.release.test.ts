@@ -6,6 +6,7 @@ import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { ContainerCluster } from "steppe/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ONLY_IN_EU, SHOP, steppeIn } from "../support/chaos-command.ts";
+import { patientServers } from "../support/patient-servers.ts";
 import { expectClientsOnTheirSide } from "../support/region-clients.ts";
 import { buildImages, findEngine } from "./engine.ts";
 
@@ -55,7 +56,13 @@ test("in containers, a command reaches a task under a partition through the prox
 });
 
 test("in containers, clients and probes are on their side of a partition, and are removed", async () => {
-  await using cluster = await ContainerCluster.start({ regions: ["us", "eu"], natsNodes: 0, workers: 0, acl: true });
+  await using cluster = await ContainerCluster.start({
+    regions: ["us", "eu"],
+    natsNodes: 0,
+    workers: 0,
+    acl: true,
+    config: patientServers,
+  });
   await expectClientsOnTheirSide(cluster);
   expect(execFileSync("docker", ["ps", "--quiet", "--filter=name=steppe-client-"], { encoding: "utf8" })).toBe("");
 });

@@ -1,9 +1,11 @@
 // Faults of a node reach its docker tasks, and no other node's on the same engine.
+
 import { execFileSync } from "node:child_process";
 import { Cluster, ContainerCluster } from "@steppe/cluster/testing";
 import { until } from "@steppe/runtime/internal";
 import { beforeAll, expect, test } from "vitest";
 import { call } from "../support/api.ts";
+import { patientServers } from "../support/patient-servers.ts";
 import { checksPass, expectAll, HTTPD, type Instance, serve, serving, webJob } from "../support/web-service.ts";
 import { buildImages, findEngine } from "./engine.ts";
 import { onlyAddress } from "./peers.ts";
@@ -15,7 +17,7 @@ const SMALL = {
   servers: 1,
   workers: 0,
   natsNodes: 0,
-  config: ({ role }: { role: string }) => (role === "server" ? { server: { heartbeat_grace: "1h" } } : {}),
+  config: patientServers,
 } as const;
 
 beforeAll(() => {

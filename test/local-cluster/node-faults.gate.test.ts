@@ -1,8 +1,10 @@
 // What the users of a web service see when its node fails.
+
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { Cluster } from "@steppe/cluster/testing";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { patientServers } from "../support/patient-servers.ts";
 import { expectAll, HTTPD, type Instance, serve, serving } from "../support/web-service.ts";
 
 const NODE = "us/client-1";
@@ -23,8 +25,7 @@ describe("servers that fork and daemonize", () => {
   const states = async () => (await tasks()).map(({ state }) => state);
 
   beforeAll(async () => {
-    const patient = { server: { heartbeat_grace: "1h" } };
-    cluster = await Cluster.start({ ...SMALL, config: ({ role }) => (role === "server" ? patient : {}) });
+    cluster = await Cluster.start({ ...SMALL, config: patientServers });
     const { http } = cluster.region("us");
     instances = await Promise.all(Object.entries(SCRIPTS).map(([id, script]) => serve(http, id, { script })));
   });

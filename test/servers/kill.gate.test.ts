@@ -2,11 +2,13 @@
 // server, a worker and the nats-server are killed (-9). Catches: acknowledging before the log has
 // the entry, deduplication that forgets, a retry that registers again, a worker whose evaluation
 // is never delivered again.
+
 import { Cluster } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
+import { patientServers } from "../support/patient-servers.ts";
 import { simulateNodes } from "../support/simulate-nodes.ts";
 
 const JOBS = 1000;
@@ -23,9 +25,13 @@ function read<T = Json>(url: string): Promise<T> {
 
 test("kill -9 of a server, a worker and the nats-server during 1,000 registrations, loses none and doubles none (1 region, 3 servers)", async () => {
   // A node that missed its heartbeat would have its allocations replaced.
-  const config = ({ role }: { readonly role: string }) =>
-    role === "server" ? { server: { heartbeat_grace: "1h" } } : {};
-  await using cluster = await Cluster.start({ regions: ["us"], servers: 3, workers: 2, clients: 0, config });
+  await using cluster = await Cluster.start({
+    regions: ["us"],
+    servers: 3,
+    workers: 2,
+    clients: 0,
+    config: patientServers,
+  });
   const region = cluster.region("us");
   await simulateNodes(cluster, region, 50);
   const [victim, ...survivors] = region.servers;

@@ -17,6 +17,7 @@ require("node:readline").createInterface({ input: process.stdin }).on("line", as
   console.log(JSON.stringify({ id, outcome: "ok", result: fs.readFileSync("process.txt", "utf8").split("\\n").slice(0, -1) }));
 });`;
 
+/** The cluster needs `patientServers`: the partition can outlast a heartbeat. */
 export async function expectClientsOnTheirSide(cluster: ChaosTarget): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "steppe clients, "));
   onTestFinished(() => void removeTreeSync(dir));
