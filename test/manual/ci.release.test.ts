@@ -1,12 +1,12 @@
 // docs/testing/ci.md and its examples. They need pytest, Go and actionlint.
+import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import { follow, readPage } from "./page.ts";
 import { ROOT, Terminal } from "./terminal.ts";
 
-/** Shared, because Go takes about a minute to compile its standard library. */
 const GO = { GOCACHE: join(ROOT, ".cache/go-build") };
 const WORKFLOW = "examples/github-actions/failover.yml";
 const LANGUAGES = [
@@ -25,6 +25,12 @@ async function inExample(file: string, edit: (text: string) => string): Promise<
   terminal.save(`shop/${file}`, edit(readPage(`examples/languages/${file}`)));
   return terminal;
 }
+
+// Go takes minutes to compile its standard library on a busy machine. Later commands find the result in the cache.
+beforeAll(() => {
+  const options = { cwd: join(ROOT, "examples/languages"), env: { ...process.env, ...GO } };
+  execFileSync("go", ["test", "-run", "no test", "."], options);
+});
 
 test("docs/testing/ci.md", async () => {
   await follow(readPage("docs/testing/ci.md"), await Terminal.open(GO));
