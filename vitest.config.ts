@@ -45,7 +45,8 @@ export default defineConfig({
   test: {
     reporters: ["default", new SkipReporter()],
     slowTestThreshold: 5_000,
-    maxWorkers: availableParallelism(),
+    // Tests on real sockets wait for part of their time.
+    maxWorkers: availableParallelism() + 1,
     projects: [
       tier("unit", ".test.ts", {
         exclude: ["**/*.{gate,release}.test.ts"],
