@@ -3,10 +3,11 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { pathsOf, ROUTES } from "@steppe/http/internal";
 import { mockNode } from "@steppe/model/internal";
+import { SEED } from "@steppe/runtime/internal";
 import { decodeSnapshot, encodeSnapshot, tableDigests } from "@steppe/state";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { FUZZ_RUNS, SEED } from "../support/seed.ts";
+import { FUZZ_RUNS } from "../support/seed.ts";
 import { type FuzzRequest, KNOWN_IDS, requests } from "./fuzz-requests.ts";
 
 const SLICES = 20;

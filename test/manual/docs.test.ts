@@ -68,7 +68,7 @@ test("the pages that code, deploy files and examples mention exist", () => {
   const patterns = ["{bin,deploy,examples,proto,scripts,test,.ci}/**", "packages/*/src/**", "*.ts"];
   const mentions = globSync(patterns, {
     cwd: ROOT,
-    exclude: ["test/fixtures/**", "deploy/certificates/**"],
+    exclude: ["test/upgrade/fixtures/**", "deploy/certificates/**"],
     withFileTypes: true,
   })
     .filter((entry) => entry.isFile())

@@ -1,7 +1,7 @@
 // Steppe and Nomad, started once for a file, and the tests that play on both. The tests mostly wait, so they are
 // concurrent: five at a time, which is vitest's default.
+import { SEED } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { SEED } from "../support/seed.ts";
 import { compare, problemsOf } from "./compare.ts";
 import { EVIDENCE } from "./differences.ts";
 import { drawJob } from "./generator/draw-job.ts";

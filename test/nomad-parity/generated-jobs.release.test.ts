@@ -1,4 +1,4 @@
-import { SEED } from "../support/seed.ts";
+import { SEED } from "@steppe/runtime/internal";
 import { testGeneratedJob, useBothSystems } from "./both-systems.ts";
 
 /** About three minutes' worth. No two values of `SEED` share a job. */

@@ -1,6 +1,6 @@
 // Fixed sequences of `health-property.ts`, or the one that STEPPE_SEED names. The gate plays sequence 1.
+import { SEED } from "@steppe/runtime/internal";
 import { test } from "vitest";
-import { SEED } from "../support/seed.ts";
 import { playSequence } from "./health-property.ts";
 
 const FIXED: [seed: number, story: string][] = [

@@ -2,8 +2,6 @@
 import { runs, SEED } from "@steppe/runtime/internal";
 import fc from "fast-check";
 
-export { SEED };
-
 /** Inputs that each fuzzer tries. */
 export const FUZZ_RUNS: number = runs(2_000);
 

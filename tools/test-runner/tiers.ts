@@ -9,18 +9,24 @@ export interface Tier {
   readonly name: "gate" | "release";
   readonly command: string;
   /** conda-forge packages, beyond those that scripts/install-test-programs.sh always installs. */
-  readonly programs: string;
+  readonly programs: readonly string[];
   /** The releases that its tests upgrade from. */
   readonly releases: readonly string[];
 }
 
-export const GATE: Tier = { name: "gate", command: ".ci/run", programs: "", releases: RELEASES.slice(-1) };
+export const GATE: Tier = { name: "gate", command: ".ci/run", programs: [], releases: RELEASES.slice(-1) };
 
 export const RELEASE: Tier = {
   name: "release",
   command: "npm run test:release --",
-  programs: `traefik=3.7.1 etcd=3.4.16:etcd,etcdctl postgresql=18:initdb,postgres,pg_basebackup,psql \
-    pytest go-nocgo:go actionlint`,
+  programs: [
+    "traefik=3.7.1",
+    "etcd=3.4.16:etcd,etcdctl",
+    "postgresql=18:initdb,postgres,pg_basebackup,psql",
+    "pytest",
+    "go-nocgo:go",
+    "actionlint",
+  ],
   releases: RELEASES,
 };
 
@@ -49,8 +55,8 @@ export function filesOf({ name }: Tier, prefixes: readonly string[]): string[] {
 export function preparation({ programs, releases }: Tier, files: readonly string[], project: string): Step[] {
   const has = (directory: string) => files.some((file) => file.startsWith(directory));
   return [
-    `scripts/install-test-programs.sh ${programs.replace(/ +/g, " ")}`.trim(),
-    (has("test/upgrade/") || has("test/docker/large/")) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
+    ["scripts/install-test-programs.sh", ...programs].join(" "),
+    has("test/upgrade/") && `node test/upgrade/releases.ts ${releases.join(" ")}`,
     // Outside the checkout, the package cannot use anything that was not packed.
     has("test/manual/") && `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
   ]

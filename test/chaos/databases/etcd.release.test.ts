@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
-import { SEED } from "../../support/seed.ts";
 import { chaos, EXAMPLES, run, violationsOf } from "./example.ts";
 
 const KINDS = ["partition", "crash", "freeze"];

@@ -1,7 +1,7 @@
 import { join } from "node:path";
+import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
-import { SEED } from "../../support/seed.ts";
 import { chaos, EXAMPLES } from "./example.ts";
 
 test("Redis: a search finds the loss, and one fault for it", async () => {

@@ -1,6 +1,6 @@
 // Searches of the store. One takes 2 to 5 minutes for a bug and 11 for a correct variant, so the seed chooses three.
+import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
-import { SEED } from "../../support/seed.ts";
 import { newFolder } from "../databases/example.ts";
 import { search } from "./steppe.ts";
 import { NAMES, VARIANTS, type VariantName } from "./variants.ts";

@@ -6,9 +6,9 @@
 
 import { chooser, dealer } from "@steppe/chaos";
 import type { ContainerCluster } from "@steppe/cluster";
+import { SEED } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { call } from "../../support/api.ts";
-import { SEED } from "../../support/seed.ts";
 import { buildImages, findEngine } from "../engine.ts";
 import { dashboardPanels, scraped, seriesOfDashboard, startPrometheus } from "./dashboard.ts";
 import { countWrites } from "./figures.ts";
