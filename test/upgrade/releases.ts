@@ -18,10 +18,14 @@ export function isOnOlderLog(release: Release): boolean {
 const ROOT = join(import.meta.dirname, "../..");
 export const CURRENT = join(ROOT, "bin/steppe");
 
-/** The path of a commit's `steppe`. STEPPE_RELEASES may name a folder with a ready checkout for each commit. */
-export function releaseCommand(commit: string): string {
+/** STEPPE_RELEASES may name a folder with a ready checkout for each commit. */
+export function releaseCheckout(commit: string): string {
   const ready = process.env.STEPPE_RELEASES;
-  return join(ready === undefined ? build(commit) : join(ready, commit), "bin/steppe");
+  return ready === undefined ? build(commit) : join(ready, commit);
+}
+
+export function releaseCommand(commit: string): string {
+  return join(releaseCheckout(commit), "bin/steppe");
 }
 
 function build(commit: string): string {
@@ -45,4 +49,4 @@ function build(commit: string): string {
 }
 
 // `node test/upgrade/releases.ts COMMIT…` builds releases for tests that have no network.
-if (import.meta.main) for (const commit of process.argv.slice(2)) releaseCommand(commit);
+if (import.meta.main) for (const commit of process.argv.slice(2)) releaseCheckout(commit);

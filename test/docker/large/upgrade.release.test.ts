@@ -3,13 +3,22 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { RELEASES } from "../../upgrade/releases.ts";
+import { RELEASES, releaseCheckout } from "../../upgrade/releases.ts";
 import { buildImages, findEngine, ROOT } from "../engine.ts";
 import { jobOperations } from "./load.ts";
 import { describeScenario, HISTORY_CHECK, runScenario, type ScenarioResult } from "./run-scenario.ts";
 import { type Scenario, serves } from "./scenarios.ts";
 import { sharedIndexes } from "./shared-index.ts";
 import { REGIONS, startRegions } from "./three-regions.ts";
+
+/** Builds `steppe:previous` by the release's own script, on the base images of `buildImages`. */
+function buildPreviousImage(release: string): void {
+  const script = join(releaseCheckout(release), "deploy/local-base/build.sh");
+  execFileSync("sh", [script, "previous"], {
+    env: { ...process.env, BASES: "keep" },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+}
 
 function upgradeFrom(release: string): Scenario {
   return {
@@ -43,7 +52,7 @@ beforeAll(() => {
 });
 
 test.each(RELEASES)("from %s, nothing is lost or doubled, and all recovers (3 regions)", async (release) => {
-  execFileSync("sh", [join(ROOT, "deploy/local-base/previous.sh"), release], { stdio: ["ignore", "ignore", "pipe"] });
+  buildPreviousImage(release);
   await using cluster = await startRegions("usual", { image: "steppe:previous", tls: false });
   for (const region of REGIONS) {
     // Versions to upgrade from may know no dispatches.
