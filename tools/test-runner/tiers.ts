@@ -56,7 +56,7 @@ export function preparation({ programs, releases }: Tier, files: readonly string
   const has = (directory: string) => files.some((file) => file.startsWith(directory));
   return [
     ["scripts/install-test-programs.sh", ...programs].join(" "),
-    has("test/upgrade/") && `node test/upgrade/releases.ts ${releases.join(" ")}`,
+    (has("test/upgrade/") || has("test/docker/large/")) && `node test/upgrade/releases.ts ${releases.join(" ")}`,
     // Outside the checkout, the package cannot use anything that was not packed.
     has("test/manual/") && `cd ${project}; npm pack --silent ${ROOT}; npm install --silent --prefix . ./steppe-*.tgz`,
   ]
@@ -75,8 +75,8 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
       count: group.length,
     }),
   );
-  // The longest step starts first, so that it does not end long after the others.
-  return steps.sort((a, b) => Number(a.isAlone) - Number(b.isAlone) || b.count - a.count);
+  // The longest steps start first, so that none ends long after the others.
+  return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.count - a.count);
 }
 
 function wrapperOf(path: string, project: string): string {
