@@ -1,6 +1,7 @@
 import { afterAll, test } from "vitest";
 import { findEngine } from "./engine.ts";
-import { expectKilledWithAgentStopped, IMAGE } from "./fencing.ts";
+import { IMAGE } from "./fenced-container.ts";
+import { expectKilledWithAgentStopped } from "./fencing.ts";
 import { docker } from "./sleepers.ts";
 import { importSmallImage } from "./small-image.ts";
 

@@ -7,16 +7,8 @@ import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Process } from "../support/process.ts";
 import { findEngine } from "./engine.ts";
-import {
-  expectKilledWithAgentStopped,
-  expectReplaced,
-  type FencedEngine,
-  IMAGE,
-  running,
-  STARTED,
-  TTL_MS,
-  untilKilled,
-} from "./fencing.ts";
+import { type FencedEngine, IMAGE } from "./fenced-container.ts";
+import { expectKilledWithAgentStopped, expectReplaced, running, STARTED, TTL_MS, untilKilled } from "./fencing.ts";
 import { startPodman } from "./podman.ts";
 import { docker } from "./sleepers.ts";
 import { importSmallImage } from "./small-image.ts";

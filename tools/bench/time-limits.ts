@@ -2,6 +2,9 @@
 import { Cluster, until } from "@steppe/cluster";
 import { createParseJob } from "@steppe/job-files";
 import { SingletonNode, STUBBORN_SCRIPT } from "../../packages/client/src/testing/singleton-node.ts";
+import { findEngine } from "../../test/docker/engine.ts";
+import { containerNode, IMAGE, removeContainerNode } from "../../test/docker/fenced-container.ts";
+import { importSmallImage } from "../../test/docker/small-image.ts";
 import { call } from "../../test/support/api.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
 import type { Scenario } from "./scenario.ts";
@@ -10,10 +13,20 @@ const TTL_SECONDS = 8;
 /** Far above the limits, so that a miss still gives a figure. */
 const WAIT = { timeoutMs: 120_000, pauseMs: 10 };
 
-const CASES: readonly (readonly [what: string, limit: number, measure: () => Promise<number>])[] = [
-  ["a singleton's task ends after its node is cut off", TTL_SECONDS, () => fencing((node) => node.tell("cut off"))],
-  ["the same after its agent is killed", TTL_SECONDS, () => fencing((node) => node.signalAgent("SIGKILL"))],
-  ["the same after its agent hangs", TTL_SECONDS, () => fencing((node) => node.signalAgent("SIGSTOP"))],
+type Case = readonly [what: string, limit: number, measure: () => Promise<number>];
+type EndRenewals = (node: SingletonNode) => unknown;
+
+const LOSSES: Readonly<Record<string, EndRenewals>> = {
+  "its node is cut off": (node) => node.tell("cut off"),
+  "its agent is killed": (node) => node.signalAgent("SIGKILL"),
+  "its agent hangs": (node) => node.signalAgent("SIGSTOP"),
+};
+
+const CASES: readonly Case[] = [
+  ...Object.entries(LOSSES).flatMap(([loss, endRenewals]): Case[] => [
+    [`a singleton's process ends after ${loss}`, TTL_SECONDS, () => processFencing(endRenewals)],
+    [`a singleton's container ends after ${loss}`, TTL_SECONDS, () => containerFencing(endRenewals)],
+  ]),
   ["a request for a region that hangs is refused", 7, refusal],
   ["a stream from a region that hangs ends", 6, streamEnd],
   ["the slowest relayed request, while the dead link is dialled", 1, slowestRelayed],
@@ -22,7 +35,7 @@ const CASES: readonly (readonly [what: string, limit: number, measure: () => Pro
 
 export const timeLimits: Scenario = {
   name: "time-limits",
-  summary: "whether fencing, refusals, the relay and the parser keep their limits; fails if not",
+  summary: "whether fencing, refusals, the relay and the parser keep their limits; fails if not (needs Docker)",
   async run() {
     const rows = [];
     for (const [what, limit, measure] of CASES) {
@@ -46,11 +59,24 @@ async function secondsOf(work: () => unknown): Promise<number> {
   return (performance.now() - startMs) / 1000;
 }
 
-/** The task ignores SIGTERM. */
-async function fencing(endRenewals: (node: SingletonNode) => unknown): Promise<number> {
+async function processFencing(endRenewals: EndRenewals): Promise<number> {
   const Config = { command: "/bin/sh", args: ["-c", STUBBORN_SCRIPT] };
   const node = new SingletonNode({ Driver: "raw_exec", Config }, TTL_SECONDS * 1000);
   await using _ = { [Symbol.asyncDispose]: () => node.remove() };
+  return await fencing(node, endRenewals);
+}
+
+async function containerFencing(endRenewals: EndRenewals): Promise<number> {
+  process.env.DOCKER_HOST = findEngine();
+  const engine = { driver: "docker", endpoint: process.env.DOCKER_HOST } as const;
+  importSmallImage(IMAGE);
+  const node = containerNode(engine, TTL_SECONDS * 1000);
+  await using _ = { [Symbol.asyncDispose]: () => removeContainerNode(engine, node) };
+  return await fencing(node, endRenewals);
+}
+
+/** The task ignores SIGTERM. */
+async function fencing(node: SingletonNode, endRenewals: EndRenewals): Promise<number> {
   node.startAgent();
   await until("the task runs", () => node.update?.ClientStatus === "running" && node.log.length > 0, WAIT);
   await endRenewals(node);
