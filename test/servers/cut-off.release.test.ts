@@ -17,12 +17,15 @@ test("server cut from NATS, its node agent and requests from another region go t
     config: ({ role }) => (role === "server" ? { ...NO_READ_REPLICAS, server: FAST_HEARTBEATS } : {}),
   });
   const [first] = cluster.region("us").servers;
+  const [client] = cluster.region("us").clients;
   const second = await cluster.add("us", "server");
   const eu = await cluster.addRegion({ name: "eu", servers: 1, clients: 0 });
   await eventually("eu knows us", async () => {
     const { status, text } = await call("GET", `${eu.servers[0]?.http}/v1/jobs?region=us`);
     if (status !== 200) throw new Error(text);
   });
+  // A node agent learns of new servers from the response to its next heartbeat.
+  await eventually(async () => expect((await call("GET", `${client?.http}/v1/agent/servers`)).body).toHaveLength(2));
   await call("PUT", `${second.http}/v1/job/steady`, { Job: mockTaskJob("steady") });
   const running = (list: Json[]) => list.length === 1 && list[0].ClientStatus === "running";
   await watchUntil<Json[]>(`${second.http}/v1/job/steady/allocations`, running);
