@@ -1,4 +1,4 @@
-import { createSocket, type Socket } from "node:dgram";
+import { createSocket, Socket } from "node:dgram";
 import { once } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { IDLE_MS, relayUdp } from "./udp-relay.ts";
@@ -68,4 +68,15 @@ test("UDP relay: one sender too many ends the session that has been silent longe
   const ofC = await exchange(c, "c");
 
   expect([await isOpen(ofA), ofB !== ofC && (await isOpen(ofB))]).toEqual([true, false]);
+});
+
+test("UDP relay: a session listens only on the relay's address", async () => {
+  const { exchange } = await relayed();
+  const sender = await open();
+  const bind = vi.spyOn(Socket.prototype, "bind");
+  onTestFinished(() => bind.mockRestore());
+
+  const port = await exchange(sender, "a");
+
+  expect(bind.mock.results.map(({ value }) => value.address())).toMatchObject([{ address: HOST, port }]);
 });

@@ -21,13 +21,15 @@ export function relayUdp(own: Endpoint, target: Endpoint, sessionsMax = SESSIONS
   function open(key: string, sender: RemoteInfo): Session {
     const [oldest = ""] = sessions.keys();
     if (sessions.size >= sessionsMax) end(oldest);
-    const session = { socket: createSocket("udp4").unref(), idle: setTimeout(end, IDLE_MS, key).unref() };
-    session.socket.on("message", (reply, { address }) => {
+    // `send` would bind the socket to all addresses.
+    const socket = createSocket("udp4").bind(0, own.host).unref();
+    const session = { socket, idle: setTimeout(end, IDLE_MS, key).unref() };
+    socket.on("message", (reply, { address }) => {
       if (address !== target.host) return;
       touch(key, session);
       listener.send(reply, sender.port, sender.address);
     });
-    session.socket.on("error", (error) => listener.emit("error", error));
+    socket.on("error", (error) => listener.emit("error", error));
     return session;
   }
 
