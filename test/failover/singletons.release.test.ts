@@ -5,14 +5,25 @@ import { connectNats } from "@steppe/log/nats";
 import { silentLogger } from "@steppe/model";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { NO_READ_REPLICAS } from "../support/no-read-replicas.ts";
 import { api, beatsFile, cluster, singletonJob, start, untilRanIn } from "./singleton-cluster.ts";
 
+/** The region's leader is not replaced within the test, so a renewal that needs a leader fails. */
+const SERVER = { ...NO_READ_REPLICAS, server: { lease_ttl: "1h" } };
+/** NATS repeats a split vote, and each round takes up to 9 s. The task is stopped after 48 s, which is five rounds. */
+const TTL_S = 60;
+
 describe("a replicated region", () => {
-  beforeAll(() => start({ regions: [{ name: "us", servers: 3, natsNodes: 3 }, "eu", "ap"] }));
+  beforeAll(() =>
+    start({
+      regions: [{ name: "us", servers: 3, natsNodes: 3 }, "eu", "ap"],
+      config: ({ role }) => (role === "server" ? SERVER : {}),
+    }),
+  );
   afterAll(() => cluster?.close());
 
   test("the lease outlasts an election in the holder's region while another voter is lost", async () => {
-    await api("us", "PUT", "jobs", singletonJob("elected"));
+    await api("us", "PUT", "jobs", singletonJob("elected", { meta: { steppe_failover_after: `${TTL_S}s` } }));
     await untilRanIn("us");
     await cluster.apply("crash ap");
     const { nats } = cluster.region("us");
@@ -28,7 +39,7 @@ describe("a replicated region", () => {
     for (const leader of leaders) await cluster.apply(`pause ${leader}`);
     const beats = async () => (await readFile(beatsFile(), "utf8")).split("\n").length;
     // Ten a second at most, so this is longer than a lease.
-    const enough = (await beats()) + 200;
+    const enough = (await beats()) + 11 * TTL_S;
     await eventually(async () => expect(await beats()).toBeGreaterThan(enough));
     await untilRanIn("us");
   });
