@@ -128,8 +128,9 @@ const hasIntrusion = (history: readonly Answer[]) => stretchesOf(history).some((
 test("exclusive: any small history, is judged as by trying all answers, and so is its witness", () => {
   const random = seededRandom(SEED);
   const below = (n: number): number => Math.floor(random() * n);
+  const histories = runs(3_000);
   let violated = 0;
-  for (let run = 0; run < runs(3_000); run++) {
+  for (let run = 0; run < histories; run++) {
     const history = ["a", "b", "c"].flatMap((instance) => {
       const call = { op: "read", instance } as const;
       let end = below(4);
@@ -150,5 +151,5 @@ test("exclusive: any small history, is judged as by trying all answers, and so i
       expect(hasIntrusion(witness.map(({ operation }) => operation as Answer))).toBe(true);
     }
   }
-  expect(Math.min(violated, 3_000 - violated)).toBeGreaterThan(500);
+  expect(Math.min(violated, histories - violated)).toBeGreaterThan(histories / 6);
 });
