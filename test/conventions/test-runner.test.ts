@@ -79,18 +79,42 @@ test.each([GATE, RELEASE])("each file of the $name tier is in one step", (tier) 
   expect(named.sort()).toEqual(files);
 });
 
-test("a search draws fresh seeds, and shares the time equally among its targets", () => {
-  const seconds = { short: 1, long: 10 };
-  const targets = Object.keys(seconds).map((name) => ({
-    name,
-    step: (seed: number) => ({ command: name, replay: `${seed}` }),
-  }));
-  const search = new Search(targets);
+/** Plays a search in one lane and in virtual time. The steps of `alone` run alone. */
+function playSearch(seconds: Record<string, number>, totalSeconds: number) {
+  const search = new Search(
+    Object.keys(seconds).map((name) => ({
+      name,
+      isAlone: name === "alone",
+      step: (seed: number) => ({ command: name, replay: `${seed}` }),
+    })),
+  );
   const steps: Step[] = [];
-  for (const step of search.steps(() => steps.length === 22)) {
+  let now = 0;
+  for (const step of search.steps(() => now / totalSeconds)) {
+    const taken = seconds[step.command] as number;
     steps.push(step);
-    search.record({ step, seconds: seconds[step.command as "short"], hasPassed: true, log: "", temporary: "" });
+    now += taken;
+    search.record({ step, seconds: taken, hasPassed: true, log: "", temporary: "" });
   }
-  expect(steps.filter(({ command }) => command === "long")).toHaveLength(2);
-  expect(new Set(steps.map(({ replay }) => replay)).size).toBeGreaterThan(20);
+  return { names: steps.map(({ command }) => command), seeds: steps.map(({ replay }) => replay), search };
+}
+
+test("a search draws fresh seeds, and shares the time equally among its targets", () => {
+  const { names, seeds } = playSearch({ short: 1, long: 10 }, 40);
+  expect(names).toHaveLength(22);
+  expect(names.filter((name) => name === "long")).toHaveLength(2);
+  expect(new Set(seeds).size).toBeGreaterThan(20);
+});
+
+test("a target that runs alone has its share first, so that no lane waits for it", () => {
+  expect(playSearch({ a: 5, b: 5, alone: 5 }, 30).names).toEqual(["alone", "alone", "a", "b", "a", "b"]);
+  expect(playSearch({ alone: 5 }, 12).names).toEqual(["alone", "alone", "alone"]);
+});
+
+test("a search names the targets that it did not reach", () => {
+  expect(playSearch({ first: 90, second: 90 }, 60).search.describe().split("\n")).toEqual([
+    "Steps of each target:",
+    "     1 in   1.5 min  first",
+    "     0 in   0.0 min  second",
+  ]);
 });

@@ -25,7 +25,7 @@ const LANES = availableParallelism() + 1;
 
 interface Run {
   readonly steps: Iterable<Step>;
-  record?(result: Result): void;
+  readonly search?: Search;
 }
 
 function tierRun(tier: Tier, paths: readonly string[], project: string): Run {
@@ -44,10 +44,10 @@ function searchRun(duration: string | undefined, names: readonly string[], proje
   const search = new Search(TARGETS.filter(({ name }) => names.length === 0 || names.includes(name)));
   function* steps(): Generator<Step> {
     yield* preparation(RELEASE, [], project);
-    const endMs = performance.now() + ms;
-    yield* search.steps(() => performance.now() > endMs);
+    const startMs = performance.now();
+    yield* search.steps(() => (performance.now() - startMs) / ms);
   }
-  return { steps: steps(), record: (result) => search.record(result) };
+  return { steps: steps(), search };
 }
 
 function usageError(problem: string): never {
@@ -90,10 +90,11 @@ async function main(): Promise<number> {
     signal: interrupt.signal,
     onResult(result) {
       results.push(result);
-      run.record?.(result);
+      run.search?.record(result);
       console.log(describeResult(result));
     },
   });
+  if (run.search !== undefined) console.log(`\n${run.search.describe()}`);
   console.log(`\n${summarize(results, process.uptime())}`);
   if (!interrupt.signal.aborted) return results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
   console.log("Interrupted: the other steps did not run to their end.");

@@ -1,4 +1,6 @@
 // What `npm run test:search` runs. The other tiers run the same tests with fixed seeds.
+import { execFileSync } from "node:child_process";
+import { ROOT } from "./run-steps.ts";
 import type { Target } from "./search.ts";
 import { RELEASE, testSteps } from "./tiers.ts";
 
@@ -17,16 +19,19 @@ function releaseFile(name: string, path: string): Target {
   const seeded = (seed: number, command: string) => `STEPPE_SEED=${seed} ${command}`;
   return {
     name,
+    isAlone: step.isAlone === true,
     step: (seed) => ({ ...step, command: seeded(seed, step.command), replay: seeded(seed, step.replay) }),
   };
 }
 
-/** The files of `npm test` that draw random input. */
+/** One of the files of `npm test` that draw random input. */
 const PROPERTIES: Target = {
   name: "properties",
   step(seed) {
-    const files = String.raw`$(git grep -lE 'fast-check|\bSEED\b' -- '*.test.ts')`;
-    const command = `STEPPE_SEED=${seed} STEPPE_RUNS_FACTOR=10 npx vitest run --project unit --maxWorkers=1 ${files}`;
+    const grep = ["grep", "-lwE", "fast-check|SEED", "--", "*.test.ts", ":!*.gate.test.ts", ":!*.release.test.ts"];
+    const files = execFileSync("git", grep, { cwd: ROOT, encoding: "utf8" }).trim().split("\n");
+    const file = files[seed % files.length];
+    const command = `STEPPE_SEED=${seed} STEPPE_RUNS_FACTOR=10 npx vitest run --project unit ${file}`;
     return { command, replay: command };
   },
 };

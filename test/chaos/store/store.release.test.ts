@@ -1,4 +1,4 @@
-// Searches of the store. One takes 2 to 5 minutes for a bug and 11 for a correct variant, so the seed chooses three.
+// Searches of the store. One takes 2 to 5 minutes for a bug and 11 for a correct variant, so only a few are made.
 import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { newFolder } from "../databases/example.ts";
@@ -15,7 +15,10 @@ function choose(names: readonly VariantName[], count: number): VariantName[] {
   return names.filter((_, n) => indexes.includes(n));
 }
 
-test.for([...choose(BUGS, 2), ...choose(CORRECT, 1)])("a default search of %s gets its verdict", async (name) => {
+/** Another seed than the default chooses one of all variants, so that a step of the search stays short. */
+const CHOSEN = SEED === 1 ? [...choose(BUGS, 2), ...choose(CORRECT, 1)] : choose(NAMES, 1);
+
+test.for(CHOSEN)("a default search of %s gets its verdict", async (name) => {
   const { verdict, result } = await search(name, newFolder(), ["-seed", `${SEED}`]);
   expect(surpriseOf(name, { verdict, expectations: result?.expectations ?? [] })).toBeUndefined();
 });

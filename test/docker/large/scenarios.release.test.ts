@@ -30,9 +30,8 @@ const USUAL = [
   "partition the leader from NATS",
   "drain a node",
 ];
-const DRAWN_COUNT = 5;
 
-/** The default seed plays the usual scenarios. Any other draws from all of them. */
+/** The default seed plays the usual scenarios. Any other draws two of all, so that a step of the search stays short. */
 function chooseRuns() {
   if (SEED === 1) {
     const usual = SCENARIOS.filter(({ name }) => USUAL.includes(name));
@@ -40,7 +39,7 @@ function chooseRuns() {
   }
   const choose = chooser(SEED);
   const next = dealer(SCENARIOS, choose);
-  return Array.from({ length: DRAWN_COUNT }, () => ({ scenario: next(), region: choose(REGIONS) }));
+  return Array.from({ length: 2 }, () => ({ scenario: next(), region: choose(REGIONS) }));
 }
 
 let cluster: ContainerCluster;
