@@ -12,7 +12,7 @@ export const FAILOVER_AFTER = "steppe_failover_after";
 export const FENCING_DRIVERS = "steppe.fencing.drivers";
 
 const TTL_DEFAULT = "30s";
-/** Tasks are signalled 11 s after the first renewal that fails. A region's log elects a leader in up to 9 s. */
+/** Tasks are signalled 11 s after the first renewal that fails. One round of a log's election takes up to 9 s. */
 const TTL_MIN = 15 * SECOND;
 const VOTERS_MIN = 3;
 

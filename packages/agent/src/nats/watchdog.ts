@@ -27,7 +27,7 @@ import type { NodeStore } from "./store.ts";
 import type { Supervisor } from "./supervisor.ts";
 
 const ROUND_MS = 1000;
-/** Two of NATS's elections, which take up to 9 s. It doubles with each reset that does not help. */
+/** Two rounds of a NATS election, of up to 9 s each. It doubles with each reset that does not help. */
 const STALL_MS = 20_000;
 const ELECTION_MS = 10_000;
 /** Three announcements. */

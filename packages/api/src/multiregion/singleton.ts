@@ -10,7 +10,7 @@ import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 
 const ASK_TIMEOUT_MS = 2_000;
-/** NATS takes up to 9 s; the rest is for the renewals before and after. */
+/** One round takes NATS up to 9 s; the rest is for the renewals before and after. */
 const LOG_ELECTION_MS = 12_000;
 /** A region that has just started raises its log version within seconds. A forwarded request has five. */
 const RAISE_TIMEOUT_MS = 3_000;
