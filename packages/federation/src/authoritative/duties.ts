@@ -87,6 +87,7 @@ async function followAuthoritative(needs: AclDutyNeeds, signal: AbortSignal): Pr
     const wait = { MinQueryIndex: index, MaxQueryTime: keepsRevisions(view) ? WATCH : SHORT_WATCH };
     // Unless this round succeeds, the next does not block: a rebuilt region counts its indexes from the start.
     index = 0;
+    const { logVersion } = view;
     try {
       const plan = await planReplication(needs, { signal, timeoutMs: CALL_TIMEOUT_MS }, wait);
       if (plan.losesWrites) {
@@ -100,7 +101,8 @@ async function followAuthoritative(needs: AclDutyNeeds, signal: AbortSignal): Pr
       const inUse = await replicate(plan, async (kind) => settled(await propose(kind, { signal }), ""));
       for (const reason of inUse)
         logger.info({ reason }, "an object deleted in the authoritative region is kept here while it is in use");
-      index = plan.index;
+      // The plan left out what the log version of its time could not store.
+      if (view.logVersion === logVersion) index = plan.index;
       isLogged = false;
     } catch (error) {
       if (signal.aborted) return;

@@ -70,6 +70,25 @@ test("a replication token restricts the bootstrap only where another region acce
   await expect(bootstrap(source.management, source.management)).resolves.toBeUndefined();
 });
 
+test("a new region that raises its log version during its first replication gets the revisions at once", async () => {
+  await source.region.run(RAISE);
+  await source.put("/v1/acl/policy/any", { Name: "any" });
+  const over = new AbortController();
+  const config = { ...copy.config.acl, authoritativeRegion: "global", replicationToken: source.management };
+  const parts = { config, region: "eu", view: copy.replica.view, route: () => source.region.services };
+  const propose: typeof copy.run = (kind) => copy.run(RAISE).then(() => copy.run(kind));
+  const running = runAclDuties(
+    { ...parts, clock: createStepClock(), random: seededRandom(1), logger: silentLogger, propose },
+    over.signal,
+  );
+  try {
+    await eventually(() => expect(copy.replica.view.acl.revisions.size).toBe(1));
+  } finally {
+    over.abort();
+    await running;
+  }
+});
+
 test("a global token and its deletion are replicated before any time passes", async () => {
   for (const region of [source.region, copy]) await region.run(RAISE);
   const over = new AbortController();
