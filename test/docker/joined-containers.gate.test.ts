@@ -28,6 +28,8 @@ const cwd = mkdtempSync(join(tmpdir(), "steppe-joined-"));
 const PRETEND = join(cwd, "pretend");
 const urls: Record<string, string> = {};
 let network = "";
+/** Docker 20 can delete a `--rm` container that it restarts, so there a crash only pauses such a container. */
+let restartsTemporary = false;
 
 const daemon = (): { pid: number; url: string } => JSON.parse(readFileSync(join(cwd, "cluster/cluster.json"), "utf8"));
 const status = async () => (await request<ClusterStatus>("GET", `${daemon().url}/v1/cluster?leaders=false`)).body;
@@ -63,6 +65,7 @@ beforeAll(async () => {
   process.env.DOCKER_HOST = findEngine();
   buildImages();
   importSmallImage(IMAGE);
+  restartsTemporary = Number.parseInt(docker("version", "--format={{.Server.Version}}"), 10) >= 23;
   const real = execFileSync("sh", ["-c", "command -v docker"], { encoding: "utf8" }).trim();
   // It also stands for an engine whose networks have IPv6 by default, which older engines have no option for.
   const wrapper = `#!/bin/sh
@@ -115,7 +118,9 @@ test("containers come back with their data and ports when the last fault on thei
   const { stdout } = await steppeIn(cwd, ["cluster", "restart", "eu/client-1"]);
 
   expect(stdout).toContain("The joined container temporary is running again.");
-  await eventually(async () => expect(await Promise.all(["db", "temporary"].map(startsOf))).toEqual([starts + 1, 2]));
+  expect((await status()).warnings.join().includes("temporary was paused, not killed")).toBe(!restartsTemporary);
+  const expected = [starts + 1, restartsTemporary ? 2 : 1];
+  await eventually(async () => expect(await Promise.all(["db", "temporary"].map(startsOf))).toEqual(expected));
 });
 
 test("a fault that leaves a container running is rejected", async () => {
@@ -136,9 +141,10 @@ test("a partition names the containers at its ends, and notices a second network
     for (const name of ["app", "db"]) docker("network", "disconnect", "back-door", name);
     docker("network", "rm", "back-door");
   });
+  const { warnings } = await status();
   expect(await apply("partition us")).toMatchObject({ containers: ["app"] });
   expect((await fetch(urls.app ?? "")).status).toBe(502);
-  expect((await status()).warnings).toEqual([]);
+  expect((await status()).warnings).toEqual(warnings);
 
   docker("network", "connect", "back-door", "db");
   const leak = "app still reaches db over another network that they share";
@@ -151,13 +157,14 @@ test("a partition names the containers at its ends, and notices a second network
 });
 
 test("a new daemon takes over crashed containers and their ports, and `down` brings containers back", async () => {
+  const expected = [(await startsOf("db")) + 1, restartsTemporary ? 3 : 1];
   const { id } = await apply("crash eu");
   const { pid } = daemon();
   process.kill(pid, "SIGKILL");
   await eventually(async () => expect(daemon().pid !== pid && (await status()).faults).toHaveLength(1));
   expect(stateOf("db")).toBe("exited");
   await apply(`undo ${id}`);
-  await eventually(async () => expect(await startsOf("temporary")).toBe(3));
+  await eventually(async () => expect(await Promise.all(["db", "temporary"].map(startsOf))).toEqual(expected));
 
   await apply("freeze us");
   await apply("crash eu");

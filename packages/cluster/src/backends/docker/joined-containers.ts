@@ -1,7 +1,7 @@
 // The user's containers that have joined a region, under `crash` and `freeze`.
 //
 // 1. Nothing is lost. A kill would delete a container that was started with `--rm`, so a crash suspends such a container, and
-//    kills it only as part of the restart that ends the crash.
+//    kills it only as part of the restart that ends the crash, if the engine can restart it safely.
 // 2. A published port that the engine chose changes at a restart. This process then forwards the former port to the new one.
 // 3. What was done to each container is written to the cluster's directory first, so that whoever takes the cluster over or
 //    removes it can bring the container back.
@@ -115,7 +115,7 @@ export class JoinedContainers implements Joined {
     try {
       if (before?.outage === "crashed" && outage !== "crashed") {
         // The user may have started the container meanwhile.
-        if (status === "paused") await killAndStart(id);
+        if (status === "paused") await this.#killAndStart(container);
         else if (status !== "running") await docker("start", id);
         const [restarted] = await inspectAll([id]);
         await this.#keepPorts(container, ports, restarted?.NetworkSettings.Ports ?? {});
@@ -146,6 +146,22 @@ export class JoinedContainers implements Joined {
         cause,
       });
     }
+  }
+
+  /** Unlike `kill`, `restart` keeps a container that was started with `--rm`. Before Docker 23 it races with the removal. */
+  async #killAndStart(container: Inspection): Promise<void> {
+    const version = (await docker("version", "--format={{.Server.Version}}")).trim();
+    if (container.HostConfig.AutoRemove && /^(1\d|20)\./.test(version)) {
+      await docker("unpause", container.Id);
+      return this.#warn(
+        `${nameOf(container)} was paused, not killed: Docker ${version} can delete a --rm container that it restarts. Use Docker 23 or later, or start the container without --rm.`,
+      );
+    }
+    await docker("restart", "--signal=KILL", container.Id).catch((error: Error) => {
+      // Without the flag, SIGTERM comes a moment before the kill.
+      if (!/unknown flag|requires API version/.test(error.message)) throw error;
+      return docker("restart", "-t", "0", container.Id);
+    });
   }
 
   async #keepPorts(container: Inspection, before: Ports, after: Ports): Promise<void> {
@@ -221,15 +237,6 @@ async function inspectAll(ids: readonly string[]): Promise<Inspection[]> {
     if (!/no such container/i.test(String(error))) throw error;
     return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll([id])))).flat();
   }
-}
-
-/** Unlike `kill`, it keeps a container that was started with `--rm`. */
-async function killAndStart(id: string): Promise<void> {
-  await docker("restart", "--signal=KILL", id).catch((error: Error) => {
-    // Before version 23 there is no such flag, so SIGTERM comes a moment before the kill.
-    if (!/unknown flag|requires API version/.test(error.message)) throw error;
-    return docker("restart", "-t", "0", id);
-  });
 }
 
 /** False for a container that runs despite its outage. */
