@@ -563,6 +563,8 @@ export class AllocRunner {
   #judgeHealth(): void {
     // A restarted agent knows of a stop only by the desired status.
     if (this.#stopping || this.#assigned.DesiredStatus !== "run") return;
+    // A singleton's allocation gets its lease only when the previous one has ended.
+    if (this.#fence !== undefined && this.#fence.epoch === undefined && !this.terminal) return;
     // As with the status, the verdict waits for the tasks that a failure takes along.
     if (nextStep(this.#standings()).kill !== undefined) return;
     const states = new Map([...this.#tasks].map(([name, task]) => [name, task.state]));

@@ -18,8 +18,8 @@ export class HealthJudge {
   readonly #lookAgain: () => void;
   readonly #tell: (task: string, reason: string) => void;
   #verdict: AllocDeploymentStatus | undefined;
-  /** From when on it is judged. */
-  #sinceMs: number;
+  /** When it was first judged. As in Nomad, the wait for the previous allocation does not count toward the deadline. */
+  #sinceMs: number | undefined;
   #timer: AbortController | undefined;
 
   /** `tell`: why a task made the allocation unhealthy. */
@@ -28,7 +28,6 @@ export class HealthJudge {
     this.#clock = clock;
     this.#closing = closing;
     this.#lookAgain = lookAgain;
-    this.#sinceMs = clock.monotonicMs();
   }
 
   get verdict(): AllocDeploymentStatus | undefined {
@@ -43,7 +42,7 @@ export class HealthJudge {
   /** Another deployment waits to hear. */
   startOver(): void {
     this.#verdict = undefined;
-    this.#sinceMs = this.#clock.monotonicMs();
+    this.#sinceMs = undefined;
   }
 
   /** Returns whether the verdict still waits, and goes by checks. */
@@ -53,6 +52,7 @@ export class HealthJudge {
     this.#timer?.abort();
     const clock = this.#clock;
     const now = { monotonicMs: clock.monotonicMs(), wallNs: clock.wallNs() };
+    this.#sinceMs ??= now.monotonicMs;
     const health = decideHealth(rules, group, states, checks, this.#sinceMs, now);
     if (health.kind !== "wait") {
       this.#verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
