@@ -33,12 +33,21 @@ export async function api(region: string, method: string, path: string, body?: o
   return response.body;
 }
 
+/** The region comes back with an empty log. */
+export async function wipe(region: string): Promise<void> {
+  await cluster.crash(region);
+  for (const part of ["server-1", "client-1"])
+    await rm(join(cluster.folder, region, part, "data"), { recursive: true });
+  await cluster.restart(region);
+}
+
 const brokenFile = (region: string) => join(cluster.folder, `broken-${region}`);
 export const breakIn = (region: string) => writeFile(brokenFile(region), "");
 export const mendIn = (region: string) => rm(brokenFile(region), { force: true });
 
 interface Web {
   version?: string;
+  group?: string;
   counts?: Record<string, number>;
   meta?: Record<string, string>;
   maxParallel?: number;
@@ -52,6 +61,7 @@ export function register(region: string, { version = "1", counts = { us: 2, eu: 
     config: { command: "/bin/sh", args: ["-c", SCRIPT] },
     group: {
       RestartPolicy: { Attempts: 1000, Interval: 3600e9, Delay: 5e8, Mode: "delay" },
+      Name: web.group ?? "group",
       Update: { MaxParallel: 2, MinHealthyTime: 2e9, ...web.update },
     },
     job: {

@@ -1,5 +1,5 @@
 // A test file's cluster, and singletons whose tasks write down when they ran.
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Cluster, type ClusterOptions } from "@steppe/cluster";
 import { eventually } from "@steppe/runtime/internal";
@@ -69,3 +69,19 @@ export async function runs() {
 
 export const untilRanIn = (...regions: string[]) =>
   eventually(async () => expect((await runs()).map(({ region }) => region)).toEqual(regions));
+
+export async function undoAll() {
+  for (const fault of cluster.faults.toReversed()) await cluster.undo(fault.id);
+  await cluster.ready();
+}
+
+/** Leaves the cluster without faults, and without that job. */
+export async function cleanUp(id: string) {
+  await undoAll();
+  await api("us", "DELETE", `job/${id}?purge=true&global=true`);
+  for (const { name } of cluster.regions) {
+    await api(name, "PUT", `operator/region/${name}/undrain`);
+    await eventually(async () => expect(await cluster.liveAllocations(name)).toEqual([]));
+  }
+  await rm(beatsFile(), { force: true });
+}

@@ -1,12 +1,11 @@
 // Singletons on real servers, node agents and task processes. The tasks write down when they ran, and are judged by that.
-import { rm } from "node:fs/promises";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Json } from "../support/api.ts";
 import {
   api,
   BEAT,
-  beatsFile,
+  cleanUp,
   cluster,
   LOOP,
   type Parts,
@@ -15,6 +14,7 @@ import {
   runs,
   singletonJob,
   start,
+  undoAll,
   untilRanIn,
 } from "./singleton-cluster.ts";
 
@@ -30,25 +30,10 @@ async function expectRisingEpochs() {
   expect(epochs).toEqual([...new Set(epochs)].sort((a, b) => a - b));
 }
 
-async function undoAll() {
-  for (const fault of cluster.faults.toReversed()) await cluster.undo(fault.id);
-  await cluster.ready();
-}
-
-async function cleanUp() {
-  await undoAll();
-  await api("us", "DELETE", `job/${id}?purge=true&global=true`);
-  for (const { name } of cluster.regions) {
-    await api(name, "PUT", `operator/region/${name}/undrain`);
-    await eventually(async () => expect(await cluster.liveAllocations(name)).toEqual([]));
-  }
-  await rm(beatsFile(), { force: true });
-}
-
 describe("three regions and a witness", () => {
   beforeAll(() => start({ regions: [...REGIONS, "sa"] }));
   afterAll(() => cluster?.close());
-  afterEach(cleanUp);
+  afterEach(() => cleanUp(id));
 
   test("it starts in the first region, and a handover or a drain stops it before it starts elsewhere", async () => {
     id = "moved";

@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("13: 5b9fa4e91a01");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("14: b73b8d8f3b1a");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("9: 9c926f7ad7b6");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("10: 0360665988f9");
 });
 
 test("snapshot files", async () => {

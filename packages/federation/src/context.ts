@@ -1,6 +1,7 @@
 import type { OnApplied, Propose } from "@steppe/control";
 import type { Clock, Logger, RegionServices } from "@steppe/model";
-import type { StateView } from "@steppe/state";
+import type { OwedCopies } from "@steppe/proto";
+import type { JobKey, StateView } from "@steppe/state";
 
 /** The services of another region, called with this server's own token. Calls to an unreachable region reject. */
 export type RouteTo = (region: string) => Pick<RegionServices, "jobs" | "federation">;
@@ -22,6 +23,8 @@ export interface LeaderContext {
   /** Those with a live server. */
   liveRegions(): readonly string[];
   membershipOf(region: string): RegionMembership;
+  /** What a region that has no version of the job can run. */
+  lastGoodRegistration(key: JobKey, region: string): OwedCopies | undefined;
   /** Whether all servers of this region support queued writes. */
   supportsQueuedWrites(): boolean;
 }

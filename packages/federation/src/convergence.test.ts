@@ -3,7 +3,7 @@ import { DeregisterJob, MultiregionRegion, OwedCopies, RegisterJob } from "@step
 import { decodeSnapshot, encodeSnapshot, type JobView, LOG_VERSION, type StateView, tableDigests } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
-import { missingIn, withdrawals } from "./convergence.ts";
+import { missingIn, standInsFor, withdrawals } from "./convergence.ts";
 import { localDifferences } from "./regional-jobs/differences.ts";
 import { registrationsOf } from "./view/progress.ts";
 
@@ -137,4 +137,20 @@ test("an undelivered registration is withdrawn once it is reverted here", () => 
   expect([state.owed.byJob.size, withdrawals(state)]).toEqual([1, []]);
   ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
   expect(withdrawals(state)).toMatchObject([{ Rollout: NOW, Regions: ["eu"] }]);
+});
+
+test("in place of a reverted registration, a region that has no version gets the one that was reverted to", () => {
+  const { ledger, state, register, purgeEverywhere } = region(LOG_VERSION);
+  const [good, stop, bad] = [NOW - 2e9, NOW - 1e9, NOW];
+  register(good);
+  register(bad, 60);
+  const offered = (has: number) =>
+    standInsFor("eu", new Map([["default/web", has]]), state).map((it) => [it.Rollout, it.Job?.Priority]);
+  expect(offered(0)).toEqual([]);
+  ledger.run({ $case: "RevertJob", value: { ...names, JobVersion: 0 } });
+  expect(offered(0), "it is not proved yet").toEqual([]);
+  ledger.run({ $case: "SetJobStability", value: { ...names, JobVersion: 2, Stable: true } });
+  expect([0, good, stop, bad - 512, bad].map(offered)).toEqual([[[good, 50]], [], [[bad - 512, 50]], [], []]);
+  purgeEverywhere(NOW + 1e9);
+  expect(offered(0)).toEqual([]);
 });

@@ -1,14 +1,24 @@
 // Keeps the outbox in line with the view. Pure. A delivered registration can be lost again: a region is restored from an
 // older snapshot or wiped, or the region that was to deliver it dies. So each leader compares registrations with the
-// other regions, and delivers what they lack. What was stopped or reverted here is never delivered from here.
+// other regions, and delivers what they lack. What was stopped or reverted here is never delivered from here: the
+// last good version goes in its place.
 
 import { regionsOf } from "@steppe/model";
 import type { OweAgain, OwedCopies } from "@steppe/proto";
 import { type JobKey, type StateView, stopCovers } from "@steppe/state";
 import { isReverted } from "./regional-jobs/differences.ts";
+import { lastGoodRegistration, storedRegistrations } from "./regional-jobs/registrations.ts";
 import type { FederationView } from "./view/view.ts";
 
 type Registrations = ReadonlyMap<JobKey, number>;
+
+/** Half the least step between two registrations. */
+const JUST_BEFORE = 512;
+
+export interface Redelivery extends Omit<OweAgain, "Term"> {
+  /** To be sent once, since the next comparison finds them again. */
+  readonly standIns: readonly OwedCopies[];
+}
 
 /** Lives for one term. */
 export class Convergence {
@@ -18,14 +28,14 @@ export class Convergence {
    * What has to go into the outbox again. A registration has to be missing twice in a row: the first time it may be on
    * its way from the region that received it, in order with that region's queued writes.
    */
-  redeliveries(view: FederationView, state: StateView): Omit<OweAgain, "Term">[] {
+  redeliveries(view: FederationView, state: StateView): Redelivery[] {
     return [...view.peers].flatMap(([Region, { registrations: compared }]) => {
       const last = this.#last.get(Region);
       if (compared === undefined || compared === last?.compared) return [];
       const missing = missingIn(Region, compared, state);
       this.#last.set(Region, { compared, missing });
       const Jobs = [...missing].flatMap(([key, rollout]) => (last?.missing.get(key) === rollout ? key : []));
-      return Jobs.length === 0 ? [] : { Region, Jobs };
+      return { Region, Jobs, standIns: standInsFor(Region, compared, state) };
     });
   }
 }
@@ -40,6 +50,19 @@ export function missingIn(region: string, there: Registrations, state: StateView
     return isConcerned && !state.owed.byJob.get(key)?.Regions.includes(region);
   });
   return new Map(missing.map(([key, { Rollout }]) => [key, Rollout]));
+}
+
+/** The last good version of each job whose newest registration is withdrawn here, and that the region has no version of. */
+export function standInsFor(region: string, there: Registrations, state: StateView): OwedCopies[] {
+  return [...state.registrations].flatMap(([key, { Write, Rollout }]) => {
+    const has = there.get(key) ?? 0;
+    const good = has < Rollout && Write && isWithdrawn(state, key, Write) && lastGoodRegistration(state, key, region);
+    if (!good) return [];
+    if (has < good.Rollout) return good;
+    // The region has a later global stop, and takes only what is later than that.
+    const isStopped = has < Rollout - JUST_BEFORE && storedRegistrations(state, key).every((it) => it.Rollout !== has);
+    return isStopped ? { ...good, Rollout: Rollout - JUST_BEFORE } : [];
+  });
 }
 
 /** What has to leave the outbox undelivered. */

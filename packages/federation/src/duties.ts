@@ -14,9 +14,10 @@ import {
 } from "@steppe/server";
 import { QUEUED_WRITES_LOG_VERSION } from "@steppe/state";
 import { runAclDuties } from "./authoritative/duties.ts";
-import { decideFailover } from "./failover/decide.ts";
 import { type LoopContext, runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
+import { planJob } from "./plan/plan.ts";
+import { lastGoodRegistration } from "./regional-jobs/registrations.ts";
 import { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
 import { Singletons } from "./singleton/singletons.ts";
 import { variableSender } from "./variables/send.ts";
@@ -25,7 +26,7 @@ import { runVariableSync } from "./variables/sync.ts";
 export interface DutyOptions {
   readonly config: ServerSettings;
   /** Replaced by the simulator's mutants. */
-  readonly decideFailover?: typeof decideFailover | undefined;
+  readonly planJob?: typeof planJob | undefined;
   readonly nodes: NodeLiveness;
   /** Absent: the region has no keyring. */
   readonly keys?: RegionKeys | undefined;
@@ -78,7 +79,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
     random: options.random,
     clock,
     logger,
-    decideFailover: options.decideFailover ?? decideFailover,
+    planJob: options.planJob ?? planJob,
     knownRegions: () => membership.regions(),
     liveRegions: () => membership.directory.regions(clock.monotonicMs()),
     membershipOf(name) {
@@ -86,6 +87,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
       if (version === undefined) return "unknown";
       return isKnownVersion(version) ? "known" : "removed";
     },
+    lastGoodRegistration: (key, name) => lastGoodRegistration(view, key, name),
     supportsQueuedWrites: () => membership.logVersion() >= QUEUED_WRITES_LOG_VERSION,
   };
   const variables = variableSender(view, options.keys?.keyring ?? IN_CLEAR, acl, membership.forward);

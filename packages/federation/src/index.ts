@@ -3,8 +3,7 @@ export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-poo
 export { describeCommand, planReplication, type ReplicationParts, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
 export { createSingletons, federationDuties } from "./duties.ts";
-export { decideFailover } from "./failover/decide.ts";
-export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/plan.ts";
+export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/dry-run.ts";
 export { failoverWarnings, regionStatusOf } from "./failover/status.ts";
 export { type Ask, askRegions, metaOf, type RegionResponse, type RegionsAsked } from "./fan-out/ask-regions.ts";
 export { eventsOfAllRegions } from "./fan-out/events.ts";
@@ -17,6 +16,8 @@ export { localStatuses, multiregionJobNames } from "./job-regions/local-status.t
 export { Queued, type QueueParts, sendOrQueue } from "./outbox/enqueue.ts";
 export { sendWrite } from "./outbox/queued-writes.ts";
 export { isRejection } from "./outbox/rejections.ts";
+export { successorOf } from "./plan/holder.ts";
+export { planJob } from "./plan/plan.ts";
 export type { Compression } from "./read-replicas/compression.ts";
 export { connectFeed } from "./read-replicas/connect-feed.ts";
 export { createFeed, type Feed } from "./read-replicas/feed.ts";
@@ -31,7 +32,7 @@ export { newestRegistration, type Registration, registrationOf } from "./regiona
 export { inferSubmitted, recoverSubmitted, wasStored } from "./regional-jobs/submitted.ts";
 export type { MethodContract } from "./remote-call.ts";
 export { isUnreachable } from "./remote-call.ts";
-export { isFounded, successorOf } from "./singleton/decide.ts";
+export { isFounded } from "./singleton/decide.ts";
 export { singletonKeys } from "./singleton/leader.ts";
 export { LEASE_RULES, type LeaseRules } from "./singleton/rules.ts";
 export type { Singletons } from "./singleton/singletons.ts";

@@ -1,19 +1,20 @@
 // The leader's one loop over the other regions. Each round it
 //
 // 1. requests a report from every known region, without waiting for any;
-// 2. records whom it cannot reach, which is this region's vote;
-// 3. makes one view of what has arrived, from which singletons, failover, rollouts and convergence decide;
-// 4. writes the decisions that changed to this region's log.
+// 2. makes one view of what has arrived, and from that view one plan for each job;
+// 3. writes what has changed to this region's log: whom it cannot reach, which is its vote, and the plans' steps.
 
-import { Alarm, type NodeLiveness } from "@steppe/control";
+import { Alarm } from "@steppe/control";
 import { pause } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { FAILOVER_LOG_VERSION, type JobKey } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import { Convergence, withdrawals } from "./convergence.ts";
-import type { decideFailover } from "./failover/decide.ts";
-import { FailoverDecisions } from "./failover/decisions.ts";
+import { changedDecisions } from "./failover/decisions.ts";
+import { sendJob } from "./outbox/send-job.ts";
+import type { Plan } from "./plan/plan.ts";
+import { Planner, type PlannerContext } from "./planner.ts";
 import { Rollouts } from "./rollouts/rollouts.ts";
 import { type SingletonContext, SingletonLeader, singletonKeys } from "./singleton/leader.ts";
 import { PolledPeer } from "./view/polled-peer.ts";
@@ -24,23 +25,21 @@ const ROUND_MS = 500;
 const IDLE_ROUND_MS = 1_000;
 /** Each may create an evaluation; other writes get their turn between two commands. */
 const JOBS_PER_COMMAND = 256;
+const SEND_TIMEOUT_MS = 5_000;
 
 type Kind = NonNullable<Command["Kind"]>;
 
-export interface LoopContext extends SingletonContext {
-  readonly nodes: NodeLiveness;
-  readonly decideFailover: typeof decideFailover;
-}
+export type LoopContext = SingletonContext & PlannerContext;
 
 /** Runs for one term. */
 export async function runFederation(Term: number, context: LoopContext, signal: AbortSignal): Promise<void> {
   const { region, state, clock, logger } = context;
   const alarm = new Alarm();
   const peers = new Map<string, PolledPeer>();
-  const failover = new FailoverDecisions(state, context.nodes, context.decideFailover);
   const convergence = new Convergence();
   const rollouts = new Rollouts(Term, context);
   const singletons = new SingletonLeader(Term, context, signal, () => alarm.ring());
+  const planner = new Planner(context, rollouts, singletons);
   const unsubscribe = context.onApplied(({ changes }) => {
     if (singletons.isAffectedBy(changes)) alarm.ring();
     if (rollouts.follow(changes.deployments.values())) alarm.ring();
@@ -58,26 +57,38 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
       peers.set(name, peer);
       const relays = witnessesOf(viewNow(), name).filter((it) => !isOlderRelease(peers.get(it)?.report));
-      peer.poll({ ...asked, rollouts: rollouts.jobsIn(name), relays });
+      peer.poll({ ...asked, rollouts: rollouts.jobs(name), relays });
     }
   };
-  const failOver = async () => {
-    if (state.logVersion < FAILOVER_LOG_VERSION) return;
-    for (const update of voteChanges(context, peers))
+  const vote = async () => {
+    for (const update of state.logVersion < FAILOVER_LOG_VERSION ? [] : voteChanges(context, peers)) {
       await write({ $case: "UpdateRegion", value: UpdateRegion.create({ ...update, Term }) });
+      alarm.ring();
+    }
+  };
+  const failOver = async (view: FederationView, plans: ReadonlyMap<JobKey, Plan>) => {
     // A new leader would take a region that it has not polled yet for one that runs nothing.
-    if (peers.size + state.failovers.size === 0 || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
-    const changed = failover.changes(viewNow(), clock.monotonicMs());
+    if (state.logVersion < FAILOVER_LOG_VERSION || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
+    const [Index, changed] = [state.index, changedDecisions(state, view, plans)];
     if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");
     while (changed.length > 0)
-      await write({ $case: "SetFailovers", value: { Term, Jobs: changed.splice(0, JOBS_PER_COMMAND) } });
+      await write({ $case: "SetFailovers", value: { Term, Index, Jobs: changed.splice(0, JOBS_PER_COMMAND) } });
   };
   const converge = async () => {
     const withdraw = withdrawals(state).map(({ Namespace, JobID, Rollout, Regions }) =>
       write({ $case: "SettleCopies", value: { Term, Namespace, JobID, Rollout, Regions } }),
     );
     await Promise.all(withdraw);
-    for (const { Region, Jobs } of convergence.redeliveries(viewNow(), state)) {
+    for (const { Region, Jobs, standIns } of convergence.redeliveries(viewNow(), state)) {
+      for (const job of standIns) {
+        sendJob(job, Region, context.route, SEND_TIMEOUT_MS).catch((err: unknown) =>
+          logger.warn(
+            { err, region: Region, job: job.JobID },
+            "cannot deliver a job's last good version; trying again",
+          ),
+        );
+      }
+      if (Jobs.length === 0) continue;
       const message = "a region is missing multiregion job registrations or stops; replicating them";
       logger.info({ region: Region, jobs: Jobs.length }, message);
       await write({ $case: "OweAgain", value: { Term, Region, Jobs } });
@@ -86,13 +97,17 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
 
   while (!signal.aborted) {
     poll();
-    singletons.advance(viewNow());
-    try {
-      await failOver();
-      await converge();
-      await rollouts.advance(viewNow(), signal);
-    } catch (err) {
-      if (!signal.aborted) logger.warn({ err }, "cannot record a decision about other regions; trying again");
+    const view = viewNow();
+    const plans = planner.plans(view);
+    singletons.advance(view, plans);
+    for (const result of await Promise.allSettled([
+      failOver(view, plans),
+      rollouts.advance(plans, signal),
+      vote(),
+      converge(),
+    ])) {
+      if (result.status === "rejected" && !signal.aborted)
+        logger.warn({ err: result.reason }, "cannot record a decision about other regions; trying again");
     }
     // A round costs in proportion to the jobs, so with many, changes must not start one round each.
     const restMs = Math.min(state.jobs.multiregion.size, ROUND_MS);

@@ -3,14 +3,13 @@
 import { type Job, own } from "@steppe/proto";
 import { didYouMean } from "./did-you-mean.ts";
 import { quote } from "./go-text.ts";
-import { FAILOVER_AFTER, SINGLETON, singletonProblems, VOTERS } from "./singleton.ts";
+import { FAILOVER_AFTER, SINGLETON, singletonProblems, UNHEALTHY, VOTERS } from "./singleton.ts";
 import { MILLISECOND, parseDuration, SECOND } from "./time.ts";
 
 const FAILBACK_AFTER = "steppe_failback_after";
 const STANDBY = "steppe_failover_standby";
-const UNHEALTHY = "steppe_failover_unhealthy";
 const KEYS: readonly string[] = [FAILOVER_AFTER, FAILBACK_AFTER, STANDBY, UNHEALTHY];
-const SINGLETON_KEYS: readonly string[] = [SINGLETON, VOTERS, FAILOVER_AFTER];
+const SINGLETON_KEYS: readonly string[] = [SINGLETON, VOTERS, FAILOVER_AFTER, UNHEALTHY];
 /** Wide enough to catch a misspelt key, which would otherwise turn failover off without a word. */
 const RESERVED = /^steppe[-_.]?(fail[-_.]?(over|back)|singleton)/i;
 const FAILBACK_DEFAULT = "30s";
@@ -42,7 +41,12 @@ export function failoverProblems(job: Job): string[] {
   if (isSingleton) {
     const allowed = `a singleton's keys are ${SINGLETON_KEYS.join(", ")}`;
     const others = keys.filter((key) => !SINGLETON_KEYS.includes(key));
-    return [...others.map((key) => `Meta key ${quote(key)} does not apply: ${allowed}`), ...singletonProblems(job)];
+    const misvalued = (keys.includes(UNHEALTHY) ? valueProblem(UNHEALTHY, job.Meta, []) : undefined) ?? [];
+    return [
+      others.map((key) => `Meta key ${quote(key)} does not apply: ${allowed}`),
+      misvalued,
+      singletonProblems(job),
+    ].flat();
   }
   const regions = job.Multiregion?.Regions.map(({ Name }) => Name) ?? [];
   const problems = keys.flatMap((key) => valueProblem(key, job.Meta, regions) ?? []);

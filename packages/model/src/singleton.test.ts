@@ -16,8 +16,8 @@ test("its regions vote unless it names the voters, and it is no job with ordinar
     { steppe_failover_after: "15s", steppe_failover_voters: "us, sa,eu,us" },
     block("us", "eu"),
   );
-  expect(singletonPolicyOf(jobWith({}))).toEqual({ ttl: 30e9, voters: ["ap", "eu", "us"] });
-  expect(singletonPolicyOf(witnessed)).toEqual({ ttl: 15e9, voters: ["eu", "sa", "us"] });
+  expect(singletonPolicyOf(jobWith({}))).toMatchObject({ ttl: 30e9, voters: ["ap", "eu", "us"] });
+  expect(singletonPolicyOf(witnessed)).toMatchObject({ ttl: 15e9, voters: ["eu", "sa", "us"] });
   expect(failoverPolicyOf(witnessed)).toBeUndefined();
   expect([jobWith({}), witnessed, jobWith({}, periodic)].flatMap(failoverProblems)).toEqual([]);
 });

@@ -8,6 +8,7 @@ export const SINGLETON = "steppe_singleton";
 /** Named like the failover keys, because 3dc1b24a rejects those that it does not know. */
 export const VOTERS = "steppe_failover_voters";
 export const FAILOVER_AFTER = "steppe_failover_after";
+export const UNHEALTHY = "steppe_failover_unhealthy";
 /** The node attribute that lists, with commas, the drivers whose tasks the node ends at a deadline without its agent. */
 export const FENCING_DRIVERS = "steppe.fencing.drivers";
 
@@ -21,6 +22,8 @@ export interface SingletonPolicy {
   readonly ttl: number;
   /** Sorted. */
   readonly voters: readonly string[];
+  /** Whether the job also moves when its holder cannot keep it healthy. */
+  readonly movesUnhealthy: boolean;
 }
 
 /** All in milliseconds. */
@@ -45,7 +48,8 @@ export function singletonPolicyOf({ Meta, Multiregion }: Job): SingletonPolicy |
   if (!Multiregion?.Regions.length || own(Meta, SINGLETON) !== "true") return undefined;
   const ttl = parseDuration(own(Meta, FAILOVER_AFTER) ?? TTL_DEFAULT) ?? 0;
   const named = own(Meta, VOTERS)?.split(/[\s,]+/) ?? Multiregion.Regions.map(({ Name }) => Name);
-  return { ttl: Math.max(ttl, TTL_MIN), voters: [...new Set(named)].filter((name) => name !== "").sort() };
+  const voters = [...new Set(named)].filter((name) => name !== "").sort();
+  return { ttl: Math.max(ttl, TTL_MIN), voters, movesUnhealthy: own(Meta, UNHEALTHY) === "true" };
 }
 
 /** For a job whose meta turns the singleton on. */
@@ -73,6 +77,8 @@ export function singletonProblems(job: Job): string[] {
   const isPeriodic = job.Type === "batch" && job.Periodic !== undefined;
   if (job.ParameterizedJob !== undefined || (job.Type !== "service" && !isPeriodic))
     problems.push(`Meta ${SINGLETON} is for service jobs and periodic batch jobs that are not parameterized`);
+  if (isPeriodic && policy.movesUnhealthy)
+    problems.push(`Meta ${UNHEALTHY} is for service jobs, not for periodic ones`);
   for (const { Name, Update } of job.TaskGroups) {
     if (Update?.Canary) problems.push(`Task group ${quote(Name)} of a singleton cannot run canaries beside it`);
   }

@@ -1,6 +1,6 @@
 import type { Steps } from "@steppe/model";
 import type { AllocMetric, Job } from "@steppe/proto";
-import { askOf, groupOf } from "@steppe/state";
+import { askOf, groupNameIn, groupOf } from "@steppe/state";
 import type { Candidates } from "./candidates.ts";
 import { VolumeRule } from "./feasible/volume-rule.ts";
 import type { Pass } from "./pass.ts";
@@ -21,7 +21,7 @@ const SIDE_BY_SIDE_MAX = 32;
  * of would be left over on each. Older versions, if any are wanted, come last.
  */
 export function* placeGroups(pass: Pass, changes: readonly GroupChanges[]): Steps<void> {
-  const versions = changes.flatMap(versionsOf);
+  const versions = changes.flatMap((it) => versionsOf(pass.job, it));
   const current = versions.filter(({ version }) => version === undefined);
   for (let from = 0; from < current.length; from += SIDE_BY_SIDE_MAX) {
     pass.beginGroups();
@@ -41,19 +41,22 @@ export function* placeGroups(pass: Pass, changes: readonly GroupChanges[]): Step
 /** What a group wants of one version of its job; undefined for the job as it is. */
 interface VersionOfGroup extends Pick<GroupChanges, "group" | "wanted" | "staying"> {
   readonly version: Job | undefined;
+  /** Of the group in the job as it is, which may have renamed it. */
+  readonly name: string;
 }
 
 /** Newest first. */
-function versionsOf({ group, wanted, staying }: GroupChanges): VersionOfGroup[] {
+function versionsOf(job: Job, { group, wanted, staying }: GroupChanges): VersionOfGroup[] {
+  const name = group.Name;
   if (wanted.length === 0) return [];
-  if (wanted.every((it) => it.version === undefined)) return [{ group, version: undefined, wanted, staying }];
+  if (wanted.every((it) => it.version === undefined)) return [{ group, name, version: undefined, wanted, staying }];
   const versions = new Set(wanted.map(({ version }) => version));
   const ordered = [...versions].sort((a, b) => (b?.Version ?? Infinity) - (a?.Version ?? Infinity));
   return ordered.flatMap((version) => {
-    const own = version === undefined ? group : groupOf(version, group.Name);
+    const own = version === undefined ? group : groupOf(version, groupNameIn(version, { Job: job, TaskGroup: name }));
     return own === undefined
       ? []
-      : [{ group: own, version, wanted: wanted.filter((it) => it.version === version), staying }];
+      : [{ group: own, name, version, wanted: wanted.filter((it) => it.version === version), staying }];
   });
 }
 
@@ -115,10 +118,10 @@ class GroupTurns {
   }
 
   finish(): void {
-    const { group, version } = this.#of;
+    const { group, name, version } = this.#of;
     if (this.#waiting === 0) return;
     const metric = this.#hopeless ?? this.#explain();
-    this.#pass.draft.fallShort(group.Name, this.#waiting, metric, this.#pass.verdicts(group, version));
+    this.#pass.draft.fallShort(name, this.#waiting, metric, this.#pass.verdicts(group, version));
   }
 
   #explain(): AllocMetric {

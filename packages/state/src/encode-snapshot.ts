@@ -32,9 +32,20 @@ class MetricNumbers {
 }
 
 /** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 9;
+export const SNAPSHOT_FORMAT = 10;
 /** By log version, the format that its replicas read. */
-const EARLIER_FORMATS: Readonly<Record<number, number>> = { 0: 1, 5: 2, 6: 3, 7: 4, 8: 5, 9: 6, 10: 7, 11: 8 };
+const EARLIER_FORMATS: Readonly<Record<number, number>> = {
+  0: 1,
+  5: 2,
+  6: 3,
+  7: 4,
+  8: 5,
+  9: 6,
+  10: 7,
+  11: 8,
+  12: 9,
+  13: 9,
+};
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 

@@ -2,10 +2,10 @@ export { type Applied, apply } from "./apply.ts";
 export { Changes, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 export { isCollectable } from "./commands/collect-garbage.ts";
-export { runningDescription } from "./commands/deployment-course.ts";
+export { rollbackVersion, runningDescription } from "./commands/deployment-course.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";
-export { missingPlace, transitionConflict } from "./commands/register-job.ts";
+export { missingPlace, singletonElsewhere, transitionConflict } from "./commands/register-job.ts";
 export { stopCovers } from "./commands/rollouts.ts";
 export { blanks } from "./commands/root-keys.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
@@ -22,6 +22,7 @@ export {
   HOST_VOLUMES_LOG_VERSION,
   INTERPOLATION_LOG_VERSION,
   LOG_VERSION,
+  PLAN_LOG_VERSION,
   QUEUED_WRITES_LOG_VERSION,
   REGIONAL_JOBS_LOG_VERSION,
   REPLICATED_VARIABLES_LOG_VERSION,
@@ -31,6 +32,8 @@ export {
   STOP_RESCHEDULE_LOG_VERSION,
 } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
+export { provedVersions, provesVersion } from "./proof.ts";
+export { groupNameIn, renamed } from "./renamed-groups.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { State } from "./state.ts";
 export { tableDigests } from "./table-digests.ts";

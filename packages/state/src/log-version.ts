@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only once `state.logVersion` has reached it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 13;
+export const LOG_VERSION = 14;
 
 /** Added queued writes. */
 export const QUEUED_WRITES_LOG_VERSION = 4;
@@ -52,6 +52,8 @@ export const PREFERENCES_LOG_VERSION = 13;
 export const OUTCOME_BYTES_LOG_VERSION = 13;
 /** A variable is stored only if its root key exists. */
 export const ROOT_KEY_CHECK_LOG_VERSION = 13;
+/** Added what the plan of a multiregion job stores: proved versions, a rollout's holds, and how a singleton's lease ended. */
+export const PLAN_LOG_VERSION = 14;
 
 export function refuseNewerLog(version: number): void {
   if (version <= LOG_VERSION) return;

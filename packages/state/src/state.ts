@@ -1,9 +1,8 @@
-import { own } from "@steppe/model";
+import { own, singletonPolicyOf } from "@steppe/model";
 import {
   type AutopilotConfiguration,
   type Deployment,
   type Evaluation,
-  type Job,
   JobChildrenSummary,
   JobFailover,
   type JobSummary,
@@ -29,7 +28,7 @@ import { defaultSchedulerConfiguration } from "./commands/scheduler-configuratio
 import { distrustSingletons } from "./commands/singleton-votes.ts";
 import { Digest, DigestHistory } from "./digest.ts";
 import { CHILD_BUCKETS, copySummary, countAs, groupSummary } from "./job-summary.ts";
-import { GROUP_END_LOG_VERSION } from "./log-version.ts";
+import { GROUP_END_LOG_VERSION, PLAN_LOG_VERSION } from "./log-version.ts";
 import type { Step } from "./step.ts";
 import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
@@ -140,8 +139,11 @@ export class State {
     if (this.failovers.has(job.key)) this.putFailover(step, job.key, undefined);
     const registration = this.registrations.get(job.key);
     // Its number stays, or other regions would deliver it again.
-    const Write = registration?.Write?.Job ? undefined : registration?.Write;
-    if (registration !== undefined) this.registrations.set(job.key, { ...registration, Write, Earlier: [] });
+    const submitted = registration?.Write?.Job;
+    const Write = submitted ? undefined : registration?.Write;
+    const policy = submitted && this.logVersion >= PLAN_LOG_VERSION ? singletonPolicyOf(submitted) : undefined;
+    const Voters = [...(policy?.voters ?? registration?.Voters ?? [])];
+    if (registration !== undefined) this.registrations.set(job.key, { ...registration, Write, Earlier: [], Voters });
     this.jobs.remove(job);
     step.changes.jobs.add(job.key);
     step.changes.removedJobs.set(job.key, job.job);
@@ -571,6 +573,3 @@ function same(offered: ServiceRegistration, before: ServiceRegistration | undefi
 }
 
 /** The newest version that was marked stable, for rollbacks and comparisons. */
-export function newestStable(job: JobState): Job | undefined {
-  return job.versions.findLast((version) => version.Stable);
-}

@@ -221,5 +221,5 @@ function copies(it: Recorder, Term: number): void {
   const From = deployment?.Status ?? "running";
   const Status = it.pick(["running", "pending", "blocked", "unblocking", "failed"]) ?? "running";
   const moved = { Term, DeploymentID: deployment?.ID ?? "none", From, Status, StatusDescription: "as drawn" };
-  it.run({ $case: "MoveDeployment", value: moved });
+  it.run({ $case: "MoveDeployment", value: { ...moved, Holds: [], Proved: false } });
 }

@@ -42,7 +42,7 @@ function failover(it: Recorder, Term: number): void {
     Scaled: [{ Region: "asia", Rollout: it.now, Counts }],
   };
   const Jobs = [JobFailover.create({ Namespace: "default", JobID, ...(it.draw(3) > 0 && covering) })];
-  it.run({ $case: "SetFailovers", value: { Term, Jobs } });
+  it.run({ $case: "SetFailovers", value: { Term, Jobs, Index: 0 } });
 }
 
 function checks(it: Recorder): void {

@@ -5,9 +5,9 @@ import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/con
 import {
   type Compression,
   createSingletons,
-  type decideFailover,
   federationDuties,
   type LeaseRules,
+  type planJob,
   type ReadReplicas,
 } from "@steppe/federation";
 import { type LogGapError, SILENCE_MAX_MS } from "@steppe/log";
@@ -46,7 +46,7 @@ export interface ServerParts {
   readonly openRegion: OpenRegion;
   readonly apply: typeof apply;
   /** Replaced by the simulator's mutants. */
-  readonly decideFailover?: typeof decideFailover | undefined;
+  readonly planJob?: typeof planJob | undefined;
   readonly leaseRules?: LeaseRules | undefined;
   readonly channels: Channels;
   /** Serves these where others reach this server. */

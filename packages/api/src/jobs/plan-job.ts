@@ -20,7 +20,7 @@ import {
 } from "@steppe/proto";
 import { scheduling } from "@steppe/scheduler";
 import { inSlices } from "@steppe/server";
-import { isSingleton, jobKey, type StateView, transitionConflict, withJob } from "@steppe/state";
+import { isSingleton, jobKey, type StateView, singletonElsewhere, transitionConflict, withJob } from "@steppe/state";
 import { AllocationRow } from "../lists/stubs.ts";
 
 export interface PlanParts {
@@ -44,7 +44,7 @@ export interface PlannedJob {
  */
 export function* planJob(job: Job, { view, random, now }: PlanParts): Steps<PlannedJob> {
   const existing = view.jobs.get(job.Namespace, job.ID)?.job;
-  const conflict = existing && transitionConflict(view, job, existing);
+  const conflict = (existing && transitionConflict(view, job, existing)) ?? singletonElsewhere(view, job);
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
   const planned = withJob(view, job).jobs.get(job.Namespace, job.ID)?.job ?? job;
   // A template runs nothing itself: what one launch of it would do is what there is to know.

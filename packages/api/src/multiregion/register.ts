@@ -15,7 +15,7 @@ import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
 import type { Region } from "../region.ts";
-import { prepareSingleton, requireLogVersion, requireLongerThanElection } from "./singleton.ts";
+import { prepareSingleton, requireLogVersion, requireLongerThanElection, requireSameKind } from "./singleton.ts";
 import type { Submission } from "./submission.ts";
 
 /** A larger source stays in the region that took it, so that it does not hold up the job on a slow link. */
@@ -30,7 +30,7 @@ export async function admitRegional(
   here: Region,
 ): Promise<{ job: Job; PreserveCounts: boolean; warnings: string[] }> {
   const { config, view, clock, globalWrites, jobLimits } = here;
-  const job = { ...globalWrites.here(submitted), Rollout: 0 };
+  const job = { ...globalWrites.here(submitted), Rollout: 0, Proved: false };
   const warnings = await inSlices(admitJob(job, call.options, view, jobLimits), clock);
   warnings.push(...chooseInterpolation(job, here));
   requireLongerThanElection(job, config.server.leaseTtlMs);
@@ -48,16 +48,18 @@ export async function registerMultiregion(
   const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveResources } = options;
   const { job, PreserveCounts, warnings } = await admitRegional(submission, call, here);
   await prepareSingleton(job, call, here);
+  requireSameKind(job, here);
   const entry = view.jobs.get(job.Namespace, job.ID);
   const Submission = keptSource(options.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };
   const Register = { ...fields, Job: { ...job, SubmittedBy: call.author }, CheckPlace: true };
   if (options.mayStartHere && entry !== undefined && undoesLocalStop(view, entry, job)) {
     Register.Job.Rollout = entry.job.Rollout;
+    Register.Job.Proved = entry.job.Proved;
     return { ...(await call.write("RegisterJob", Register)), Warnings: warnings };
   }
   const lowered = new Map(regionsOf(job).map((name) => [name, loweredCounts(view, submission, name)]));
-  const submitted = { ...submission.Job, Region: config.region, SubmittedBy: "", Rollout: 0 };
+  const submitted = { ...submission.Job, Region: config.region, SubmittedBy: "", Rollout: 0, Proved: false };
   const { outcome, warnings: elsewhere } = await globalWrites.register(call.options, call, Register, {
     Job: PreserveResources && entry !== undefined ? withResourcesOf(entry.job, submitted) : submitted,
     Counts: submission.Counts,
@@ -96,9 +98,9 @@ export async function receiveRegistration(
   if (singletonPolicyOf(job) !== undefined) requireLogVersion(config.region, view.logVersion);
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);
   const fields = { EvalPriority, PreserveCounts, PreserveResources, Submission, CheckPlace: true };
-  const Register = { ...RegisterJob.create(), ...fields, Job: job };
-  const lowered = loweredCounts(view, delivered, config.region);
   const Owed = asReceived(view, delivered, config.region);
+  const Register = { ...RegisterJob.create(), ...fields, Job: { ...job, Proved: Owed?.Job?.Proved ?? false } };
+  const lowered = loweredCounts(view, delivered, config.region);
   // A promotion comes under the request ID of its registration, which this region may have applied already.
   const { options } = call;
   const write =

@@ -3,9 +3,25 @@
 import { isFounded, isUnreachable } from "@steppe/federation";
 import { MILLISECOND, pause, quote, regionsOf, SteppeError, singletonPolicyOf } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
-import { Ballot, type Job, type Member, RegionReportRequest, type SingletonReport, VoteRequest } from "@steppe/proto";
+import {
+  Ballot,
+  type Job,
+  type Member,
+  type RegionReport,
+  RegionReportRequest,
+  type SingletonReport,
+  VoteRequest,
+} from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
-import { isSingleton, type JobKey, jobKey, SINGLETON_LOG_VERSION, sameVoters } from "@steppe/state";
+import {
+  isSingleton,
+  type JobKey,
+  jobKey,
+  PLAN_LOG_VERSION,
+  SINGLETON_LOG_VERSION,
+  sameVoters,
+  singletonElsewhere,
+} from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 
@@ -37,6 +53,12 @@ export function requireUpgradedServers(job: Job, members: readonly Member[]): vo
   const older = members.find((it) => it.Status === "alive" && logVersionOf(it) < SINGLETON_LOG_VERSION);
   if (older !== undefined && singletonPolicyOf(job) !== undefined)
     throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
+}
+
+/** Throws if the job is a singleton in other regions, and would not be here. `apply` checks this once its log version allows. */
+export function requireSameKind(job: Job | undefined, { view }: Region): void {
+  const conflict = job && view.logVersion < PLAN_LOG_VERSION ? singletonElsewhere(view, job) : undefined;
+  if (conflict !== undefined) throw new SteppeError("refused", conflict);
 }
 
 /** Throws unless the job can run as a singleton with these voters. An update that keeps them asks no other region. */
@@ -106,14 +128,23 @@ export async function singletonReports(
   const { config, view, clock, singletons } = here;
   const untilMs = clock.monotonicMs() + RAISE_TIMEOUT_MS;
   const request = RegionReportRequest.create({ Singletons: [key] });
+  const fetch = (via: string, RelayTo: string) =>
+    here.asServer(via).federation.report({ ...request, RelayTo }, { signal, timeoutMs: ASK_TIMEOUT_MS });
+  const isCut = (name: string) => view.regions.get(name)?.Unreachable ?? false;
+  // As in the leader's view, a third region relays the report over a broken link.
+  const reportOf = async (name: string) => {
+    if (!isCut(name)) return await fetch(name, "").catch(undefinedIfUnreachable);
+    const relays = here.regions.known().filter((it) => it === name || (it !== config.region && !isCut(it)));
+    const ofRegion = (report: RegionReport) => (report.Region === name ? report : Promise.reject(report));
+    return await Promise.any(relays.map((via) => fetch(via, via === name ? "" : name).then(ofRegion))).catch(
+      () => undefined,
+    );
+  };
   const ask = async (name: string): Promise<[string, SingletonReport][]> => {
     const report =
       name === config.region
         ? { LogVersion: view.logVersion, Singletons: [singletons.report(key)] }
-        : await here
-            .asServer(name)
-            .federation.report(request, { signal, timeoutMs: ASK_TIMEOUT_MS })
-            .catch(undefinedIfUnreachable);
+        : await reportOf(name);
     if (report === undefined) return [];
     const isEarly = report.LogVersion < SINGLETON_LOG_VERSION && clock.monotonicMs() < untilMs;
     if (isEarly && (await pause(clock, RAISE_POLL_MS, signal))) return await ask(name);

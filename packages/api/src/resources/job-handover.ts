@@ -1,7 +1,7 @@
 // An operator moves a singleton to another region.
 
 import { successorOf } from "@steppe/federation";
-import { quote, regionsOf, SteppeError } from "@steppe/model";
+import { quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { Barrier, UpdateLease, WriteOptions } from "@steppe/proto";
 import { isSingleton, jobKey } from "@steppe/state";
@@ -46,18 +46,14 @@ export const jobHandover = {
         return await remember();
       }
 
-      const regions = regionsOf(job);
+      const report = here.singletons.report(key);
+      const regions = report.Regions;
       if (To === config.region) throw invalid(`region ${quote(To)} already holds its lease`);
       if (To !== "" && !regions.includes(To))
         throw invalid(`region ${quote(To)} is not in its multiregion block${didYouMean(To, regions)}`);
       const candidates = To === "" ? regions.filter((name) => name !== config.region) : [To];
-      const others = await singletonReports(
-        key,
-        candidates.filter((name) => !here.isUnreachable(name)),
-        call,
-        here,
-      );
-      const Successor = successorOf({ region: config.region, regions, others });
+      const others = await singletonReports(key, candidates, call, here);
+      const Successor = successorOf({ region: config.region, here: report, others });
       if (Successor === undefined) {
         const whyNot = (name: string) =>
           others.has(name) ? others.get(name)?.Obstacle || "it is draining" : "it does not respond";

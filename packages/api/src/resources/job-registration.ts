@@ -25,7 +25,7 @@ import { planJob, withDiff } from "../jobs/plan-job.ts";
 import type { ApiRequest } from "../messages.ts";
 import type { Methods } from "../method.ts";
 import { admitRegional, receiveRegistration, registerMultiregion } from "../multiregion/register.ts";
-import { requireUpgradedServers } from "../multiregion/singleton.ts";
+import { requireSameKind, requireUpgradedServers } from "../multiregion/singleton.ts";
 import { multiregionSubmission } from "../multiregion/submission.ts";
 import { isWide } from "../wide-job.ts";
 import { failoverPlan, lackWarnings, participationWarnings } from "./job-room.ts";
@@ -62,9 +62,10 @@ export const jobRegistration = {
         const failover = await participationWarnings(submission.Job, call, region);
         return withWarnings(response, [...response.Warnings, ...failover, ...lacks]);
       }
-      const job = { ...given, SubmittedBy: call.author, Rollout: 0 };
+      const job = { ...given, SubmittedBy: call.author, Rollout: 0, Proved: false };
       const warnings = await inSlices(admitJob(job, request.Write, view, jobLimits), clock);
       warnings.push(...chooseInterpolation(job, region));
+      requireSameKind(job, region);
       const Submission = keptSource(request.Submission, jobLimits.sourceBytesMax, warnings);
       const { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources } = request;
       const fields = { EnforceIndex, JobModifyIndex, EvalPriority, PreserveCounts, PreserveResources, Submission };

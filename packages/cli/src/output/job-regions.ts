@@ -70,6 +70,8 @@ function* notesOn(region: JobRegion): Generator<string> {
     yield `took over ${TakenOver}${covered.join(",")}`;
   }
   if (region.Blocked) yield "cannot place all wanted allocations";
+  if (region.Reason === "no-nodes") yield "has no node that can run the job";
+  if (region.Reason === "unhealthy") yield "has allocations that are not healthy";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
   for (const { Kind, From, Status, Reason, QueuedWriteID } of region.Undelivered ?? []) {

@@ -90,8 +90,8 @@ test("a difference, has each change behind its mark, and what is new as a whole 
 test("a singleton without a holder, names the last one and the launches that were missed", () => {
   const [From, To] = [Date.UTC(2026, 0, 1, 2) * 1e6, Date.UTC(2026, 0, 1, 4) * 1e6];
   const Missed = [
-    { From, To: From, Reason: "stopped" },
-    { From, To, Reason: "no holder" },
+    { From, To: From, Reason: "stopped", UnstartedIn: 0 },
+    { From, To, Reason: "no holder", UnstartedIn: 0 },
   ];
   const lease = { Status: "free", Holder: "eu", Epoch: 7, Reason: "no majority", Since: 0, Voters: null, Missed };
   expect(leaseSummary(lease)).toBe("no holder");

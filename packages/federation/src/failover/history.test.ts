@@ -12,9 +12,7 @@ import {
 import { decodeSnapshot, encodeSnapshot, FAILOVER_HISTORY_LOG_VERSION } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
-import { ALL_HEARD } from "../testing/context.ts";
-import { NO_DECISION } from "./decide.ts";
-import { FailoverDecisions } from "./decisions.ts";
+import { changedDecisions } from "./decisions.ts";
 import { historyOf, joinHistories } from "./history.ts";
 
 /** The region us. Each call is a decision at a time, with what us has recorded about a region then. */
@@ -103,9 +101,10 @@ test("no history is written until the log version is raised, and a failover that
   const { ledger, Term, raise, restored } = region();
   const cover = (now: number, ...covered: string[]) => {
     const Covers = covered.map((Region) => ({ Region, Reason: "unreachable", Since: now, Drain: 0 }));
-    const decisions = new FailoverDecisions(ledger.state, ALL_HEARD, () => ({ ...NO_DECISION, Covers }));
-    const Jobs = decisions.changes({ region: "us", now, records: new Map(), peers: new Map(), majority: 2 }, 0);
-    ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+    const plan = { counts: { Covers, Extra: [] }, step: undefined, holder: undefined };
+    const view = { region: "us", now, records: new Map(), peers: new Map(), majority: 2 };
+    const Jobs = changedDecisions(ledger.state, view, new Map([["default/web", plan]]));
+    ledger.run({ $case: "SetFailovers", value: { Term, Jobs, Index: 0 } });
     return Jobs.map(({ History }) => History);
   };
   expect([cover(10, "eu"), cover(20), cover(30, "eu")]).toEqual([[[]], [[]], [[]]]);

@@ -1,7 +1,7 @@
 // Joins what each region knows of a job into one view. Pure.
 
 import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
-import { jobKey } from "@steppe/state";
+import { jobKey, renamed } from "@steppe/state";
 import { joinHistories } from "../failover/history.ts";
 import { singletonStatusOf } from "../singleton/status.ts";
 import { extrasOf } from "../view/observed-jobs.ts";
@@ -66,7 +66,9 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
   const Regions = rows.map(({ region }) => region);
   const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
   const status = statusOf(rows, job);
-  const isUnheld = status !== "stopped" && Singleton !== undefined && Singleton.Status !== "held";
+  // A periodic singleton wants no instance between its launches, and still needs a node for the next.
+  const lacksNode = job.all.some(({ source, NoNodes }) => source.Region === active && NoNodes);
+  const isUnheld = status !== "stopped" && Singleton !== undefined && (Singleton.Status !== "held" || lacksNode);
   // A read replica cannot say that a failover still goes on.
   const FailoverHistory = joinHistories(
     job.all.flatMap((it) =>
@@ -91,8 +93,9 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own: known }) => {
     const Own = isReachable ? known : Math.max(known, ...countsKnownElsewhere(job, source.Region, Name));
-    const running = isReachable ? reported.find((it) => it.Name === Name) : undefined;
-    return GroupReport.create({ ...running, Name, Own: isPassive ? 0 : Own });
+    const running = isReachable ? reported.find((it) => it.Name === renamed(Name, own, reported)) : undefined;
+    // After a rollback, regions can have different names for one group.
+    return GroupReport.create({ ...running, Name: renamed(Name, own, job.naming.Groups), Own: isPassive ? 0 : Own });
   });
   const region: JobRegion = {
     ...about,
@@ -108,8 +111,29 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
     Blocked: reported.some(({ Blocked }) => Blocked),
     Differences: jobs === undefined ? [] : differences(local, named !== undefined, job.newest),
     Undelivered: undelivered(source, local?.Rollout ?? 0, job),
+    Reason: reasonOf(source, local, groups),
   };
   return { region, groups };
+}
+
+/** Why a region has fewer healthy instances than the plan gives it. The first reason that holds is the one to act on. */
+function reasonOf(
+  { Contact, Draining }: RegionJobs,
+  local: LocalStatus | undefined,
+  groups: readonly GroupReport[],
+): string {
+  const short = groups.filter(({ Own, Wanted, Healthy }) => Healthy < Math.max(Own, Wanted));
+  if (short.length === 0) return "";
+  const reasons: [string, boolean][] = [
+    [Contact, Contact !== "reachable"],
+    ["no-job", local?.Job === undefined || local.Job.Status === "stopped"],
+    ["draining", Draining && short.every(({ Wanted, Healthy }) => Healthy >= Wanted)],
+    ["no-nodes", local?.NoNodes === true],
+    ["no-capacity", short.some(({ Blocked }) => Blocked)],
+    ["held", short.every(({ Wanted, Healthy, Held }) => Held > 0 && Healthy + Held >= Wanted)],
+    ["starting", short.every(({ Wanted, Healthy, Starting }) => Healthy + Starting >= Wanted)],
+  ];
+  return reasons.find(([, holds]) => holds)?.[0] ?? "unhealthy";
 }
 
 /** With failover, regions learn each other's counts. Some may have missed the last scaling before the region was lost. */

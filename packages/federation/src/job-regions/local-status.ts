@@ -1,12 +1,13 @@
 // One region's status of its multiregion jobs. A read replica can give it too, but observes no node.
 
-import { failoverPolicyOf, own, regionsOf, singletonPolicyOf } from "@steppe/model";
+import { failoverPolicyOf, namesRegions, own, regionsOf, singletonPolicyOf } from "@steppe/model";
 import { type GroupReport, JobPart, type RegionalJob, type SingletonReport, UndeliveredWrite } from "@steppe/proto";
 import { isSingleton, type JobKey, type JobView, jobKey, type StateView, splitJobKey } from "@steppe/state";
 import { historyOf } from "../failover/history.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
+import { registrationsInForce } from "../regional-jobs/registrations.ts";
 import type { Observation } from "../view/health.ts";
 import { jobReportOf } from "../view/job-report.ts";
 
@@ -56,10 +57,11 @@ export function localStatuses(
 function describeJob(view: StateView, entry: JobView, observed: Observation): Partial<JobPart> {
   const { job } = entry;
   const policy = failoverPolicyOf(job);
-  const { Groups } = jobReportOf(view, entry, observed);
+  const { Groups, NoNodes } = jobReportOf(view, entry, observed);
   const decision = view.failovers.get(entry.key);
   // A launched job inherits its parent's block, but exists in one region only.
-  const regions = job.ParentID === "" ? regionsOf(job) : [];
+  const versions = job.ParentID === "" ? [job, ...registrationsInForce(view, entry).map(({ Job }) => Job)] : [];
+  const regions = namesRegions(job) ? [...new Set(versions.flatMap(regionsOf))] : [];
   return {
     Job: regionalJob(view, entry),
     Failover: policy !== undefined,
@@ -70,6 +72,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
       Counts: [...ownCounts(view, entry, Region)].map(([Name, Count]) => ({ Name, Count })),
     })),
     Groups: job.Type === "service" || job.Stop ? Groups : Groups.map((group) => withWorkLeft(entry, group)),
+    NoNodes,
     Covers: decision?.Covers ?? [],
     FailoverHistory: decision
       ? historyOf(decision, { region: job.Region, records: view.regions, now: observed.now })

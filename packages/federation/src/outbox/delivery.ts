@@ -6,7 +6,7 @@
 import { Alarm } from "@steppe/control";
 import { MILLISECOND } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
-import { isOver } from "@steppe/state";
+import { isOver, jobKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { isBehindQueuedWrite } from "./order.ts";
 import { deliverWrite, expiryOf } from "./queued-writes.ts";
@@ -75,7 +75,11 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   };
   const deliverJob = async (job: OwedCopies, region: string) => {
     const { Namespace, JobID, Rollout } = job;
+    // A region that was wiped needs a proved version to run until its turn. Any other region ignores it.
+    const good = job.Job && context.lastGoodRegistration(jobKey(Namespace, JobID), region);
     try {
+      if (good && good.Rollout < Rollout)
+        await sendJob(good, region, context.route, SEND_TIMEOUT_MS).catch(unlessRejection);
       await sendJob(job, region, context.route, SEND_TIMEOUT_MS);
     } catch (error) {
       if (isNotApplied(error) || signal.aborted) throw error;
@@ -128,4 +132,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
 
 function backoffKey(job: OwedCopies, region: string): string {
   return `${requestIdOf(job)} of ${region}`;
+}
+
+function unlessRejection(error: unknown): void {
+  if (!isRejection(error)) throw error;
 }

@@ -1,8 +1,8 @@
 // What each region of a job runs of its own, as far as this region knows, and what a registration preserves of that.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
-import type { JobView, StateView } from "@steppe/state";
-import { newestRegistration, type Registration } from "./registrations.ts";
+import { groupNameIn, type JobView, type StateView } from "@steppe/state";
+import { newestRegistration, type Registration, registrationsInForce } from "./registrations.ts";
 import { inferGroup } from "./submitted.ts";
 
 /** By group. */
@@ -25,12 +25,24 @@ export function declaredCounts(view: StateView, entry: JobView, region: string):
   return new Map([...registeredIn(view, entry, region)].map(([group, { Count }]) => [group, Count]));
 }
 
-function registeredIn(view: StateView, { job, key }: JobView, region: string): ReturnType<typeof registeredCounts> {
+/** After a revert here, by the registration that was reverted to: this region's own count is that one's too. */
+function registeredIn(view: StateView, entry: JobView, region: string): ReturnType<typeof registeredCounts> {
+  const { job } = entry;
   if (region === job.Region) {
     return new Map([...groupCounts(job)].map(([group, Count]) => [group, { Count, Since: undefined }]));
   }
   const inferred = () => ({ ...job, TaskGroups: job.TaskGroups.map((it, at) => inferGroup(job, [job], it, at)) });
-  return registeredCounts(newestRegistration(view, key) ?? { Job: inferred(), Counts: [] }, region);
+  const inForce = registrationsInForce(view, entry);
+  if (inForce.length === 0) return registeredCounts({ Job: inferred(), Counts: [] }, region);
+  const source = inForce.find(({ Job }) => regionsOf(Job).includes(region));
+  if (source === undefined) return new Map();
+  const Since = source === inForce.at(-1) ? undefined : source.Rollout;
+  return new Map(
+    [...registeredCounts(source, region)].map(([TaskGroup, it]) => [
+      groupNameIn(job, { Job: source.Job, TaskGroup }),
+      { Count: it.Count, Since: it.Since ?? Since },
+    ]),
+  );
 }
 
 export function groupCounts({ TaskGroups }: Job): Counts {
@@ -120,7 +132,7 @@ export function countsOf(groups: readonly GroupCount[]): Counts {
 }
 
 /** Regions take over in proportion to their own counts. A standby has none, and goes by the `count` of its region. */
-export function weightOf(job: Job, region: string, ownCount: number): number {
-  if (!failoverPolicyOf(job)?.standbys.includes(region)) return ownCount;
+export function standbyWeightOf(job: Job, region: string): number | undefined {
+  if (!failoverPolicyOf(job)?.standbys.includes(region)) return undefined;
   return job.Multiregion?.Regions.find(({ Name }) => Name === region)?.Count || 1;
 }

@@ -13,6 +13,7 @@ import {
 import type { Writer } from "@steppe/server";
 import {
   FAILOVER_LOG_VERSION,
+  PLAN_LOG_VERSION,
   REGIONAL_JOBS_LOG_VERSION,
   STOP_REGIONS_LOG_VERSION,
   type StateView,
@@ -187,7 +188,9 @@ function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
 }
 
 /** What a region stores of a delivered write. Only a promotion is passed on, to the regions that may still lack it. */
-export function asReceived(view: StateView, entry: OwedCopies, region: string): OwedCopies | undefined {
+export function asReceived(view: StateView, sent: OwedCopies, region: string): OwedCopies | undefined {
+  const entry =
+    sent.Job?.Proved && view.logVersion < PLAN_LOG_VERSION ? { ...sent, Job: { ...sent.Job, Proved: false } } : sent;
   if (view.logVersion < FAILOVER_LOG_VERSION) return undefined;
   if (view.logVersion < REGIONAL_JOBS_LOG_VERSION) return { ...entry, ...NOT_STORED_YET, Regions: [] };
   return { ...entry, Regions: entry.Promoted ? entry.Regions.filter((name) => name !== region) : [] };

@@ -1,24 +1,50 @@
 // Finds the submitted job behind a regional one, among the registrations that this region has stored.
+import { regionsOf } from "@steppe/model";
 import type { Job, OwedCopies } from "@steppe/proto";
-import type { JobKey, JobView, StateView } from "@steppe/state";
+import { failsOver, isSingleton, type JobKey, type JobView, provedVersions, type StateView } from "@steppe/state";
+import { isReverted } from "./differences.ts";
 
 /** A stored write that brings a job, as opposed to a global stop. */
 export type Registration = OwedCopies & { readonly Job: Job };
 
 /** Oldest first. Below the log version that stores them, only an undelivered one is known. */
-function registrationsOf({ registrations, owed }: StateView, key: JobKey): Registration[] {
+export function storedRegistrations({ registrations, owed }: StateView, key: JobKey): Registration[] {
   const { Earlier = [], Write = owed.byJob.get(key) } = registrations.get(key) ?? {};
   return [...Earlier, Write].filter((it): it is Registration => it?.Job !== undefined);
 }
 
 /** From log version 9, it is known after a global stop too. */
 export function newestRegistration(view: StateView, key: JobKey): Registration | undefined {
-  return registrationsOf(view, key).at(-1);
+  return storedRegistrations(view, key).at(-1);
 }
 
 /** The one that a version comes from. Versions from before log version 9 do not name theirs. */
 export function registrationOf(view: StateView, entry: JobView, version: Job): Registration | undefined {
-  const all = registrationsOf(view, entry.key);
+  const all = storedRegistrations(view, entry.key);
   if (version.Rollout !== 0) return all.find(({ Rollout }) => Rollout === version.Rollout);
   return version.Version >= entry.rolloutVersion ? all.at(-1) : undefined;
+}
+
+/** The registration that this region has reverted to, if any, and then the newest. */
+export function registrationsInForce(view: StateView, entry: JobView): Registration[] {
+  const reverted = isReverted(entry) ? registrationOf(view, entry, entry.job) : undefined;
+  return [reverted, newestRegistration(view, entry.key)].filter((it) => it !== undefined);
+}
+
+/**
+ * For a region that has no version to run: the one that this region has reverted to, or else the last proved one of a job
+ * whose instances move between regions.
+ */
+export function lastGoodRegistration(view: StateView, key: JobKey, region: string): Registration | undefined {
+  const entry = view.jobs.byKey.get(key);
+  if (entry === undefined) return undefined;
+  const proved = provedVersions(entry);
+  const moves = failsOver(view, entry.job) || isSingleton(view, entry.job);
+  // The receiver would hold an unproved version, since this region has a later one. Without deployments nothing is held.
+  const mayStart = proved.includes(entry.job) || entry.job.TaskGroups.every(({ Update }) => !Update?.MaxParallel);
+  const version = isReverted(entry) && mayStart ? entry.job : moves ? proved.at(-1) : undefined;
+  const registration = version && registrationOf(view, entry, version);
+  if (version === undefined || registration === undefined || !regionsOf(registration.Job).includes(region))
+    return undefined;
+  return { ...registration, Promoted: false, Job: { ...registration.Job, Proved: proved.includes(version) } };
 }

@@ -22,6 +22,7 @@ const UNSTORED = {
   NomadTokenID: "",
   SubmittedBy: "",
   Rollout: 0,
+  Proved: false,
 } satisfies Partial<Job>;
 
 /** Whether a multiregion job was read from a region. A job file has no indexes. */

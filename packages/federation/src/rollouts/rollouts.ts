@@ -1,29 +1,39 @@
-// Moves this region's deployments of multiregion jobs along. What is decided follows from the other regions' states, so
-// neither a lost report nor a new leader changes it.
-import { regionsOf } from "@steppe/model";
-import type { Deployment } from "@steppe/proto";
+// Moves this region's deployments of multiregion jobs along, as their plans say. A plan follows from the other regions'
+// states and from what the deployment stores, so neither a lost report nor a new leader changes it.
+import { regionsOf, sameMessage } from "@steppe/model";
+import { type Deployment, MoveDeployment, type RolloutProgress } from "@steppe/proto";
 import {
   FAILOVER_LOG_VERSION,
-  isSingleton,
   type JobKey,
   type JobView,
   jobKey,
+  PLAN_LOG_VERSION,
   runningDescription,
   type StateView,
 } from "@steppe/state";
+import type { LeaderContext } from "../context.ts";
+import { rejectionOf } from "../outbox/rejections.ts";
+import { hasProved } from "../plan/next-step.ts";
+import type { Plan } from "../plan/plan.ts";
+import { AFTER_BATCH, type RolloutStep } from "../plan/turns.ts";
+import type { Rollout } from "../plan/whole-job.ts";
+import { holdsOfOlderLog } from "../view/older-releases.ts";
+import { progressOf } from "../view/progress.ts";
 import type { FederationView } from "../view/view.ts";
-import { nextStep } from "./next-step.ts";
-import { otherRegionsOf, type RolloutContext, type RolloutMemory } from "./other-regions.ts";
-import { AFTER_BATCH, type RolloutStep } from "./turns.ts";
+
+interface OpenDeployment {
+  readonly id: string;
+  readonly lastSeen: Map<string, RolloutProgress>;
+}
 
 /** Lives for one term. */
 export class Rollouts {
   readonly #term: number;
-  readonly #context: RolloutContext;
-  /** By ID, the active deployments. */
-  readonly #open: Map<string, RolloutMemory & { readonly key: JobKey }> = new Map();
+  readonly #context: LeaderContext;
+  /** A job has one active deployment at most. */
+  readonly #open: Map<JobKey, OpenDeployment> = new Map();
 
-  constructor(term: number, context: RolloutContext) {
+  constructor(term: number, context: LeaderContext) {
     this.#term = term;
     this.#context = context;
     this.follow([...context.state.deployments.byId.values()].map(({ deployment }) => deployment));
@@ -32,73 +42,102 @@ export class Rollouts {
   /** Takes note of deployments that have changed. Returns whether any is of a multiregion job. */
   follow(changed: Iterable<Deployment>): boolean {
     const multiregion = [...changed].filter(({ IsMultiregion }) => IsMultiregion);
-    for (const { ID, Namespace, JobID } of multiregion) {
-      if (!this.#context.state.deployments.get(ID)?.active) this.#open.delete(ID);
-      else if (!this.#open.has(ID))
-        this.#open.set(ID, { key: jobKey(Namespace, JobID), lastSeen: new Map(), lackingSince: new Map() });
+    for (const { ID: id, Namespace, JobID } of multiregion) {
+      const key = jobKey(Namespace, JobID);
+      if (this.#context.state.deployments.get(id)?.active && this.#open.get(key)?.id !== id)
+        this.#open.set(key, { id, lastSeen: new Map() });
     }
     return multiregion.length > 0;
   }
 
-  /** The jobs whose progress in the region is needed. */
-  jobsIn(region: string): JobKey[] {
-    return [...this.#open.values()].flatMap(({ key }) => {
-      const job = this.#context.state.jobs.byKey.get(key)?.job;
-      return job !== undefined && regionsOf(job).includes(region) ? key : [];
-    });
+  /** The jobs that are being rolled out; with `region`, those whose progress there is needed. */
+  jobs(region?: string): JobKey[] {
+    const { jobs, deployments } = this.#context.state;
+    for (const [key, { id }] of this.#open)
+      if (!deployments.get(id)?.active || !jobs.byKey.has(key)) this.#open.delete(key);
+    const names = (key: JobKey, name: string) => regionsOf((jobs.byKey.get(key) as JobView).job).includes(name);
+    return [...this.#open.keys()].filter((key) => region === undefined || names(key, region));
   }
 
-  async advance(view: FederationView, signal: AbortSignal): Promise<void> {
+  /** For the job's plan. Remembers what the view says of the other regions. */
+  of({ peers }: FederationView, entry: JobView): Rollout | undefined {
     const { state } = this.#context;
-    const writes = [...this.#open].map(([id, memory]) => {
-      const deployment = state.deployments.get(id)?.deployment;
-      const entry = state.jobs.byKey.get(memory.key);
-      if (deployment === undefined || entry === undefined) return void this.#open.delete(id);
-      if (entry.rolloutVersion !== deployment.JobVersion) return undefined;
-      return this.#write(deployment, this.#stepOf(view, deployment, entry, memory), signal);
+    const { job, key } = entry;
+    const open = this.#open.get(key);
+    const deployment = open && state.deployments.get(open.id)?.deployment;
+    if (open === undefined || deployment === undefined || deployment.JobVersion < entry.rolloutVersion)
+      return undefined;
+    for (const [name, peer] of peers) {
+      const there = peer.progress(key);
+      if (there?.Rollout === entry.rollout) open.lastSeen.set(name, there);
+    }
+    const registration = { Namespace: job.Namespace, JobID: job.ID, Rollout: entry.rollout };
+    return {
+      deployment,
+      strategy: job.Multiregion?.Strategy,
+      progress: progressOf(state, key),
+      holds: deployment.Holds.length > 0 ? deployment.Holds : holdsOfOlderLog(deployment),
+      storesHolds: state.logVersion >= PLAN_LOG_VERSION,
+      release: state.logVersion >= FAILOVER_LOG_VERSION ? "unblock" : "resume",
+      origin: state.registrations.get(key)?.Write?.Job?.Region,
+      isOutdated: [...entry.allocations].some((it) => !it.terminal && it.Job.Version !== job.Version),
+      lastSeen: open.lastSeen,
+      rejectionBy: (region) => rejectionOf(state, registration, region)?.StatusDescription,
+    };
+  }
+
+  /** Call it in the turn of the event loop in which the plans were made. */
+  async advance(plans: ReadonlyMap<JobKey, Plan>, signal: AbortSignal): Promise<void> {
+    const { state } = this.#context;
+    const writes = [...this.#open].map(([key, { id, lastSeen }]) => {
+      const [deployment, entry, step] = [
+        state.deployments.get(id)?.deployment,
+        state.jobs.byKey.get(key),
+        plans.get(key)?.step,
+      ];
+      if (deployment === undefined || entry === undefined || step === undefined) return undefined;
+      const outcome = deployment.Status === "running" ? batchOutcome(state, entry) : undefined;
+      const isNewlyProved = !entry.job.Proved && [...lastSeen.values()].some(hasProved);
+      return this.#write(deployment, outcome === undefined ? step : AFTER_BATCH[outcome], isNewlyProved, signal);
     });
     await Promise.all(writes);
   }
 
-  #stepOf(view: FederationView, deployment: Deployment, entry: JobView, memory: RolloutMemory): RolloutStep {
-    const { state } = this.#context;
-    const outcome = deployment.Status === "running" ? batchOutcome(state, entry) : undefined;
-    if (outcome !== undefined) return AFTER_BATCH[outcome];
-    if (deployment.Status === "pending" && awaitsLease(state, entry, this.#context.region)) return { kind: "wait" };
-    const origin = state.registrations.get(entry.key)?.Write?.Job?.Region;
-    return nextStep({
-      deployment,
-      strategy: entry.job.Multiregion?.Strategy,
-      origin,
-      submitTime: entry.job.SubmitTime,
-      release: state.logVersion >= FAILOVER_LOG_VERSION ? "unblock" : "resume",
-      ...otherRegionsOf(view, this.#context, { entry, origin }, memory),
+  async #write(deployment: Deployment, step: RolloutStep, isNewlyProved: boolean, signal: AbortSignal): Promise<void> {
+    const { state, propose, logger } = this.#context;
+    const { ID: DeploymentID, Status: From, StatusDescription, Holds, TaskGroups } = deployment;
+    const unchanged = MoveDeployment.create({
+      Term: this.#term,
+      DeploymentID,
+      From,
+      Status: From,
+      StatusDescription,
+      Holds,
     });
-  }
-
-  async #write(deployment: Deployment, step: RolloutStep, signal: AbortSignal): Promise<void> {
-    if (step.kind === "wait") return;
-    const { ID: DeploymentID, Status: From, TaskGroups } = deployment;
-    const begins = step.kind === "move" && step.status === "running";
-    const StatusDescription = begins ? runningDescription(deployment) : step.description;
-    const common = { Term: this.#term, DeploymentID, StatusDescription };
+    const move = { ...unchanged };
+    if (step.kind === "move") {
+      move.Status = step.status;
+      move.StatusDescription = step.status === "running" ? runningDescription(deployment) : step.description;
+    }
+    if (state.logVersion >= PLAN_LOG_VERSION) {
+      if (step.kind === "move") move.Holds = [...(step.holds ?? [])];
+      // A write would reject the plans that a running deployment has under way, and that deployment needs no proof yet.
+      move.Proved = isNewlyProved && (step.kind === "move" || From !== "running");
+    }
+    if (step.kind !== "fail" && sameMessage("MoveDeployment", move, unchanged)) return;
     const Rollback = Object.values(TaskGroups).some(({ AutoRevert }) => AutoRevert);
-    const { Refusal } = await this.#context.propose(
+    const { Refusal } = await propose(
       step.kind === "fail"
-        ? { $case: "FailDeployment", value: { ...common, Rollback } }
-        : { $case: "MoveDeployment", value: { ...common, From, Status: step.status } },
+        ? {
+            $case: "FailDeployment",
+            value: { Term: this.#term, DeploymentID, StatusDescription: step.description, Rollback },
+          }
+        : { $case: "MoveDeployment", value: move },
       { signal },
     );
     // The deployment has changed meanwhile, and that change starts another round.
-    if (Refusal) this.#context.logger.debug({ DeploymentID, reason: Refusal.Message }, "deployment not moved");
+    if (Refusal) logger.debug({ DeploymentID, reason: Refusal.Message }, "deployment not moved");
   }
-}
-
-/** Until some region holds a singleton, each would finish its deployment with nothing to run, and call the version stable. */
-function awaitsLease(state: StateView, { job, key }: JobView, region: string): boolean {
-  if (!isSingleton(state, job) || job.TaskGroups.every(({ Count }) => Count === 0)) return false;
-  const { Released = true, Holder } = state.votes.get(key)?.Ballot ?? {};
-  return Released || (Holder === region && state.singletons.get(key)?.Status !== "held");
 }
 
 /** How a batch job has ended here; undefined while any of it runs or is still to come, and for other jobs. */

@@ -1,6 +1,8 @@
 import { SECOND } from "@steppe/model";
 import { Ballot, SingletonReport } from "@steppe/proto";
 import { expect, test } from "vitest";
+import { planHolder } from "../plan/holder.ts";
+import type { Singleton } from "../plan/whole-job.ts";
 import { decideSingleton, type SingletonCase } from "./decide.ts";
 import { singletonStatusOf } from "./status.ts";
 
@@ -20,14 +22,36 @@ const TASK = { Allocations: [{ ID: "a" }] };
 const reportsOf = (given: Record<string, Report>) =>
   new Map(Object.entries(given).map(([name, it]) => [name, SingletonReport.create(it)]));
 
-/** What `region` does when these regions are heard. */
-function decide(region: string, heard: Record<string, Report>, more: Partial<SingletonCase> = {}) {
+const POLICY = { ttl: 15 * SECOND, voters: Voters, movesUnhealthy: false };
+const OPTED_IN = { ...POLICY, movesUnhealthy: true };
+
+type More = Partial<
+  SingletonCase & Omit<Singleton, "policy"> & { healthy: number; short: number; hasFallback: boolean }
+>;
+
+/** What `region` does by its plan, when these regions are heard. */
+function decide(region: string, heard: Record<string, Report>, more: More = {}) {
   const others = reportsOf(heard);
-  const here = others.get(region) ?? expect.unreachable();
+  const own = others.get(region) ?? expect.unreachable();
+  const here = { ...own, Regions: ["us", "eu", "ap"] };
   others.delete(region);
-  const quiet = { freeForMs: 0, blockedForMs: 0, hasLapsed: false, hasLostAllocation: false, isBusy: false };
-  const policy = { ttl: 15 * SECOND, voters: Voters };
-  return decideSingleton({ region, policy, regions: ["us", "eu", "ap"], here, others, majority: 2, ...quiet, ...more });
+  const {
+    policy = POLICY,
+    hasNoNode = false,
+    stuckForMs = 0,
+    healthy: Healthy = 0,
+    short = 0,
+    hasFallback = false,
+  } = more;
+  const peers = new Map([...others].map(([name, it]) => [name, { report: { Singletons: [it] } }]));
+  const job = {
+    here: { report: { Groups: [{ Own: 1, Healthy }] }, shortfall: () => short },
+    hasFallback,
+    rollout: { deployment: { Status: "running" } },
+  };
+  const plan = planHolder({ region, peers } as never, job as never, { policy, report: here, hasNoNode, stuckForMs });
+  const quiet = { freeForMs: 0, hasLapsed: false, hasLostAllocation: false, isBusy: false };
+  return decideSingleton({ region, policy, plan, here, others, majority: 2, ...quiet, ...more });
 }
 
 test.each<[string, Record<string, Report>, string[]]>([
@@ -37,6 +61,16 @@ test.each<[string, Record<string, Report>, string[]]>([
   ["a first region without nodes", { us: { ...NEW, Obstacle: "x" }, eu: NEW, ap: NEW }, ["eu"]],
   ["a lease that only one voter has waited out", { eu: expired("us"), ap: voted("us") }, []],
   ["a lost second region", { us: expired("eu"), ap: expired("eu") }, ["ap"]],
+  [
+    "a lost holder that was scaled to 0",
+    { eu: { ...voted("us", { Paused: 2 }), Expired: true }, ap: expired("us") },
+    [],
+  ],
+  [
+    "the same, and a later registration",
+    { eu: { ...voted("us", { Paused: 1 }), ...NEW }, ap: { ...expired("us"), ...NEW } },
+    ["eu"],
+  ],
   ["a lost last region", { us: expired("ap"), eu: expired("ap") }, ["us"]],
   ["a holder that has another node", { us: expired("eu"), eu: expired("eu"), ap: expired("eu") }, ["eu"]],
   ["a draining successor", { eu: { ...expired("us"), Draining: true }, ap: expired("us") }, ["ap"]],
@@ -86,7 +120,7 @@ test("a region asks out of turn once the one ahead has had a whole TTL", () => {
   expect([14_999, 15_000].map((freeForMs) => decide("ap", heard, { freeForMs }).kind)).toEqual(["wait", "acquire"]);
 });
 
-test.each<[string, Record<string, Report>, Partial<SingletonCase>, object]>([
+test.each<[string, Record<string, Report>, More, object]>([
   ["nothing happens", {}, {}, { kind: "keep" }],
   ["it drains", { us: { ...leased("held"), Draining: true } }, {}, { kind: "stop", successor: "eu" }],
   [
@@ -95,10 +129,38 @@ test.each<[string, Record<string, Report>, Partial<SingletonCase>, object]>([
     {},
     { kind: "keep" },
   ],
-  ["it cannot place", {}, { blockedForMs: 15_000 }, { kind: "stop", successor: "eu" }],
+  ["it cannot place", {}, { stuckForMs: 15_000 }, { kind: "stop", successor: "eu", isShort: true }],
+  [
+    "it places a part, and so did the other",
+    { eu: { WasShort: true } },
+    { stuckForMs: 15_000, healthy: 1 },
+    { kind: "keep" },
+  ],
+  [
+    "it places nothing, and neither did the other",
+    { eu: { WasShort: true } },
+    { stuckForMs: 15_000 },
+    { kind: "stop" },
+  ],
+  ["it has no node, and runs nothing", {}, { hasNoNode: true }, { kind: "stop", successor: "eu" }],
+  [
+    "its only node is ineligible, and still runs the job",
+    { us: leased("held", TASK) },
+    { hasNoNode: true },
+    { kind: "keep" },
+  ],
+  [
+    "a later registration has dropped it",
+    { eu: { Rollout: 1, Regions: ["eu"] } },
+    {},
+    { kind: "stop", successor: "eu" },
+  ],
+  ["its task crashes", {}, { short: 1 }, { kind: "keep" }],
+  ["its task crashes, and the job opts in", {}, { short: 1, policy: OPTED_IN }, { kind: "stop", successor: "eu" }],
+  ["the same, while an update is tried", {}, { short: 1, policy: OPTED_IN, hasFallback: true }, { kind: "keep" }],
   ["it loses a node", {}, { hasLostAllocation: true }, { kind: "stop", successor: "us" }],
   ["a voter is in a later epoch", { eu: voted("eu", { Epoch: 6 }) }, {}, { kind: "stop" }],
-  ["the TTL changes", {}, { policy: { ttl: 20 * SECOND, voters: Voters } }, { kind: "stop", successor: "us" }],
+  ["the TTL changes", {}, { policy: { ...POLICY, ttl: 20 * SECOND } }, { kind: "stop", successor: "us" }],
   ["a task has yet to end", { us: leased("stopping", TASK) }, {}, { kind: "wait" }],
   ["a task never reports its end", { us: leased("stopping", TASK) }, { hasLapsed: true }, { kind: "end" }],
   ["all tasks have ended", { us: leased("stopping") }, {}, { kind: "release" }],

@@ -1,30 +1,22 @@
-// What the leader does next about one singleton. Pure. Safety does not depend on it, apart from rule 4: the voters decide
-// who holds the lease, and the nodes enforce it. These rules only choose who asks, and when the holder lets go.
+// What the leader does next about one singleton's lease, to carry out the job's plan. Pure. Safety does not depend on it,
+// apart from rule 3: the voters decide who holds the lease, and the nodes enforce it.
 //
 // 1. A region asks once a majority reports the last lease as expired, or as soon as it was released.
-// 2. The successor that the last holder named goes first, else that holder, then the job's following regions.
-//    A region waits one TTL for each that is ahead of it and could take the job.
-// 3. The holder keeps the lease until it cannot, or is told to hand it over. Nothing moves back.
-// 4. It releases the lease only when its nodes have reported the end of all tasks. Otherwise the lease has to expire.
+// 2. It first waits one TTL for each region that the plan puts ahead of it.
+// 3. It releases the lease only when its nodes have reported the end of all tasks. Otherwise the lease has to expire.
 
 import { MILLISECOND, type SingletonPolicy } from "@steppe/model";
 import type { Ballot, SingletonLease, SingletonReport } from "@steppe/proto";
 import { sameLease, sameVoters } from "@steppe/state";
+import { allOf, type Handover, type HolderPlan, newestBallot, type Reports, regionsOf } from "../plan/holder.ts";
 
-export interface SingletonCase {
-  readonly region: string;
-  /** Undefined unless the job is a singleton here. */
+export interface SingletonCase extends Reports {
+  /** Both are undefined unless the job is a singleton here. */
   readonly policy: SingletonPolicy | undefined;
-  /** Of the job, in its order. */
-  readonly regions: readonly string[];
-  readonly here: SingletonReport;
-  /** Of the other regions that are heard. Undefined for one that has not reported on this job yet. */
-  readonly others: ReadonlyMap<string, SingletonReport | undefined>;
+  readonly plan: HolderPlan | undefined;
   readonly majority: number;
   /** For how long the lease has been seen to be free. */
   readonly freeForMs: number;
-  /** For how long the holder has failed to place any allocation. */
-  readonly blockedForMs: number;
   readonly hasLapsed: boolean;
   readonly hasLostAllocation: boolean;
   /** Whether allocations or launches of the job are meant to run here. */
@@ -36,7 +28,7 @@ export interface SingletonCase {
 export type SingletonStep =
   | { readonly kind: "wait" | "keep" | "release" }
   | { readonly kind: "acquire" | "end"; readonly reason: string }
-  | { readonly kind: "stop"; readonly reason: string; readonly successor: string };
+  | ({ readonly kind: "stop" } & Handover);
 
 const WAIT: SingletonStep = { kind: "wait" };
 /** The job runs nowhere meanwhile, so a report that takes longer is not worth waiting for. */
@@ -55,51 +47,41 @@ export function decideSingleton(given: SingletonCase): SingletonStep {
 }
 
 function whileHeld(given: SingletonCase, { Ballot: ballot }: SingletonLease): SingletonStep {
-  const { region, policy, here } = given;
-  const stop = (reason: string, successor = region): SingletonStep => ({ kind: "stop", reason, successor });
+  const { region, policy, plan, here } = given;
+  const stop = (reason: string, successor = region): SingletonStep => ({
+    kind: "stop",
+    reason,
+    successor,
+    isShort: false,
+  });
   const isLater = ({ Vote }: SingletonReport) =>
     (Vote?.Ballot?.Epoch ?? 0) >= (ballot?.Epoch ?? 0) && !sameLease(Vote?.Ballot, ballot);
-  if (reportsOf(given).some(isLater)) return stop("a voter has moved on to a later epoch");
+  if (allOf(given).some(isLater)) return stop("a voter has moved on to a later epoch");
   if (given.hasLapsed) return stop("the lease was not renewed in time");
   if (given.hasLostAllocation) return stop("an allocation was lost with its node");
   // As in Nomad, a launch outlives the stop of its parent.
   if (policy === undefined || (here.Job !== "singleton" && !given.isBusy))
     return here.StoppedGlobally ? stop("the job was stopped", "") : stop(`the job was stopped in region "${region}"`);
   if (policy.ttl !== ballot?.TTL) return stop("steppe_failover_after has changed");
-  const next = successorOf(given);
-  if (next !== undefined && here.Draining) return stop(`region "${region}" is draining`, next);
-  if (next !== undefined && given.blockedForMs >= policy.ttl / MILLISECOND)
-    return stop(`region "${region}" cannot place the job`, next);
-  return { kind: "keep" };
-}
-
-/** The region that a handover goes to, unless the operator names one. */
-export function successorOf(given: Pick<SingletonCase, "region" | "regions" | "others">): string | undefined {
-  return rotated(given.regions, given.region).find((name) => {
-    const report = given.others.get(name);
-    return report !== undefined && report.Obstacle === "" && !report.Draining;
-  });
+  return plan?.handover ? { kind: "stop", ...plan.handover } : { kind: "keep" };
 }
 
 function whileStandingBy(given: SingletonCase): SingletonStep {
-  const { region, policy, regions, here, others } = given;
+  const { region, policy, plan, here } = given;
   if (policy === undefined || here.Obstacle !== "" || !isFree(given)) return WAIT;
-  if (reportsOf(given).some((it) => it.StoppedGlobally && it.Rollout > here.Rollout)) return WAIT;
-  const last = newestBallot(reportsOf(given));
-  const first = last === undefined ? "" : last.Successor || (last.Released ? "" : last.Holder);
-  const couldTake = (name: string) => {
-    const report = name === region ? here : others.get(name);
-    if (report === undefined) return others.has(name);
-    // When the job starts, its registration may still be on the way to the first region.
-    return report.Obstacle === "" || (first === "" && report.Rollout < here.Rollout);
-  };
-  const isDraining = (name: string) => Number((name === region ? here : others.get(name))?.Draining ?? false);
-  const order = rotated(regions, first)
-    .filter(couldTake)
-    .sort((a, b) => isDraining(a) - isDraining(b));
-  const ahead = order.indexOf(region);
+  if (allOf(given).some((it) => it.StoppedGlobally && it.Rollout > here.Rollout)) return WAIT;
+  const ahead = plan?.order.indexOf(region) ?? -1;
   if (ahead < 0 || given.freeForMs < (ahead * policy.ttl) / MILLISECOND) return WAIT;
+  const last = newestBallot(allOf(given));
   return awaitsReason(given, last) ? WAIT : { kind: "acquire", reason: reasonFor(given, last) };
+}
+
+/** The times of a periodic job that the last holder could not start, if it has released the lease to this region. */
+export function unstartedLaunches({ region, here, others }: Reports): number[] {
+  const last = newestBallot(allOf({ here, others }));
+  if (!last?.Released || last.Successor !== region || (here.Lease?.Ballot?.Epoch ?? 0) > last.Epoch) return [];
+  const { Ballot, Missed = [] } = (last.Holder === region ? here : others.get(last.Holder))?.Lease ?? {};
+  return sameLease(Ballot, last) ? Missed.flatMap((it) => (it.UnstartedIn === last.Epoch ? it.From : [])) : [];
 }
 
 /** A release can overtake the holder's report, which alone says why it handed over. The lease's history keeps that reason. */
@@ -129,10 +111,11 @@ export function isFounded({ voters: Voters }: SingletonPolicy, reports: readonly
   return reports.some(({ Vote }) => Vote?.Founded && Vote.Ballot !== undefined && sameVoters(Vote.Ballot, { Voters }));
 }
 
-function reasonFor({ region, regions, here, others, lastFailure }: SingletonCase, last: Ballot | undefined): string {
+function reasonFor(given: SingletonCase, last: Ballot | undefined): string {
+  const { region, here, others, lastFailure } = given;
   if (lastFailure !== undefined && sameLease(lastFailure.ballot, last)) return lastFailure.reason;
   if (last === undefined || (last.Released && last.Successor === "")) {
-    const first = regions[0] ?? region;
+    const first = regionsOf(given)[0] ?? region;
     if (first === region) return "it is the job's first region";
     const obstacle = others.get(first)?.Obstacle || (others.get(first)?.Draining ? "it is draining" : "it did not ask");
     return `the job's first region "${first}" did not take it: ${obstacle}`;
@@ -144,20 +127,4 @@ function reasonFor({ region, regions, here, others, lastFailure }: SingletonCase
     return `the lease was free, and an earlier request of region "${last.Holder}" failed`;
   const why = releaseReasonOf(lease, last);
   return `region "${last.Holder}" released the lease${why === undefined ? "" : `: ${why}`}`;
-}
-
-export function reportsOf({ here, others }: Pick<SingletonCase, "here" | "others">): SingletonReport[] {
-  return [here, ...[...others.values()].filter((it) => it !== undefined)];
-}
-
-/** Of one epoch, a release is newer than a renewal. */
-export function newestBallot(reports: readonly SingletonReport[]): Ballot | undefined {
-  return reports
-    .flatMap(({ Vote }) => Vote?.Ballot ?? [])
-    .sort((a, b) => b.Epoch - a.Epoch || Number(b.Released) - Number(a.Released))[0];
-}
-
-function rotated(regions: readonly string[], first: string): string[] {
-  const at = Math.max(0, regions.indexOf(first));
-  return [...regions.slice(at), ...regions.slice(0, at)];
 }

@@ -26,7 +26,7 @@ export function dueLaunches(
   const latest = Math.max(first, ticks.latest(Periodic, now) ?? first);
   const between = (from: number, until: number, Reason: string): MissedLaunch[] => {
     const [From, To] = [ticks.next(Periodic, from - SECOND / 2), ticks.latest(Periodic, until)];
-    return From !== undefined && To !== undefined && From <= To ? [{ From, To, Reason }] : [];
+    return From !== undefined && To !== undefined && From <= To ? [{ From, To, Reason, UnstartedIn: 0 }] : [];
   };
   const unreserved = Math.max(first, Reserved + SECOND / 2);
   const overlaps = latest > Reserved && isOverlapping && Periodic.ProhibitOverlap === true;
@@ -37,7 +37,9 @@ export function dueLaunches(
       "an earlier holder may have launched it, so it is not launched again",
     ),
     ...between(unreserved, latest - SECOND / 2, "no region could launch it in time"),
-    ...(overlaps ? [{ From: latest, To: latest, Reason: "the previous launch was still running" }] : []),
+    ...(overlaps
+      ? [{ From: latest, To: latest, Reason: "the previous launch was still running", UnstartedIn: 0 }]
+      : []),
   ];
   return { latest, launches: latest > Reserved && !overlaps, missed };
 }

@@ -1,31 +1,43 @@
 // Carries out `decideSingleton` for each singleton during one term. Steps wait for other regions, so each job takes them
 // beside the leader's loop, one at a time.
 
-import { cronTicks } from "@steppe/control";
-import { type Random, regionsOf, SECOND, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
-import { Ballot, UpdateLease } from "@steppe/proto";
+import { cronTicks, type NodeLiveness } from "@steppe/control";
+import { type Random, SECOND, type SingletonPolicy, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
+import { Ballot, type JobReport, UpdateLease } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { type Changes, isSingleton, type JobKey, type JobView, type StateView, splitJobKey } from "@steppe/state";
+import {
+  admissionProblem,
+  type Changes,
+  isSingleton,
+  type JobKey,
+  type JobView,
+  PLAN_LOG_VERSION,
+  type StateView,
+  splitJobKey,
+} from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
-import { placementFailure } from "../view/job-report.ts";
+import { allOf, newestBallot, reportsIn } from "../plan/holder.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Singleton } from "../plan/whole-job.ts";
+import { hasFeasibleNode, placementFailure } from "../view/job-report.ts";
 import type { FederationView } from "../view/view.ts";
 import {
   decideSingleton,
   isFounded,
   isFree,
-  newestBallot,
-  reportsOf,
   type SingletonCase,
   type SingletonStep,
+  unstartedLaunches,
 } from "./decide.ts";
 import { dueLaunches } from "./launches.ts";
-import { isLost } from "./report.ts";
+import { isLost, withPause } from "./report.ts";
 import type { Singletons } from "./singletons.ts";
 
 const RETRY_MS = 400;
 
 export interface SingletonContext extends LeaderContext {
   readonly singletons: Singletons;
+  readonly nodes: NodeLiveness;
   readonly random: Random;
 }
 
@@ -35,7 +47,7 @@ interface Memory {
   notBefore: number;
   renewedAt: number;
   freeSince?: number | undefined;
-  blockedSince?: number | undefined;
+  stuckSince?: number | undefined;
   lastFailure?: SingletonCase["lastFailure"];
   /** The last that was logged. */
   problem?: string | undefined;
@@ -72,13 +84,29 @@ export class SingletonLeader {
     return singletons.size > 0 || (votes.size > 0 && tables.has("failover")) || [...jobs].some(isOfSingleton);
   }
 
-  advance(view: FederationView): void {
+  /** For the job's plan. */
+  of(entry: JobView, policy: SingletonPolicy, observed: JobReport): Singleton {
+    const { state, nodes, clock, singletons } = this.#context;
+    const { job, key } = entry;
+    const [memory, nowMs] = [this.#memories.get(key), clock.monotonicMs()];
+    if (memory) memory.stuckSince = isStuck(state, entry, observed) ? (memory.stuckSince ?? nowMs) : undefined;
+    const mayReturn = (id: string) =>
+      !nodes.isSilent(id) || nodes.heardAgoMs(id) < singletonTimingOf(policy.ttl).signalAfterMs;
+    return {
+      policy,
+      report: singletons.report(key),
+      hasNoNode: job.TaskGroups.some((group) => group.Count !== 0 && !hasFeasibleNode(state, job, group, mayReturn)),
+      stuckForMs: nowMs - (memory?.stuckSince ?? nowMs),
+    };
+  }
+
+  advance(view: FederationView, plans: ReadonlyMap<JobKey, Plan>): void {
     const { state, clock } = this.#context;
     const fresh = (): Memory => ({ notBefore: 0, renewedAt: -Infinity });
     this.#memories = new Map(singletonKeys(state).map((key) => [key, this.#memories.get(key) ?? fresh()]));
     for (const [key, memory] of this.#memories) {
       if (clock.monotonicMs() < memory.notBefore) continue;
-      const given = this.#caseOf(key, view, memory);
+      const given = this.#caseOf(key, view, plans.get(key), memory);
       const step = decideSingleton(given);
       if (step.kind === "wait") continue;
       void this.#run(step, given, memory);
@@ -107,32 +135,21 @@ export class SingletonLeader {
     if (!mustPause && step.kind !== "keep") this.#wake();
   }
 
-  #caseOf(key: JobKey, { peers }: FederationView, memory: Memory): SingletonCase {
-    const { region, state, clock, singletons } = this.#context;
+  #caseOf(key: JobKey, view: FederationView, plan: Plan | undefined, memory: Memory): SingletonCase {
+    const { state, clock, singletons } = this.#context;
     const entry = state.jobs.byKey.get(key);
     const policy = entry && singletonPolicyOf(entry.job);
-    const here = singletons.report(key);
-    const { Lease: lease } = here;
-    // Until its first poll has ended, a region is neither heard nor gone.
-    const heard = [...peers].filter(([, { report, isPolled }]) => report !== undefined || !isPolled);
-    const others = new Map(
-      heard.map(([name, { report }]) => [name, report?.Singletons.find(({ Key }) => Key === key)]),
-    );
+    const reports = reportsIn(view, singletons.report(key));
+    const { Lease: lease } = reports.here;
     const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
-    const isIdle = lease?.Status === "held" && lease.Allocations.length === 0;
     const nowMs = clock.monotonicMs();
-    memory.freeSince = isFree({ policy, here, others, majority }) ? (memory.freeSince ?? nowMs) : undefined;
-    memory.blockedSince =
-      isIdle && entry && isBlocked(state, entry, here.Obstacle) ? (memory.blockedSince ?? nowMs) : undefined;
+    memory.freeSince = isFree({ ...reports, policy, majority }) ? (memory.freeSince ?? nowMs) : undefined;
     return {
-      region,
+      ...reports,
       policy,
-      regions: entry === undefined ? [] : regionsOf(entry.job),
-      here,
-      others,
+      plan: plan?.holder,
       majority,
       freeForMs: nowMs - (memory.freeSince ?? nowMs),
-      blockedForMs: nowMs - (memory.blockedSince ?? nowMs),
       hasLapsed: lease?.Ballot !== undefined && singletons.voter.hasLapsed(lease.Ballot),
       hasLostAllocation: lease?.Allocations.some(({ ID }) => isLost(state.allocations.get(ID))) ?? false,
       isBusy: entry !== undefined && isBusy(state, entry),
@@ -150,9 +167,14 @@ export class SingletonLeader {
       case "keep":
         return await this.#keep(given, ballot, memory);
       case "stop":
-        return await this.#write({ ...ballot, Successor: step.successor }, "stopping", step.reason);
+        return await this.#write(
+          { ...ballot, Successor: step.successor },
+          "stopping",
+          step.reason,
+          this.#ifStored({ Short: step.isShort }),
+        );
       case "release": {
-        const { isGranted, problems } = await quorum.release(ballot);
+        const { isGranted, problems } = await quorum.release(withPause(this.#context.state, ballot));
         if (!isGranted && !given.hasLapsed) throw new Error(problems.join("; "));
         return await this.#write(ballot, "ended", lease?.Reason ?? "");
       }
@@ -165,7 +187,7 @@ export class SingletonLeader {
     const { region: Holder, clock, random, singletons } = this.#context;
     const { policy, here } = given;
     if (policy === undefined) return;
-    const reports = reportsOf(given);
+    const reports = allOf(given);
     const last = newestBallot(reports);
     // The clock keeps epochs rising where voters have lost their data, and from one job ID to another.
     const Epoch = Math.max((last?.Epoch ?? 0) + 1, Math.floor(clock.wallNs() / SECOND));
@@ -180,7 +202,12 @@ export class SingletonLeader {
       throw new Error(problems.join("; "));
     }
     const highest = (field: "Reserved" | "Accounted") => Math.max(...votes.map(({ Ballot }) => Ballot?.[field] ?? 0));
-    await this.#write({ ...ballot, Reserved: highest("Reserved"), Accounted: highest("Accounted") }, "held", reason);
+    const granted = { ...ballot, Reserved: highest("Reserved"), Accounted: highest("Accounted") };
+    await this.#write(granted, "held", reason, this.#ifStored({ MadeUp: unstartedLaunches(given) }));
+  }
+
+  #ifStored(fields: Partial<UpdateLease>): Partial<UpdateLease> {
+    return this.#context.state.logVersion >= PLAN_LOG_VERSION ? fields : {};
   }
 
   /** Nodes renew the lease while they run its tasks. Until then, and between launches, the leader does. */
@@ -234,9 +261,15 @@ function isBusy(state: StateView, entry: JobView): boolean {
   return (!entry.job.Stop && entry.liveAllocations > 0) || launchesOf(state, entry).length > 0;
 }
 
-/** A periodic job has nothing to place between its launches, so a lack of nodes counts too. */
-function isBlocked(state: StateView, entry: JobView, obstacle: string): boolean {
-  const isScaledDown = entry.job.TaskGroups.every(({ Count }) => Count === 0);
+/** Whether the holder has an allocation that it cannot place, or that its node does not ask to start. */
+function isStuck(state: StateView, entry: JobView, { Groups }: JobReport): boolean {
+  const lease = state.singletons.get(entry.key);
+  const isPeriodic = entry.job.Periodic !== undefined;
+  // A launch that runs is not given up for a later one.
+  if (lease?.Status !== "held" || (isPeriodic && lease.Allocations.length > 0)) return false;
+  const jobs = isPeriodic ? launchesOf(state, entry) : [entry];
   const isUnplaced = ({ job }: JobView) => job.TaskGroups.some(({ Name }) => placementFailure(state, job, Name));
-  return !isScaledDown && (obstacle !== "" || [entry, ...launchesOf(state, entry)].some(isUnplaced));
+  const isUnstarted = ({ allocations }: JobView) =>
+    [...allocations].some((it) => admissionProblem(state, it) === undefined);
+  return jobs.some(isUnstarted) || (isPeriodic ? jobs.some(isUnplaced) : Groups.some(({ Blocked }) => Blocked));
 }

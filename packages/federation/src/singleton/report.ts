@@ -1,12 +1,16 @@
 // What a region tells the others about a singleton: its vote, its lease, and whether it could take the job.
 
 import type { NodeLiveness } from "@steppe/control";
-import { FENCING_DRIVERS, own, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
-import type { Node, SingletonReport } from "@steppe/proto";
+import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
+import type { Ballot, Node, SingletonReport } from "@steppe/proto";
 import { type AllocationView, isSingleton, type JobKey, type JobView, type StateView, sameVoters } from "@steppe/state";
+import { newestRegistration } from "../regional-jobs/registrations.ts";
 import { hasFeasibleNode } from "../view/job-report.ts";
 import { isVote } from "../view/view.ts";
 import type { LeaseRules } from "./rules.ts";
+
+/** For so many TTLs, healthy instances are not stopped for a region that was short itself. */
+const SHORT_FOR_TTLS = 10;
 
 interface Reporter {
   readonly region: string;
@@ -41,7 +45,22 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
       registration?.Write !== undefined && registration.Write.Job === undefined && (entry?.job.Stop ?? true),
     Job: kindOf(state, entry),
     OldNodes: state.nodes.nodes.some(isReady) && !state.nodes.nodes.some(canFence),
+    Regions: regionsOf(newestRegistration(state, Key)?.Job ?? entry?.job ?? { Multiregion: undefined }),
+    Paused: isPaused(state, entry),
+    WasShort: lease?.Short === true && state.time - lease.Since < SHORT_FOR_TTLS * (lease.Ballot?.TTL ?? 0),
   };
+}
+
+/** The voters keep the ballot, so the next region learns from them that a lost holder was scaled to 0. */
+export function withPause(state: StateView, ballot: Ballot): Ballot {
+  const entry = state.jobs.byKey.get(ballot.Key);
+  return entry && isPaused(state, entry) ? { ...ballot, Paused: entry.rollout } : ballot;
+}
+
+function isPaused(state: StateView, entry: JobView | undefined): boolean {
+  if (entry === undefined || entry.job.Stop || entry.job.TaskGroups.some(({ Count }) => Count !== 0)) return false;
+  const submitted = newestRegistration(state, entry.key)?.Job;
+  return submitted?.TaskGroups.some((group) => countIn(submitted, entry.job.Region, group) > 0) ?? false;
 }
 
 function kindOf(state: StateView, entry: JobView | undefined): string {
@@ -61,10 +80,13 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   if (promised && !sameVoters(promised, { Voters: policy.voters })) return "its version of the job names other voters";
   const reached = policy.voters.filter((name) => name === region || !isVote(state.regions.get(name)));
   if (reached.length < rules.majorityOf(policy.voters.length)) return "it cannot reach a majority of the voters";
-  // A lease expires before a dead node has missed its heartbeats, so that node does not count for the next lease.
-  const admitted = state.singletons.get(key)?.Allocations.map(({ NodeID }) => NodeID) ?? [];
-  const quietMaxMs = singletonTimingOf(policy.ttl).signalAfterMs;
-  const isAlive = (id: string) => !nodes.isSilent(id) && !(admitted.includes(id) && nodes.heardAgoMs(id) > quietMaxMs);
+  // A lease expires before a dead node has missed its heartbeats, and a node that cannot receive misses none. Neither
+  // reports the end of its tasks, so such a node does not count while the next region has its turn.
+  const { Allocations = [], Status, Since = 0 } = state.singletons.get(key) ?? {};
+  const hasJustEnded = Status === "ended" && state.time - Since < 2 * policy.ttl;
+  const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;
+  const isAlive = (id: string) =>
+    !nodes.isSilent(id) && !(Allocations.some(({ NodeID }) => NodeID === id) && isQuiet(id));
   const unplaceable = groups.find((group) => !hasFeasibleNode(state, job, group, isAlive));
   return unplaceable && `it has no node that can run group "${unplaceable.Name}" under a lease`;
 }

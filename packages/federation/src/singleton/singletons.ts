@@ -13,7 +13,7 @@ import {
 import { admissionProblem, type JobKey, leaseAdmitting, sameLease } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { Quorum, type Tally } from "./quorum.ts";
-import { isLost, singletonReportOf } from "./report.ts";
+import { isLost, singletonReportOf, withPause } from "./report.ts";
 import type { LeaseRules } from "./rules.ts";
 import { Voter, type VoterNeeds } from "./voter.ts";
 
@@ -40,6 +40,8 @@ export class Singletons {
   readonly #renewals = new Map<JobKey, Renewal>();
   /** The last of each job that was granted. */
   readonly #grants = new Map<JobKey, Omit<Renewal, "tally">>();
+  /** By allocation: since when its node has been asking for its first grant, in monotonic milliseconds. */
+  readonly #ungrantedSince = new Map<string, number>();
 
   constructor(needs: SingletonNeeds) {
     this.#needs = needs;
@@ -69,6 +71,8 @@ export class Singletons {
     if (isLost(state.allocations.get(AllocID))) return denied("revoked", "the servers have given the allocation up");
     // This server may merely be cut off from its log. If not, the leader ends the lease.
     if (this.voter.hasLapsed(lease.Ballot)) return denied("waiting", "the lease was not renewed in time");
+    if (this.#ungrantedForMs(AllocID, Epoch) > lease.Ballot.TTL / MILLISECOND)
+      return denied("revoked", "the node has received no grant for a whole TTL");
 
     const { sentMs, tally } = this.#renewal(lease.Ballot);
     const { isGranted, problems } = await tally;
@@ -86,9 +90,19 @@ export class Singletons {
     const last = this.#grants.get(ballot.Key);
     const isLive =
       last !== undefined && sameLease(last.ballot, ballot) && sentMs - last.sentMs < ballot.TTL / MILLISECOND;
-    const tally = await this.quorum.renew(ballot, isLive);
+    const tally = await this.quorum.renew(withPause(this.#needs.state, ballot), isLive);
     if (tally.isGranted) remember(this.#grants, { ballot, sentMs });
     return tally;
+  }
+
+  /** A node that can send but not receive would keep a lease alive for tasks that it never starts. */
+  #ungrantedForMs(allocId: string, epoch: number): number {
+    const { state, clock } = this.#needs;
+    const since = this.#ungrantedSince;
+    for (const id of since.keys()) if (leaseAdmitting(state, id) === undefined) since.delete(id);
+    if (epoch > 0) since.delete(allocId);
+    else if (!since.has(allocId)) since.set(allocId, clock.monotonicMs());
+    return clock.monotonicMs() - (since.get(allocId) ?? Infinity);
   }
 
   /** Resolves with why the allocation may not start. */

@@ -2,8 +2,8 @@
 
 import type { Ballot, SingletonReport, SingletonStatus, SingletonVoter } from "@steppe/proto";
 import { sameLease } from "@steppe/state";
+import { isPausedBy, newestBallot } from "../plan/holder.ts";
 import { majorityOf } from "../view/view.ts";
-import { newestBallot } from "./decide.ts";
 
 const ACQUIRING = "the next region is acquiring the lease";
 
@@ -11,10 +11,14 @@ type Reports = ReadonlyMap<string, SingletonReport>;
 
 export function singletonStatusOf(voters: readonly string[], reports: Reports): SingletonStatus {
   const all = [...reports.values()];
+  const madeUp = all.flatMap(({ Lease }) => Lease?.MadeUp ?? []);
+  const missed = all
+    .flatMap(({ Lease }) => Lease?.Missed ?? [])
+    .filter((it) => it.UnstartedIn === 0 || !madeUp.includes(it.From));
   return {
     ...holderOf(voters, reports),
     Voters: voters.map((name) => voterOf(name, reports.get(name))),
-    Missed: all.flatMap(({ Lease }) => Lease?.Missed ?? []).sort((a, b) => a.From - b.From),
+    Missed: missed.sort((a, b) => a.From - b.From),
   };
 }
 
@@ -59,7 +63,9 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
     sameLease(claimant.Vote?.Ballot, ballot) &&
     (ballot?.Epoch ?? 0) > Epoch;
   const [Status, Reason] = isAcquiring ? ["free", ACQUIRING] : withoutHolder(voters, votes, responding);
-  return { Status, Holder, Epoch, Reason, Since: isElsewhere ? 0 : (lease?.Since ?? 0) };
+  const isPaused = isPausedBy(ballot, claimant, Math.max(...votes.map(({ Rollout }) => Rollout)));
+  const why = isPaused && Status === "free" ? `region "${ballot?.Holder}" has scaled it to 0` : Reason;
+  return { Status, Holder, Epoch, Reason: why, Since: isElsewhere ? 0 : (lease?.Since ?? 0) };
 }
 
 function withoutHolder(

@@ -1,6 +1,6 @@
 import type { Member } from "@steppe/control/internal";
-import { decideFailover } from "../failover/decide.ts";
 import type { LoopContext } from "../loop.ts";
+import { planJob } from "../plan/plan.ts";
 import { LEASE_RULES } from "../singleton/rules.ts";
 import { Singletons } from "../singleton/singletons.ts";
 
@@ -18,7 +18,8 @@ export function contextOf(
     singletons,
     random,
     logger,
-    decideFailover,
+    planJob,
+    lastGoodRegistration: () => undefined,
     supportsQueuedWrites: () => true,
     membershipOf: () => "known",
   };

@@ -3,14 +3,14 @@
 import { own, specChanged } from "@steppe/model";
 import type { AllocMetric, GroupReport, Job, JobReport, TaskGroup } from "@steppe/proto";
 import { FEASIBLE, VerdictCache } from "@steppe/scheduler";
-import { type AllocationView, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
+import { type AllocationView, groupNameIn, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 import { healthOf, type Observation } from "./health.ts";
 import { heldIn } from "./progress.ts";
 
 export function jobReportOf(view: StateView, entry: JobView, observed: Observation): JobReport {
   const { job } = entry;
-  const live = Map.groupBy([...entry.allocations].filter(isPlaced), ({ TaskGroup }) => TaskGroup);
+  const live = Map.groupBy([...entry.allocations].filter(isPlaced), (it) => groupNameIn(job, it));
   let NoNodes = false;
   const Groups = job.TaskGroups.map((group): GroupReport => {
     const placed = live.get(group.Name) ?? [];

@@ -1,7 +1,7 @@
 import type { RegionServices } from "@steppe/model";
-import { type JobRolloutRequest, JobRolloutResponse, RegionReportRequest } from "@steppe/proto";
+import { Deployment, type JobRolloutRequest, JobRolloutResponse, RegionReportRequest } from "@steppe/proto";
 import { expect, test, vi } from "vitest";
-import { completeOlderReport } from "./older-releases.ts";
+import { completeOlderReport, holdsOfOlderLog } from "./older-releases.ts";
 
 test.each([
   ["a region is asked once for all jobs", true, 1],
@@ -21,4 +21,14 @@ test.each([
   );
   expect(Progress).toMatchObject(Rollouts.map((Key) => ({ Key, Status: Key })));
   expect(rollout).toHaveBeenCalledTimes(calls);
+});
+
+test("the holds that 0.2.0 recorded are read from its description", () => {
+  const StatusDescription =
+    'Deployment is held: region "us" was lost during its turn, it has failed in region "eu", region "ap" has reverted it';
+  expect(holdsOfOlderLog(Deployment.create({ Status: "pending", StatusDescription }))).toEqual([
+    { Region: "us", Reason: "lost" },
+    { Region: "eu", Reason: "failed" },
+    { Region: "ap", Reason: "reverted" },
+  ]);
 });

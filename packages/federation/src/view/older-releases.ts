@@ -1,7 +1,14 @@
 // The report of a region on 3dc1b24a lacks progress and registrations, and earlier releases have no report at all. This
 // fetches the same facts with the calls that those releases have.
 import type { Call } from "@steppe/model";
-import { QueryOptions, type RegionReport, type RegionReportRequest, RolloutProgress } from "@steppe/proto";
+import {
+  type Deployment,
+  QueryOptions,
+  type RegionReport,
+  type RegionReportRequest,
+  type RolloutHold,
+  RolloutProgress,
+} from "@steppe/proto";
 import type { JobKey } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 
@@ -36,4 +43,18 @@ async function fetchProgress({ jobs }: Services, keys: readonly JobKey[], call: 
   const all = await fetch(first, rest);
   // Before 3dc1b24a, a region responds for one job at a time.
   return all.length === keys.length ? all : [...all, ...(await Promise.all(rest.map((key) => fetch(key, [])))).flat()];
+}
+
+/** As 0.2.0 wrote them. These patterns are a stored format, and do not follow the wording of later releases. */
+const OLDER_HOLDS = [
+  ["lost", /region "([^"]+)" was lost during its turn/g],
+  ["failed", /it has failed in region "([^"]+)"/g],
+  ["reverted", /region "([^"]+)" has reverted it/g],
+] as const;
+
+/** Below log version 14, a deployment has its holds only in its description. */
+export function holdsOfOlderLog({ Status, StatusDescription }: Deployment): RolloutHold[] {
+  return (Status === "pending" ? OLDER_HOLDS : []).flatMap(([Reason, pattern]) =>
+    [...StatusDescription.matchAll(pattern)].map(([, Region = ""]) => ({ Region, Reason })),
+  );
 }

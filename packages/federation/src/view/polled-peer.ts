@@ -48,6 +48,7 @@ export class PolledPeer implements Peer {
   #heard: { readonly report: RegionReport; readonly isRelayed: boolean } | undefined;
   #progress: ReadonlyMap<JobKey, RolloutProgress> = new Map();
   #lastHeardMs: number;
+  #heardSinceMs = 0;
   #registrations: RolloutsResponse | undefined;
   #registrationsDueMs = 0;
   #isPolling = false;
@@ -66,6 +67,10 @@ export class PolledPeer implements Peer {
 
   get silentForMs(): number | undefined {
     return this.#heard === undefined ? this.#options.clock.monotonicMs() - this.#lastHeardMs : undefined;
+  }
+
+  get heardForMs(): number {
+    return this.#heard === undefined ? 0 : this.#options.clock.monotonicMs() - this.#heardSinceMs;
   }
 
   get isRelayed(): boolean {
@@ -151,6 +156,11 @@ export class PolledPeer implements Peer {
   #hear(report: RegionReport, isRelayed: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     const hasNews = JSON.stringify(report.Singletons) !== JSON.stringify(this.#heard?.report.Singletons ?? []);
+    // It may have lost its data meanwhile.
+    if (this.#heard?.report.Deciding !== report.Deciding) {
+      this.#heardSinceMs = nowMs;
+      this.registrations = undefined;
+    }
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);

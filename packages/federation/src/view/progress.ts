@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { own } from "@steppe/model";
 import { type Deployment, RolloutProgress, type RolloutsResponse } from "@steppe/proto";
-import type { JobKey, JobView, StateView } from "@steppe/state";
+import { groupNameIn, type JobKey, type JobView, provesVersion, type StateView } from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 
 /** The newest registration or global stop that this region has seen of each multiregion job. */
@@ -18,16 +18,41 @@ export function registrationsOf(state: StateView, knownDigest: string): Rollouts
 /** How far this region is with the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
-  if (entry === undefined) return RolloutProgress.create({ Key, Status: "none", Idle: true });
+  if (entry === undefined) return RolloutProgress.create({ Key, Status: "none", Idle: true, Proved: false });
   const { job, rollout: Rollout, rolloutVersion } = entry;
-  const registration = { Key, Rollout, Reverted: isReverted(entry), Placed: false, ...lastRegistrations(entry) };
   const deployments = [...(state.deployments.ofJob(job.Namespace, job.ID)?.entries ?? [])];
+  // A scaling or a local start of an unproved version has a multiregion deployment of its own.
   const own = deployments.findLast(
-    ({ deployment: it }) => it.JobVersion === rolloutVersion && it.JobCreateIndex === job.CreateIndex,
+    ({ deployment: it }) =>
+      it.JobCreateIndex === job.CreateIndex &&
+      (it.JobVersion === rolloutVersion || (it.JobVersion > rolloutVersion && it.IsMultiregion)),
   );
+  const versions = entry.versions.filter(
+    (it) => it.Version === rolloutVersion || (it.Version > rolloutVersion && it.Rollout === Rollout),
+  );
+  const Proved = versions.some(
+    (it) => it.Proved || it.Stable || (own?.deployment.JobVersion === it.Version && provesVersion(own.deployment, it)),
+  );
+  const registration = {
+    Key,
+    Rollout,
+    Reverted: isReverted(entry),
+    Placed: false,
+    LostInTurn: [],
+    Proved,
+    ...lastRegistrations(entry),
+  };
   if (own !== undefined) {
     const { deployment, allocations } = own;
-    return { ...registration, Status: deployment.Status, Idle: isIdle(deployment), Placed: allocations.size > 0 };
+    const holds = deployment.Status === "pending" ? deployment.Holds : [];
+    const LostInTurn = holds.flatMap(({ Region, Reason }) => (Reason === "lost" ? Region : []));
+    return {
+      ...registration,
+      Status: deployment.Status,
+      Idle: isIdle(deployment),
+      Placed: allocations.size > 0,
+      LostInTurn,
+    };
   }
   const isCurrent = job.Version === rolloutVersion;
   if (isCurrent && hasPendingEvaluation(state, entry)) return { ...registration, Status: "initializing", Idle: false };
@@ -37,7 +62,7 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
 function lastRegistrations({ allocations, versions }: JobView): Pick<RolloutProgress, "LastPlaced" | "LastStable"> {
   return {
     LastPlaced: [...allocations].reduce((last, { Job }) => Math.max(last, Job.Rollout), 0),
-    LastStable: Math.max(0, ...versions.map(({ Stable, Rollout }) => (Stable ? Rollout : 0))),
+    LastStable: Math.max(0, ...versions.map(({ Stable, Proved, Rollout }) => (Stable || Proved ? Rollout : 0))),
   };
 }
 
@@ -47,7 +72,7 @@ function hasPendingEvaluation({ evaluations }: StateView, { job }: JobView): boo
 }
 
 /** Whether it runs nothing, as in a standby or a drained region. That of a batch job has no groups to tell by. */
-export function isIdle({ TaskGroups }: Deployment): boolean {
+function isIdle({ TaskGroups }: Deployment): boolean {
   const groups = Object.values(TaskGroups);
   return groups.length > 0 && groups.every(({ DesiredTotal }) => DesiredTotal === 0);
 }
@@ -59,7 +84,11 @@ export function heldIn(state: StateView, { job, allocations }: JobView, group: s
   const { DesiredCanaries = 0, Promoted = false } = own(deployment.TaskGroups, group) ?? {};
   if (!["pending", "paused", "failed"].includes(deployment.Status) && (DesiredCanaries === 0 || Promoted)) return 0;
   const failed = [...allocations].filter(
-    (it) => it.TaskGroup === group && it.ClientStatus === "failed" && it.DesiredStatus === "run" && !it.NextAllocation,
+    (it) =>
+      groupNameIn(job, it) === group &&
+      it.ClientStatus === "failed" &&
+      it.DesiredStatus === "run" &&
+      !it.NextAllocation,
   );
   return Math.max(0, unplaced - failed.length);
 }

@@ -4,6 +4,7 @@
 // 1. A region is heard while its reports arrive, directly or relayed by a third region.
 // 2. A region that does not respond, or rejects the replication token, gets this region's vote against it.
 // 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it.
+//    A failed region can no longer vote, so it is counted with those that do.
 // 4. Only direct contact counts towards a majority.
 
 import { MILLISECOND } from "@steppe/model";
@@ -41,10 +42,12 @@ export interface Peer {
   readonly isPolled: boolean;
   /** For how long it has not been heard, counted from the start of the term at most. Undefined while it is heard. */
   readonly silentForMs: number | undefined;
+  /** For how long it has been heard without a break. */
+  readonly heardForMs: number;
   readonly isRelayed: boolean;
   /** Undefined unless it is heard, and has a leader that takes part in failover. */
   readonly report: RegionReport | undefined;
-  /** The newest list of its registrations. Each response makes a new map. */
+  /** The newest list of its registrations, since it was last silent or without a leader. Each response makes a new map. */
   readonly registrations: ReadonlyMap<JobKey, number> | undefined;
   /** Only for jobs with failover. */
   job(key: JobKey): ObservedJob | undefined;
@@ -83,7 +86,16 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     const believedMs = backForMs < SETTLE_MS ? backForMs : Infinity;
     votes.push(...ageOf(recordOf(report, region), report.Now).map((ms) => Math.min(ms, believedMs)));
   }
-  return votes.sort((a, b) => b - a)[majority - 1];
+  if (votes.length === 0) return undefined;
+  // A failed region that is back, as far as this one can tell, has its own vote again.
+  const isCounted = (name: string) => name === region || votersOf(view).some(([voter]) => voter === name);
+  const failed = [...peers.keys()].filter((name) => !isCounted(name) && isFailed(view, name)).length;
+  return votes.sort((a, b) => b - a)[Math.max(1, majority - failed) - 1];
+}
+
+/** Whether the region has had the registration, and no longer reports the job: an operator has purged it there. */
+export function hasPurged(peer: Peer | undefined, key: JobKey, rollout: number): boolean {
+  return peer?.report !== undefined && peer.job(key) === undefined && (peer.registrations?.get(key) ?? 0) >= rollout;
 }
 
 /** The regions that this one reaches, and that say that they reach `region`. */

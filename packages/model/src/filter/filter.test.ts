@@ -227,7 +227,7 @@ function selectorFor(path: readonly string[]): string {
   );
 }
 
-const NOT_SHOWN = ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout", "InterpolatesAsNomad"];
+const NOT_SHOWN = ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout", "Proved", "InterpolatesAsNomad"];
 
 describe("filter, any job, against a reading of its JSON", () => {
   const job = jsonOf("Job", 2).map((json) => ({ json, job: fromJson<Job>("Job", json) }));

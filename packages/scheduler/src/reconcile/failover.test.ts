@@ -1,5 +1,5 @@
 import { SECOND } from "@steppe/model";
-import { RegisterCopy } from "@steppe/proto";
+import { RegisterCopy, ScaleJob } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { FailoverWorld } from "../testing/failover-world.ts";
 
@@ -82,6 +82,83 @@ describe("while a new version is unproved", () => {
     const world = stable(2);
     world.process(world.deregister(world.job));
     expect(world.submit().versions).toEqual([]);
+  });
+});
+
+describe("an update of the groups", () => {
+  const latest = (count: number, Canary = 0) => {
+    const world = new FailoverWorld(count, { Canary });
+    world.raiseLogVersion();
+    return world.submit().finish();
+  };
+  const regroup = (world: FailoverWorld, ...names: string[]) => {
+    world.job.TaskGroups = names.map((Name) => ({ ...(world.job.TaskGroups[0] ?? expect.unreachable()), Name }));
+    return world.submit();
+  };
+  const groups = (world: FailoverWorld) =>
+    world
+      .live(world.job)
+      .map(({ TaskGroup }) => TaskGroup)
+      .sort()
+      .join(" ");
+
+  it("renames one like any update: in the region's turn, one by one, and with takeovers on the proved version", () => {
+    const world = regroup(latest(2).extra(1).turnHealthy(), "api");
+    expect(groups(world)).toBe("web web web");
+    expect(groups(world.extra(2).turnHealthy())).toBe("web web web web");
+    expect(groups(world.takeTurn())).toBe("api web web web");
+    expect(groups(world.finish())).toBe("api api api api");
+  });
+
+  it("renames one although the same update adds a group and changes the counts", () => {
+    const world = latest(2).extra(1).turnHealthy();
+    for (const group of world.job.TaskGroups) group.Count = 3;
+    expect(groups(regroup(world, "api", "side"))).toBe("web web web web");
+  });
+
+  it("tries canaries of a renamed one", () => {
+    expect(groups(regroup(latest(2, 1), "api").takeTurn().turnHealthy())).toBe("api web web");
+  });
+
+  it("keeps a removed one until the region's turn, and then while added ones are not healthy", () => {
+    const world = latest(4);
+    for (const group of world.job.TaskGroups) group.Count = 2;
+    expect(groups(regroup(world, "a", "b"))).toBe("web web web web");
+    expect(groups(world.takeTurn())).toBe("a b b web web");
+    expect(groups(world.turnHealthy())).toBe("a a b b");
+    expect(groups(regroup(world.finish(), "a"))).toBe("a a b b");
+    expect(groups(world.takeTurn())).toBe("a a");
+  });
+});
+
+describe("proof", () => {
+  const updated = (count: number) => {
+    const world = new FailoverWorld(count);
+    world.raiseLogVersion();
+    return world.submit().finish().submit();
+  };
+  const current = ({ state, job }: FailoverWorld) => state.jobs.get("default", job.ID)?.job;
+
+  it("a deployment that a drain has emptied makes no version stable", () => {
+    const world = updated(2).takeTurn().extra(-2).move("blocked", "successful");
+    expect([world.status, current(world)]).toMatchObject(["successful", { Version: 1, Stable: false, Proved: false }]);
+  });
+
+  it("a scaling does not take a failed version past its turn, and starts the proved one", () => {
+    const world = updated(2).fail();
+    world.run({
+      $case: "ScaleJob",
+      value: ScaleJob.create({ Namespace: "default", JobID: world.job.ID, Group: "web", Count: 3 }),
+    });
+    world.settle();
+    expect([world.status, world.versions]).toEqual(["pending", [0, 0, 0]]);
+  });
+
+  it("what a version that was given up has left goes back to the proved one, which outlasts any number of others", () => {
+    const world = updated(2).takeTurn();
+    expect(world.versions).toEqual([0, 1]);
+    for (let n = 0; n < 8; n++) world.submit();
+    expect(world.extra(1).versions).toEqual([0, 0, 0]);
   });
 });
 

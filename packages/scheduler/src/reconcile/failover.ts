@@ -1,21 +1,25 @@
 // What differs for a job that asks for regional failover, whose count changes without a new version.
 import type { Job, TaskGroup } from "@steppe/proto";
-import { type AllocationView, groupOf, isSingleton, type JobView } from "@steppe/state";
+import { type AllocationView, groupNameIn, groupOf, isSingleton, type JobView, provedVersions } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { Wanted } from "./changes.ts";
 import { isCanarying, type JobRollout } from "./rollout.ts";
+import { Updates } from "./updates.ts";
 
 export interface GroupFailover {
   /** The part of the wanted count that is this region's own. */
   readonly own: number;
   /** So many are placed even while the rollout is held. */
   readonly guaranteed: number;
-  /** The last proven version, if that is not the current one. */
+  /** The last proved version, if that is not the current one. */
   readonly fallback: Job | undefined;
   /** An allocation of that version has failed and was not replaced. */
   readonly isFallbackFailing: boolean;
   /** The version is rolled out across regions. A region that runs nothing takes part, to learn if it is stable. */
   readonly regional: boolean;
+  isProved(allocation: AllocationView): boolean;
+  /** Of an allocation that is not up to date: it is left from a version that was given up before it was healthy. */
+  isAbandoned(allocation: AllocationView): boolean;
 }
 
 export function failoverOf(
@@ -24,42 +28,58 @@ export function failoverOf(
   rollout: JobRollout,
   allocations: readonly AllocationView[],
 ): GroupFailover {
+  const { job, jobView } = pass;
   const { deploys, status, state } = rollout.of(group);
   const count = pass.countOf(group);
   const own = Math.min(count, group.Count ?? 1);
-  const current = { own, guaranteed: count, fallback: undefined, isFallbackFailing: false, regional: rollout.regional };
-  const proven = deploys && status !== "done" ? provenVersion(pass.jobView, allocations) : pass.job;
-  if (proven === pass.job) return current;
-  if (proven === undefined) {
+  const proved = provedVersions(jobView);
+  const isProved = ({ Job }: AllocationView) => proved.some(({ Version }) => Version === Job.Version);
+  const current = { ...NO_FALLBACK, own, guaranteed: count, regional: rollout.regional, isProved };
+  const isAccepted = proved.includes(job) && (status === "done" || (status === "running" && !isCanarying(state)));
+  const fallback = deploys && !isAccepted ? fallbackOf(jobView, proved, allocations) : job;
+  if (fallback === job) return current;
+  const hasLease = isSingleton(pass.view, job);
+  const before = fallback && groupOf(fallback, groupNameIn(fallback, { Job: job, TaskGroup: group.Name }));
+  if (fallback === undefined || before === undefined) {
+    // A group that is added beside all the proved ones takes nothing over.
+    if (fallback?.TaskGroups.every(({ Name }) => groupOf(job, Name))) return { ...current, guaranteed: 0 };
     // A first version is all there is to run, but only a takeover or a singleton's holder starts it before its turn.
-    const isHeld = isCanarying(state) || (rollout.waits && count === own && !isSingleton(pass.view, pass.job));
+    const takesOver = count > own && (pass.view.failovers.get(jobView.key)?.Covers.length ?? 0) > 0;
+    const isHeld = isCanarying(state) || (rollout.waits && !takesOver && !hasLease);
     return { ...current, guaranteed: isHeld ? 0 : count };
   }
-  // Groups and instances that the new version adds wait for its rollout.
-  const before = groupOf(proven, group.Name);
-  if (before === undefined) return { ...current, guaranteed: 0 };
-  const isFallbackFailing = allocations.some((it) => it.Job.Version === proven.Version && isUnreplacedFailure(it));
+
+  // The instances that a registration adds wait for the region's turn, if that is coming.
+  const waitsForTurn = job.Version === jobView.rolloutVersion && !rollout.isStalled;
+  const had = jobView.version(job.Version - 1)?.Stop ? 0 : (before.Count ?? 1);
   // A raised count can turn extra instances into the region's own. A later takeover comes on top of those.
-  const inherited = allocations.filter((it) => runsSinceBefore(it, pass.job)).length;
-  const guaranteed = Math.max(pass.countOf(before), inherited + count - own);
-  return { ...current, guaranteed, fallback: proven, isFallbackFailing };
+  const inherited = allocations.filter((it) => runsSinceBefore(it, job)).length;
+  const guaranteed = waitsForTurn ? Math.max(had + count - (group.Count ?? 1), inherited + count - own) : count;
+  const isFallbackFailing = allocations.some((it) => it.Job.Version === fallback.Version && isUnreplacedFailure(it));
+  const toFallback = new Updates(fallback);
+  // A singleton is not taken back for the moment that its next version waits.
+  const isAbandoned = (it: AllocationView) =>
+    (!hasLease || rollout.isStalled) && !isProved(it) && !isHealthy(it) && toFallback.of(it) === "destructive";
+  return { ...current, guaranteed, fallback, isFallbackFailing, isAbandoned };
 }
 
-/**
- * Of the newest stable version and those after it, the oldest that runs healthy here; else the stable one; else an
- * older one that runs at all. Versions from before the job was last stopped do not count.
- */
-function provenVersion({ job, versions }: JobView, allocations: readonly AllocationView[]): Job | undefined {
-  const sinceStop = versions.slice(versions.findLastIndex(({ Stop }) => Stop) + 1);
-  const stable = sinceStop.findLast(({ Stable }) => Stable);
-  const candidates = sinceStop.filter(({ Version }) => Version >= (stable?.Version ?? 0));
+const NO_FALLBACK = { fallback: undefined, isFallbackFailing: false, isAbandoned: () => false } as const;
+
+/** Of the newest stable version and those after it, the oldest that runs well here; else the stable one; else a proved one. */
+function fallbackOf(
+  { job, versions }: JobView,
+  proved: readonly Job[],
+  allocations: readonly AllocationView[],
+): Job | undefined {
+  const stable = proved.findLast(({ Stable }) => Stable);
   const wanted = allocations.filter((it) => it.DesiredStatus === "run" && !it.isCanary);
-  const of = ({ Version }: Job) => wanted.filter((it) => it.Job.Version === Version);
-  const runs = (version: Job) => of(version).some((it) => !it.terminal);
-  const runsHealthy = (version: Job) =>
-    of(version).some(isHealthy) && of(version).every((it) => it.isHealthy !== false);
-  const proven = candidates.find((it) => (it === stable ? runs(it) : runsHealthy(it)));
-  return proven ?? stable ?? candidates.find((it) => it !== job && runs(it));
+  const runsWell = (version: Job) => {
+    const of = wanted.filter((it) => it.Job.Version === version.Version);
+    if (version === stable) return of.some((it) => !it.terminal);
+    return of.some(isHealthy) && of.every((it) => it.isHealthy !== false);
+  };
+  const candidates = versions.filter(({ Version }) => Version >= (stable?.Version ?? 0));
+  return candidates.find(runsWell) ?? stable ?? proved.findLast((it) => it !== job);
 }
 
 function runsSinceBefore({ terminal, isCanary, CreateIndex }: AllocationView, version: Job): boolean {

@@ -50,7 +50,10 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const pace = paceOf(options, sorted, begun);
   const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
   const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - added.filter((it) => !it.extra).length));
-  const held = kept.destructive.slice(replaced.length);
+  const waiting = kept.destructive.slice(replaced.length);
+  const { abandoned = [], held = [] } = Object.groupBy(waiting, (it) =>
+    pace.held && options.failover?.isAbandoned(it) ? "abandoned" : "held",
+  );
   const staying = [...kept.current, ...kept.inPlace, ...held, ...canaries.keep];
   const stay = new Set(staying);
   const changes = {
@@ -64,6 +67,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
     staying,
     wanted: [
       ...updatesOf(replaced, sorted, kept),
+      ...abandoned.map((it) => ({ ...updateOf(it, it.NameIndex), ...versionFor(it, pace, options) })),
       ...added,
       ...canariesWanted(canaries, kept.destructive, sorted, pace, options),
     ],
@@ -210,11 +214,11 @@ export function beginning(
 function updatesOf(replaced: readonly AllocationView[], sorted: Sorted, { current }: Kept): Wanted[] {
   const names = new NameIndexes(present(sorted).map(({ NameIndex }) => NameIndex));
   const held = new Set(current.map(({ NameIndex }) => NameIndex));
-  return replaced.map((allocation) => ({
-    nameIndex: held.has(allocation.NameIndex) ? names.lowest() : allocation.NameIndex,
-    previous: allocation,
-    stop: { allocation, reason: STOP.updating },
-  }));
+  return replaced.map((it) => updateOf(it, held.has(it.NameIndex) ? names.lowest() : it.NameIndex));
+}
+
+function updateOf(allocation: AllocationView, nameIndex: number): Wanted {
+  return { nameIndex, previous: allocation, stop: { allocation, reason: STOP.updating } };
 }
 
 /** What leaves a draining node is placed elsewhere under its name, its history of failures with it. */
@@ -249,9 +253,7 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
     const nameIndex = names.lowest();
     // The link hands on a sticky disk. A new version starts with no history of failures.
     const previous = outdated.get(nameIndex);
-    return previous === undefined
-      ? { nameIndex }
-      : { nameIndex, previous, stop: { allocation: previous, reason: STOP.updating } };
+    return previous === undefined ? { nameIndex } : updateOf(previous, nameIndex);
   };
   const { count, failover } = options;
   if (failover === undefined) {
@@ -265,12 +267,16 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
   return wanted;
 }
 
-/** While canaries are tried, or other regions come first, what takes the place of an older allocation is as old. */
+/**
+ * While canaries are tried, or other regions come first, what takes the place of an older allocation is as old. With
+ * failover, an unproved version does not start again meanwhile.
+ */
 function versionFor(
   previous: AllocationView,
   pace: Pace,
-  { view, updates, rollout }: GroupOptions,
+  { view, updates, rollout, failover }: GroupOptions,
 ): Pick<Wanted, "version"> {
+  if (pace.held && failover?.fallback && !failover.isProved(previous)) return { version: failover.fallback };
   const update = updates.of(previous);
   if (rollout.pending ? update === "none" : !isCanarying(pace.state) || update !== "destructive") return {};
   const { Namespace, JobID, Job } = previous;

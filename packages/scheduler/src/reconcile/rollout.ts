@@ -1,7 +1,7 @@
 // What the deployment of a job says to its groups. Reads the state; nothing here is written.
 import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
-import { type AllocationView, type DeploymentView, failsOver, type JobView } from "@steppe/state";
+import { type AllocationView, type DeploymentView, failsOver, type JobView, PLAN_LOG_VERSION } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import { isRunnable } from "./runnable.ts";
 
@@ -50,18 +50,28 @@ export class JobRollout {
   /** Other regions come first, or one of them failed before anything was done here. */
   readonly waits: boolean;
   readonly failsOver: boolean;
+  /** No turn is coming: it has failed, is held, or has had its turn. */
+  readonly isStalled: boolean;
   /** With failover, only a running deployment moves allocations to its version. */
   readonly #isFrozen: boolean;
 
   constructor({ view, job, jobView }: Pass) {
-    this.regional = jobView.rollout !== 0 && jobView.rolloutVersion === job.Version && regionsOf(job).length > 1;
+    this.failsOver = failoverPolicyOf(job) !== undefined || failsOver(view, job);
+    // A scaling or a local start makes a version of its own, which must not take the registration past its turn.
+    const isUnproved =
+      this.failsOver && view.logVersion >= PLAN_LOG_VERSION && job.Rollout === jobView.rollout && !job.Proved;
+    this.regional =
+      jobView.rollout !== 0 && (jobView.rolloutVersion === job.Version || isUnproved) && regionsOf(job).length > 1;
     this.#deploys = hasDeployments(job.Type);
     const latest = view.deployments.latest(job.Namespace, job.ID);
     const own = latest?.deployment.JobVersion === job.Version && latest.deployment.JobCreateIndex === job.CreateIndex;
     this.active = own && latest.active ? latest.deployment : undefined;
     this.status = own ? statusOf(latest) : "none";
     this.waits = own ? isHeldByOthers(latest) : this.regional;
-    this.failsOver = failoverPolicyOf(job) !== undefined || failsOver(view, job);
+    this.isStalled =
+      this.status === "failed" ||
+      this.active?.Status === "blocked" ||
+      (this.active?.Status === "pending" && this.active.Holds.length > 0);
     this.#isFrozen = this.failsOver && own && this.status !== "done" && latest.deployment.Status !== "running";
     this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
   }

@@ -9,6 +9,7 @@ import { type GroupChanges, replacedBy } from "./changes.ts";
 import { onlyStops } from "./desired-updates.ts";
 import { failoverOf } from "./failover.ts";
 import { dismissGroup, reconcileGroup } from "./group.ts";
+import { groupFor, sparedOfRemoved } from "./removed-groups.ts";
 import { completeRollout, rollOut } from "./roll-out.ts";
 import { JobRollout, NO_ROLLOUT } from "./rollout.ts";
 import { isRunnable } from "./runnable.ts";
@@ -16,16 +17,17 @@ import { Updates } from "./updates.ts";
 
 /** Service and batch jobs: each group has its count of allocations, wherever they fit best. */
 export function* scheduleService(pass: Pass): Steps<void> {
-  const allocations = byGroup(pass.jobView.allocations);
-  const groups = isRunnable(pass.job) ? pass.job.TaskGroups : [];
   const rollout = new JobRollout(pass);
+  const allocations = Map.groupBy(pass.jobView.allocations, (it) => groupFor(pass, rollout, it));
+  const groups = isRunnable(pass.job) ? pass.job.TaskGroups : [];
   const changes: GroupChanges[] = [];
   for (const group of groups) {
     changes.push(reconcile(pass, group, rollout, allocations.get(group.Name) ?? []));
     yield;
   }
   for (const { Name } of groups) allocations.delete(Name);
-  for (const [name, dismissed] of allocations) dismiss(pass, name, dismissed);
+  const spared = sparedOfRemoved(pass, rollout, changes, [...allocations.values()].flat());
+  for (const [name, dismissed] of allocations) dismiss(pass, name, dismissed, spared);
   rollOut(pass, rollout, changes);
   // Only now, that all stops are known, is it known what is free.
   for (const change of changes) occupy(pass, change);
@@ -69,10 +71,17 @@ function reconcile(
   return changes;
 }
 
-function dismiss(pass: Pass, name: string, allocations: readonly AllocationView[]): void {
+function dismiss(
+  pass: Pass,
+  name: string,
+  allocations: readonly AllocationView[],
+  spared: ReadonlySet<AllocationView>,
+): void {
   const { view, evaluation, job, context } = pass;
   const shared = { view, evaluation, job, now: context.now, rollout: NO_ROLLOUT };
-  const stops = dismissGroup(allocations, { ...shared, updates: new Updates(job) });
+  const stops = dismissGroup(allocations, { ...shared, updates: new Updates(job) }).filter(
+    (it) => !spared.has(it.allocation),
+  );
   for (const { allocation, reason } of stops) pass.draft.stop(allocation, reason);
   if (stops.length > 0) pass.draft.annotate(name, onlyStops(stops));
 }
@@ -108,14 +117,4 @@ function occupy(pass: Pass, { group, staying, wanted }: GroupChanges): void {
   const rules = pass.distinct.of(group.Name);
   if (rules.isEmpty) return;
   for (const { NodeID } of [...staying, ...replacedBy(wanted)]) rules.add(pass.view.nodes.slot(NodeID));
-}
-
-function byGroup(allocations: ReadonlySet<AllocationView>): Map<string, AllocationView[]> {
-  const groups = new Map<string, AllocationView[]>();
-  for (const allocation of allocations) {
-    const group = groups.get(allocation.TaskGroup);
-    if (group === undefined) groups.set(allocation.TaskGroup, [allocation]);
-    else group.push(allocation);
-  }
-  return groups;
 }

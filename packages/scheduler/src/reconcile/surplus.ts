@@ -8,7 +8,8 @@ import type { GroupOptions, Sorted } from "./group.ts";
  * unknown, then older ones whose name a promoted canary has, then the highest names. A job with
  * failover gives up failed allocations before all of these, and unhealthy ones before the highest names.
  */
-export function takeSurplus(sorted: Sorted, { count, updates, failover }: GroupOptions): AllocationView[] {
+export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationView[] {
+  const { count, updates, failover } = options;
   const away = unreplaced(sorted.unknown);
   const most = count - unreplaced(sorted.disconnect).length;
   const excess = () => sorted.keep.length + sorted.migrate.length + away.length - most;
@@ -18,14 +19,16 @@ export function takeSurplus(sorted: Sorted, { count, updates, failover }: GroupO
   const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
   const older = sorted.keep.filter((it) => !updates.isCurrent(it) && names.has(it.NameIndex));
   const doubled = take(sorted, "keep", older.slice(0, Math.max(0, excess())));
+  const ailment = (it: AllocationView) => ailmentOf(it, options);
   const ailing = failover ? sorted.keep.filter((it) => ailment(it) > 0).sort((a, b) => ailment(a) - ailment(b)) : [];
   const unhealthy = take(sorted, "keep", cutEnd(ailing, excess()));
   return [...failed, ...leaving, ...unknown, ...doubled, ...unhealthy, ...cutEnd(sorted.keep, excess())];
 }
 
 /** A task that has restarted may be in a crash loop, and running only for the moment. */
-function ailment(allocation: AllocationView): number {
-  if (!isHealthy(allocation) || allocation.FailingChecks?.Unhealthy) return 2;
+function ailmentOf(allocation: AllocationView, { group, now }: GroupOptions): number {
+  const isStarting = !allocation.isHealthy && now - allocation.CreateTime < (group.Update?.MinHealthyTime ?? 0);
+  if (isStarting || !isHealthy(allocation) || allocation.FailingChecks?.Unhealthy) return 2;
   return Object.values(allocation.TaskForms).some(({ Restarts }) => Restarts > 0) ? 1 : 0;
 }
 

@@ -23,8 +23,12 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
   const rollout = new JobRollout(pass);
   const compared = new Map(groups.map((group) => [group.Name, new GroupOnNodes(group, rollout.of(group))]));
   const updates = new Updates(pass.job);
+  const awaitsTurn = [...compared.values()].some(({ isPending }) => isPending);
   for (const allocation of [...pass.jobView.allocations].sort(byId)) {
-    compare(pass, allocation, compared.get(allocation.TaskGroup), updates);
+    const on = compared.get(allocation.TaskGroup);
+    // A group that the new version lacks runs until the region's turn.
+    const belongs = on === undefined ? awaitsTurn : pass.isFeasible(on.group, allocation.NodeID);
+    compare(pass, allocation, on, updates, belongs);
   }
   for (const on of compared.values()) roll(pass, on);
   for (const { group, served } of compared.values()) {
@@ -70,10 +74,15 @@ const STOPPED: Readonly<Partial<Record<SystemBucket, StopReason>>> = {
   stop: STOP.notNeeded,
 };
 
-function compare(pass: Pass, allocation: AllocationView, on: GroupOnNodes | undefined, updates: Updates): void {
+function compare(
+  pass: Pass,
+  allocation: AllocationView,
+  on: GroupOnNodes | undefined,
+  updates: Updates,
+  belongs: boolean,
+): void {
   const { evaluation, job, view } = pass;
   const node = view.nodes.get(allocation.NodeID);
-  const belongs = on !== undefined && pass.isFeasible(on.group, allocation.NodeID);
   const { now } = pass.context;
   const bucket = classifySystem({ allocation, evaluation, job, node, updates, now, belongs });
   if (node !== undefined && (bucket === "drain" || bucket === "ignore"))

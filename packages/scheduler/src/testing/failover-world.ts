@@ -1,6 +1,13 @@
 import { SECOND } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { FailDeployment, type Job, Multiregion, RegisterCopy, type UpdateStrategy } from "@steppe/proto";
+import {
+  FailDeployment,
+  type Job,
+  MoveDeployment,
+  Multiregion,
+  RegisterCopy,
+  type UpdateStrategy,
+} from "@steppe/proto";
 import { FAILOVER_LOG_VERSION } from "@steppe/state";
 import { World } from "./world.ts";
 
@@ -47,7 +54,7 @@ export class FailoverWorld extends World {
 
   /** Does nothing unless the deployment has the status `From`. */
   move(From: string, Status: string): this {
-    const value = { Term: 0, DeploymentID: this.deployment(this.job).ID, From, Status, StatusDescription: "" };
+    const value = MoveDeployment.create({ DeploymentID: this.deployment(this.job).ID, From, Status });
     this.run({ $case: "MoveDeployment", value });
     return this.#settled();
   }

@@ -150,8 +150,8 @@ export class World {
   /** As the leader's failover duty does: `Count` is added to each group's count. */
   setExtra({ Namespace, ID: JobID, TaskGroups }: Job, Count: number): void {
     const Extra = Count === 0 ? [] : TaskGroups.map(({ Name }) => ({ Name, Count }));
-    const Jobs = [JobFailover.create({ Namespace, JobID, Extra })];
-    this.run({ $case: "SetFailovers", value: { Term: this.#leaseTerm(), Jobs } });
+    const Jobs = [JobFailover.create({ Namespace, JobID, Extra, Covers: Count > 0 ? [{ Region: "lost" }] : [] })];
+    this.run({ $case: "SetFailovers", value: { Term: this.#leaseTerm(), Jobs, Index: 0 } });
   }
 
   /** Of the lease that leader-only commands need; claimed when none is held. */

@@ -3,7 +3,7 @@
 import type { Propose } from "@steppe/control";
 import { type Logger, limitProblems, own, SteppeError, specChanged } from "@steppe/model";
 import { type Command, type Job, Outcome, type ScaleJob } from "@steppe/proto";
-import type { StateView } from "@steppe/state";
+import { rollbackVersion, type StateView } from "@steppe/state";
 import type { Writer } from "../replica/write.ts";
 import type { ServerSettings } from "../settings.ts";
 import { placeProblem } from "./job-place.ts";
@@ -130,6 +130,6 @@ function rollbackTarget(view: StateView, deploymentId: string, failed?: readonly
   const { Namespace, JobID, TaskGroups } = entry.deployment;
   if (!(failed ?? Object.keys(TaskGroups)).some((name) => own(TaskGroups, name)?.AutoRevert)) return undefined;
   const stored = view.jobs.get(Namespace, JobID);
-  const stable = stored?.versions.findLast(({ Stable }) => Stable);
+  const stable = stored && rollbackVersion(view, stored);
   return stored && stable && specChanged(stable, stored.job) ? stable : undefined;
 }

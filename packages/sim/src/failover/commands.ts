@@ -1,8 +1,10 @@
 // What the operator can do to the job through one region: the requests that clients send, and what they ask for.
 import {
   DeploymentPromoteRequest,
+  DeploymentWriteRequest,
   type Job,
   JobDeregisterRequest,
+  JobEvaluateRequest,
   JobRevertRequest,
   JobScaleRequest,
 } from "@steppe/proto";
@@ -18,11 +20,24 @@ export const JOB_COMMANDS = {
   "bad update": (at) => runFile(at, { revision: at.nextRevision(), flaw: at.random.pick(FLAWS) }),
   "change failback": (at) => runFile(at, { failbackMs: at.asked.spec.failbackMs + 1000 }),
 
-  "move counts"(at) {
-    const { counts } = at.asked.spec;
-    const moved = Object.keys(counts).map((name, n) => [name, Object.values(counts).at(n - 1)]);
-    return runFile(at, { counts: Object.fromEntries(moved) });
+  "rename a group": (at) => rename(at, ""),
+  "rename a group in a bad update": (at) => rename(at, at.random.pick(FLAWS)),
+
+  "add or remove a group"(at) {
+    const [main = JOB_ID, side] = at.asked.spec.groups;
+    return runFile(at, { revision: at.nextRevision(), flaw: "", groups: side ? [main] : [main, "side"] });
   },
+
+  "add or drop a region"(at) {
+    const name = at.random.pick(at.others.filter((it) => it !== at.scenario.standby));
+    const { [name]: count, ...rest } = at.asked.spec.counts;
+    const counts = count === undefined || Object.keys(rest).length < 2 ? { ...rest, [name]: count ?? 2 } : rest;
+    return runFile(at, { counts });
+  },
+
+  "move counts": (at) => runFile(at, { counts: moved(at.asked.spec) }),
+  "move counts and update": (at) =>
+    runFile(at, { counts: moved(at.asked.spec), revision: at.nextRevision(), flaw: "" }),
 
   "update with PreserveCounts"(at) {
     const spec: Spec = { ...at.asked.spec, revision: at.nextRevision(), flaw: "" };
@@ -33,13 +48,15 @@ export const JOB_COMMANDS = {
 
   async "GET, edit and PUT"(at) {
     const [job] = await at.versions();
-    const task = job?.TaskGroups[0]?.Tasks[0];
-    if (task !== undefined) task.Env = { REVISION: String(at.nextRevision()), FLAW: "" };
+    const Env = { REVISION: String(at.nextRevision()), FLAW: "" };
+    for (const task of job?.TaskGroups.flatMap(({ Tasks }) => Tasks) ?? []) task.Env = Env;
     await putBack(at, job);
   },
 
   stop: (at) => stop(at, false),
   "stop -global": (at) => stop(at, true),
+  purge: (at) => stop(at, false, true),
+  "purge -global": (at) => stop(at, true, true),
 
   /** Steppe's CLI sends the stopped version back, and Nomad's the last one that ran. */
   async start(at) {
@@ -53,7 +70,12 @@ export const JOB_COMMANDS = {
     const Count = at.random.pick(counts);
     return at.ask(
       (before) => ({ ...before, scaled: Count }),
-      () => at.write("jobs", "scale", JobScaleRequest.create({ JobID: JOB_ID, Target: { Group: JOB_ID }, Count })),
+      () =>
+        at.write(
+          "jobs",
+          "scale",
+          JobScaleRequest.create({ JobID: JOB_ID, Target: { Group: at.asked.spec.groups[0] ?? "" }, Count }),
+        ),
     );
   },
 
@@ -61,6 +83,11 @@ export const JOB_COMMANDS = {
   "revert -global": (at) => revert(at, true),
   promote: (at) => promote(at, false),
   "promote -global": (at) => promote(at, true),
+  evaluate: async (at) => void (await at.write("jobs", "evaluate", JobEvaluateRequest.create({ JobID: JOB_ID }))),
+
+  async "fail the deployment"(at) {
+    await at.write("deployments", "fail", DeploymentWriteRequest.create({ DeploymentID: at.deploymentId }));
+  },
 } satisfies Record<string, JobCommand>;
 
 /** Registers the job's file, edited. That undoes what was done in single regions. */
@@ -72,17 +99,31 @@ function runFile(at: Session, edit: Partial<Spec>): Promise<void> {
   );
 }
 
+function moved({ counts }: Spec): Spec["counts"] {
+  return Object.fromEntries(Object.keys(counts).map((name, n) => [name, Object.values(counts).at(n - 1) ?? 0]));
+}
+
+function rename(at: Session, flaw: Spec["flaw"]): Promise<void> {
+  const revision = at.nextRevision();
+  return runFile(at, { revision, flaw, groups: at.asked.spec.groups.with(0, `${JOB_ID}${revision}`) });
+}
+
 /** Registers a job that was read from the region. */
 async function putBack(at: Session, job: Job | undefined): Promise<void> {
   if (job !== undefined && !job.Stop) await at.ask(keepCounts(at, specOf(job)), () => at.register({ Job: job }));
 }
 
-/** Every region gets the spec, and keeps its count. One that has missed a write, or has other counts, may not. */
+/** Every region gets the spec, and keeps its count. One that has missed a write, has other counts, or has purged the job may not. */
 function keepCounts({ asked }: Session, spec: Spec): Effect {
-  return ({ write, scaled, spec: { counts } }, region) => ({
+  return ({ write, scaled, isPurged = false, spec: { counts, groups } }, region) => ({
     spec,
     scaled,
-    isCountOpen: write !== asked.write || counts[region] !== spec.counts[region] || asked.revertedFrom !== undefined,
+    isCountOpen:
+      isPurged ||
+      write !== asked.write ||
+      counts[region] !== spec.counts[region] ||
+      asked.revertedFrom !== undefined ||
+      groups[0] !== spec.groups[0],
   });
 }
 
@@ -97,14 +138,22 @@ async function revert(at: Session, Global: boolean): Promise<void> {
 }
 
 async function promote(at: Session, Global: boolean): Promise<void> {
-  const DeploymentID = at.region.witness.state.deployments.latest("default", JOB_ID)?.deployment.ID ?? "";
-  await at.write("deployments", "promote", DeploymentPromoteRequest.create({ DeploymentID, All: true, Global }));
+  await at.write(
+    "deployments",
+    "promote",
+    DeploymentPromoteRequest.create({ DeploymentID: at.deploymentId, All: true, Global }),
+  );
 }
 
-function stop(at: Session, Global: boolean): Promise<void> {
-  const Regions = Object.keys(at.asked.spec.counts).filter((name) => Global && name !== at.region.name);
+function stop(at: Session, Global: boolean, Purge = false): Promise<void> {
+  const Regions = Global ? [...at.others] : [];
   return at.ask(
-    (before) => ({ ...before, isStopped: true }),
-    () => at.write("jobs", "deregister", JobDeregisterRequest.create({ JobID: JOB_ID, Global, Regions })),
+    (before) => ({
+      ...before,
+      isStopped: true,
+      isPurged: Purge || before.isPurged === true,
+      isStoppedGlobally: Global || before.isStoppedGlobally === true,
+    }),
+    () => at.write("jobs", "deregister", JobDeregisterRequest.create({ JobID: JOB_ID, Global, Purge, Regions })),
   );
 }

@@ -9,6 +9,7 @@ import {
   type Episode as EpisodeOf,
   flapping,
   isolate,
+  lasting,
   later,
   next,
   noNodes,
@@ -39,6 +40,7 @@ const drain: Episode = ([{ name: region }], { atMs, forMs }) => [
   { kind: "undrain", region, atMs: atMs + forMs },
 ];
 const fail: Episode = ([victim, { name }], { atMs }) => [{ kind: "fail", region: name, other: victim.name, atMs }];
+const remove: Episode = ([victim, { name }], { atMs }) => [{ kind: "remove", region: name, other: victim.name, atMs }];
 
 export const EPISODES = {
   crash,
@@ -81,6 +83,31 @@ export const EPISODES = {
   "update without nodes": all(noNodes, later(20_000, next(give("update")))),
   "revert during a loss": all(crash, later(15_000, next(give("update"))), later(35_000, others(give("revert")))),
   promotion: all(give("update"), later(8000, others(give("promote"))), later(16_000, give("promote -global"))),
+  "renamed group": all(give("rename a group"), later(2000, next(crash))),
+  "renamed group that crashes": all(give("rename a group in a bad update"), later(3000, next(crash))),
+  "added or removed group": all(give("add or remove a group"), later(2000, next(crash))),
+  "changed regions": all(give("add or drop a region"), later(8000, next(crash))),
+  "second loss": all(crash, later(16_000, next(crash)), later(20_000, next(fail))),
+  "region remove": all(crash, later(9000, remove)),
+  purge: all(give("purge"), later(8000, next(crash))),
+  "rollback and wipe": all(
+    give("bad update"),
+    later(32_000, (regions, when, random) => wipe(regions[0].name, when, random)),
+  ),
+  "drains during a bad update": all(give("bad update"), later(3000, all(drain, others(drain)))),
+  "scaling after a bad update": all(
+    give("bad update"),
+    later(4000, all(give("fail the deployment"), others(give("fail the deployment")))),
+    later(8000, give("scale")),
+  ),
+  "revert after a stop": all(
+    give("stop -global"),
+    later(3000, lasting(30_000, next(crash))),
+    later(8000, give("update")),
+    later(22_000, all(give("revert"), others(give("revert")))),
+  ),
+  "loss while counts move": all(give("move counts and update"), later(2000, next(crash))),
+  "canary after a bad update": all(give("bad update"), later(6000, give("update")), later(9000, next(crash))),
 } satisfies Record<string, Episode>;
 
 export type EpisodeName = keyof typeof EPISODES;
@@ -98,6 +125,13 @@ export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
   "update over a bad link": { rollout: "in turn" },
   "update without nodes": { rollout: "in turn" },
   promotion: { rollout: "canary" },
+  "renamed group": { rollout: "in turn" },
+  "renamed group that crashes": { rollout: "in turn" },
+  "rollback and wipe": { rollout: "rolling", autoReverts: true },
+  "drains during a bad update": { rollout: "rolling" },
+  "scaling after a bad update": { rollout: "in turn", autoReverts: false },
+  "loss while counts move": { rollout: "canary" },
+  "canary after a bad update": { rollout: "canary" },
 };
 
 function give(kind: JobCommandName): Episode {

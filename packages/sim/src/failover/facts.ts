@@ -1,11 +1,12 @@
-// What is true of each region at one moment. Links, processes and tasks are read from the simulator, what was asked from
+// What is true of one task group in each region at one moment. Links, processes and tasks are read from the simulator, what was asked from
 // the model, and allocations and covers from the region's log. Nothing comes from the reports, votes and verdicts that
 // the product decides by.
+import { isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
-import { JOB_ID, revisionOf, TASK_CPU } from "./job.ts";
+import { type Group, JOB_ID, kindOf, revisionOf, TASK_CPU } from "./job.ts";
 import type { Asked } from "./model.ts";
 import type { Operator } from "./operator.ts";
 
@@ -19,6 +20,8 @@ export interface Instance {
   readonly isPlaced: boolean;
   /** Its servers have ended it, and not because they lost its node. */
   readonly isStopped: boolean;
+  /** It has failed, and was not replaced yet. */
+  readonly hasFailed: boolean;
   /** Its deployment waits for the progress deadline, also if it has recovered since. */
   readonly missedDeadline: boolean;
   readonly runs: boolean;
@@ -41,17 +44,34 @@ export interface Facts {
   readonly room: number;
   /** It has a leader, and all its processes are alive. */
   readonly isIntact: boolean;
-  /** An instance that it places becomes healthy: neither it nor its revision has a flaw, and no dead node gets any. */
+  /** An instance that it places becomes healthy: it has a good revision to start, no flaw, and no dead node gets any. */
   readonly isAble: boolean;
   readonly isDraining: boolean;
   /** An operator has declared it lost, and a region's log still says so. */
   readonly isFailed: boolean;
+  readonly isRemoved: boolean;
+  /** The regions that its own log calls failed. */
+  readonly failed: readonly string[];
   /** The regions that it can exchange messages with, itself included. A region needs a leader and the token for that. */
   readonly reaches: readonly string[];
   /** Those, and the ones that they reach. */
   readonly hears: readonly string[];
   readonly job: Job | undefined;
+  /** The index of its last stopped version. A stop and a start can fall between two samples. */
+  readonly lastStop: number | undefined;
+  /** The revisions that it has marked as stable or proved. */
+  readonly trusts: readonly number[];
+  /** One of those is of an earlier version, which no global stop has ended. */
+  readonly hasFallback: boolean;
+  /** For the trace: the status of its deployment, unless that was successful, and what holds it. */
+  readonly rollout: string;
   readonly hasFailedDeployment: boolean;
+  /** The deployment has failed, and blames a region for rejecting the job. */
+  readonly blamesRejection: boolean;
+  /** Its deployment is pending, or its canaries are not promoted. */
+  readonly awaitsTurn: boolean;
+  /** The last write that it has had no turn to wait for. */
+  readonly deployedWrite: number;
   /** A local command has cancelled its deployment of the newest registration. */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
@@ -66,7 +86,12 @@ const KEY = jobKey("default", JOB_ID);
 /** The longest that the servers wait for a heartbeat. */
 export const SILENCE_MS = 6000;
 
-export function factsOf(world: World, { model, draining, failed }: Operator, before: readonly Facts[]): Facts[] {
+export function factsOf(
+  world: World,
+  { model, draining, failed }: Operator,
+  before: readonly Facts[],
+  group: Group,
+): Facts[] {
   const { regions, options, kernel } = world;
   model.observe();
   const links = linksOf(world);
@@ -75,47 +100,89 @@ export function factsOf(world: World, { model, draining, failed }: Operator, bef
     const { jobs, failovers, deployments, nodes: registered } = region.witness.state;
     const entry = jobs.byKey.get(KEY);
     const nodes = region.nodes as readonly TaskNode[];
-    const instances = [...(entry?.allocations ?? [])].map((it) =>
-      instanceOf(it, nodes.find(({ nodeId }) => nodeId === it.NodeID)?.tasks.get(it.ID), kernel.nowMs),
-    );
+    const instances = [...(entry?.allocations ?? [])]
+      .filter((it) => kindOf(it.TaskGroup) === group)
+      .map((it) => instanceOf(it, nodes.find(({ nodeId }) => nodeId === it.NodeID)?.tasks.get(it.ID), kernel.nowMs));
     const placed = instances.filter((it) => it.isPlaced && !it.isCanary);
     const reaches = links.get(name) ?? [];
     const hears = [...new Set(reaches.flatMap((it) => links.get(it) ?? []))];
     const asked = model.askedOf(name);
     const knownOf = (other: string) => {
       const last = other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
-      const known = model.after(asked.write, last ?? model.askedOf(other), other);
-      // A reverted registration is not delivered, so it does not start a region that is still stopped.
-      const { write, isStopped } = model.askedOf(other);
-      const staysStopped = asked.revertedFrom !== undefined && isStopped && write > 0 && write < asked.write;
-      return [other, { ...known, own: staysStopped ? 0 : model.countOf(known, other) }] as const;
+      const there = last ?? model.askedOf(other);
+      // In place of a reverted write, a region that has no version gets the one that was reverted to.
+      const lacksVersion = there.write === 0 || there.isStoppedGlobally;
+      const standIn = lacksVersion && there.write < asked.write ? { write: there.write, spec: asked.spec } : there;
+      const known = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
+      return [other, { ...known, own: model.countOf(known, other, group) }] as const;
     };
+    const versions = entry?.versions ?? [];
+    const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
+    const hasFallback = versions
+      .slice(0, -1)
+      .some(
+        (it, at) =>
+          (it.Proved || (it.Stable && at > stoppedAt)) && it.TaskGroups.some(({ Name }) => kindOf(Name) === group),
+      );
+    const isRemoved = failed.has(name) && regions.some(({ servers }) => servers.some((it) => hasRemoved(it, name)));
     const hasGhost = nodes.some(({ life, nodeId }) => life === undefined && registered.get(nodeId)?.Status === "ready");
-    const isRecovering = placed.some((it) => it.awaitsRestart && it.revision === asked.spec.revision);
-    const isFlawed = region.flaws.length > 0 || asked.spec.flaw !== "" || isRecovering;
+    const isRecovering =
+      asked.spec.flaw === "" && placed.some((it) => it.awaitsRestart && it.revision === asked.spec.revision);
+    const isFlawed =
+      region.flaws.length > 0 ||
+      (asked.spec.flaw !== "" && !(hasFallback && model.scenario.rollout !== "at once")) ||
+      isRecovering;
+    const deployment = deployments.latest("default", JOB_ID)?.deployment;
+    const isCanarying = Object.values(deployment?.TaskGroups ?? {}).some(
+      (it) => it.DesiredCanaries > 0 && !it.Promoted,
+    );
+    const awaitsTurn = deployment?.Status === "pending" || (deployment?.Status === "running" && isCanarying);
+    const isDeployed =
+      !awaitsTurn &&
+      deployment?.Status !== "failed" &&
+      (asked.isStopped || deployment?.JobVersion === entry?.job.Version);
     return {
       name,
       asked,
-      own: model.countOf(asked, name),
+      own: model.countOf(asked, name, group),
       known: new Map(regions.map((it) => knownOf(it.name))),
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
       isDraining: draining.has(name),
-      isFailed: failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed),
+      isFailed:
+        isRemoved || (failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed)),
+      isRemoved,
+      failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
       reaches,
       hears,
       job: entry?.job,
-      hasFailedDeployment: deployments.latest("default", JOB_ID)?.deployment.Status === "failed",
-      hasLeftRollout: [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].some(
-        ({ deployment: it }) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled",
-      ),
+      lastStop: versions[stoppedAt]?.JobModifyIndex,
+      trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),
+      hasFallback,
+      rollout: [deployment?.Status, ...(deployment?.Holds ?? []).map((it) => `${it.Region} ${it.Reason}`)]
+        .filter((it) => it !== undefined && it !== "successful")
+        .join(", "),
+      hasFailedDeployment: deployment?.Status === "failed",
+      blamesRejection: deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"),
+      awaitsTurn,
+      deployedWrite: isDeployed ? asked.write : (before[n]?.deployedWrite ?? 0),
+      hasLeftRollout:
+        asked.isPurged === true ||
+        [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].some(
+          ({ deployment: it }) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled",
+        ),
       instances,
       placed,
       healthy: placed.filter(({ isHealthy }) => isHealthy).length,
       covers: failovers.get(KEY)?.Covers.map((it) => it.Region) ?? [],
     };
   });
+}
+
+function hasRemoved({ server }: Region["servers"][number], region: string): boolean {
+  const version = server && parseRegionVersions(server.directory.self().Tags.regions).get(region);
+  return version !== undefined && !isKnownVersion(version);
 }
 
 function linksOf({ regions, network }: World): Map<string, string[]> {
@@ -135,6 +202,7 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
     isRescheduled: allocation.RescheduleTracker !== undefined,
     isPlaced: !terminal,
     isStopped: DesiredStatus !== "run" && ClientStatus !== "lost",
+    hasFailed: ClientStatus === "failed" && DesiredStatus === "run" && allocation.NextAllocation === "",
     missedDeadline: allocation.isHealthy === false,
     runs: task?.clientStatus === "running",
     awaitsRestart: task?.awaitsRestart ?? false,
@@ -158,12 +226,12 @@ export function sum<T>(items: readonly T[], of: (item: T) => number): number {
 
 /** An instance is shown by its revision, with `c` if it is a canary and `?` if it is not healthy. */
 export function describeFacts(all: readonly Facts[]): string {
-  const describe = ({ name, own, asked, instances, covers }: Facts) => {
+  const describe = ({ name, own, asked, instances, covers, rollout }: Facts) => {
     const shown = instances
       .filter(({ isPlaced }) => isPlaced)
       .map((it) => `${it.revision}${it.isCanary ? "c" : ""}${it.isHealthy ? "" : "?"}`);
     const wish = asked.isStopped ? "stopped" : `${own} of revision ${asked.spec.revision}`;
-    return `${name} (${wish}) [${shown.join(" ")}]${covers.length > 0 ? ` covers ${covers}` : ""}`;
+    return `${name} (${wish}${rollout && `, ${rollout}`}) [${shown.join(" ")}]${covers.length > 0 ? ` covers ${covers}` : ""}`;
   };
   return all.map(describe).join("; ");
 }

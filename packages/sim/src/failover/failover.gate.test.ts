@@ -3,19 +3,7 @@ import { expectNoFailure } from "../testing/expect-run.ts";
 import type { EpisodeName } from "./episodes.ts";
 import { BEGIN_MS, failoverPlanOf } from "./plan.ts";
 
-// Seeds that once failed.
-// A local start during a rollout, extras that outlast a failback, a long restart delay, nodes lost with a canary,
-// a first region that returns to a bad version, a revert between two samples, a revert beside a lost, stopped region,
-// a takeover during a held update that moves counts, a revert beside extras that had no room,
-// an update that only lowers a count, a drain that ends between two samples, nodes lost with a bad version,
-// a first region that can only receive.
-const RARE = [
-  5215, 5232, 5271, 5327, 1065433720, 1065433804, 1065433868, 623982719, 623982772, 623982777, 623982834, 623982849,
-  623982853,
-];
-test.each([1, ...RARE])("simulator: regional failover keeps its promises in seed %i", (seed) =>
-  expectNoFailure(failoverPlanOf(seed)),
-);
+test("simulator: regional failover keeps its promises in seed 1", () => expectNoFailure(failoverPlanOf(1)));
 
 test.each<EpisodeName>([
   "drain into bad tasks",
@@ -24,6 +12,10 @@ test.each<EpisodeName>([
   "stop and start",
   "update over a bad link",
   "revert during a loss",
+  "renamed group that crashes",
+  "drains during a bad update",
+  "revert after a stop",
+  "loss while counts move",
 ])("simulator: regional failover keeps its promises in the episode %s", (episode) =>
   expectNoFailure(failoverPlanOf(3, { episode })),
 );

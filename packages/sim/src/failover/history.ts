@@ -16,7 +16,6 @@ type Holds = (region: Facts) => boolean;
 export class History {
   readonly scenario: Scenario;
   readonly model: Model;
-  readonly majority: number;
   /** For how long nothing has changed that the regions must react to, and no rollout has made progress. */
   stableForMs = 0;
   readonly #samples: (readonly Facts[])[] = [];
@@ -25,7 +24,10 @@ export class History {
   constructor(scenario: Scenario, model: Model) {
     this.scenario = scenario;
     this.model = model;
-    this.majority = Math.floor(Object.keys(scenario.spec.counts).length / 2) + 1;
+  }
+
+  get majority(): number {
+    return Math.floor(this.now.filter(({ isRemoved }) => !isRemoved).length / 2) + 1;
   }
 
   get now(): readonly Facts[] {
@@ -40,7 +42,16 @@ export class History {
   add(all: readonly Facts[]): void {
     this.#samples.push(all);
     const conditions = JSON.stringify(
-      all.map((it) => [it.reaches, it.room, it.isAble, it.isDraining, it.isFailed, it.asked, outdated(it)]),
+      all.map((it) => [
+        it.reaches,
+        it.room,
+        it.isAble,
+        it.isDraining,
+        it.isFailed,
+        it.asked,
+        it.awaitsTurn,
+        outdated(it),
+      ]),
     );
     this.stableForMs = conditions === this.#conditions ? this.stableForMs + SAMPLE_MS : 0;
     this.#conditions = conditions;
@@ -50,6 +61,13 @@ export class History {
   of(name: string, forMs: number = this.#samples.length * SAMPLE_MS - BEGIN_MS + NOTICE_MS): Facts[] {
     const n = this.now.findIndex((it) => it.name === name);
     return this.#samples.slice(-1 - Math.ceil(forMs / SAMPLE_MS)).map((all) => all[n] as Facts);
+  }
+
+  /** The same, but time counts only while the region has a leader and all its processes. */
+  whileIntact(name: string, forMs: number): Facts[] {
+    const all = this.of(name);
+    const intact = all.flatMap(({ isIntact }, n) => (isIntact ? n : []));
+    return all.slice(intact.at(-1 - Math.ceil(forMs / SAMPLE_MS)) ?? 0);
   }
 
   /** Whether it has held for so long, as far as anybody need have noticed: a short break, or its end, does not count. */
@@ -63,19 +81,24 @@ export class History {
     return false;
   }
 
-  /** A majority cannot reach it, or it has no node. */
-  isLost({ reaches, room }: Facts): boolean {
-    return this.now.length - reaches.length >= this.majority || room === 0;
+  /** A majority cannot reach it, or it has no node. The regions that an operator has `failed` reach nobody. */
+  isLost({ reaches, room }: Facts, failed: readonly string[] = []): boolean {
+    const against = this.now.filter(
+      ({ name, isRemoved }) => !isRemoved && (failed.includes(name) || !reaches.includes(name)),
+    );
+    return against.length >= this.majority || room === 0;
   }
 
-  /** Every majority of regions that all reach each other. */
+  /** Every majority of regions that all reach each other. One that an operator has failed is on the side of the others. */
   majorities(): Facts[][] {
     const found: Facts[][] = [[]];
     for (const region of this.now) {
       const joinable = found.filter((members) => members.every(({ name }) => region.reaches.includes(name)));
       found.push(...joinable.map((members) => [...members, region]));
     }
-    return found.filter(({ length }) => length >= this.majority);
+    const failedFor = (members: readonly Facts[]) =>
+      this.now.filter((it) => !it.isRemoved && members.some(({ failed }) => failed.includes(it.name))).length;
+    return found.filter((members) => members.length > 0 && members.length + failedFor(members) >= this.majority);
   }
 }
 

@@ -4,6 +4,9 @@ import { Job, TaskGroup } from "@steppe/proto";
 import type { Flaw } from "../world/task-node.ts";
 
 export const JOB_ID = "web";
+/** The checks follow each group by itself. The main group's name changes, and the side group comes and goes. */
+export const GROUPS = ["main", "side"] as const;
+export type Group = (typeof GROUPS)[number];
 export const TASK_CPU = 250;
 
 /** What stays the same in all versions of the job. */
@@ -16,6 +19,7 @@ export interface Settings {
   readonly minHealthyMs: number;
   /** Whether a task that keeps crashing fails its allocation, which is then rescheduled. */
   readonly givesUp: boolean;
+  readonly autoReverts: boolean;
 }
 
 /** What the operator edits. */
@@ -23,7 +27,9 @@ export interface Spec {
   /** Of the task. Each new one has a higher number. */
   readonly revision: number;
   readonly flaw: Flaw | "";
-  /** In the order of rollouts. A standby's count is only its weight. */
+  /** The names of its groups. */
+  readonly groups: readonly string[];
+  /** Of the regions that it names, in the order of rollouts. A standby's count is only its weight. */
   readonly counts: Readonly<Record<string, number>>;
   readonly failbackMs: number;
 }
@@ -55,21 +61,30 @@ export function jobOf(settings: Settings, spec: Spec): Job {
       ...(movesUnhealthy && { steppe_failover_unhealthy: "true" }),
     },
     Multiregion: { Regions, Strategy: { MaxParallel: rollout === "in turn" || rollout === "canary" ? 1 : 0 } },
-    TaskGroups: [groupOf(settings, spec)],
+    TaskGroups: spec.groups.map((name) => groupOf(name, settings, spec)),
   });
 }
 
-function groupOf({ rollout, minHealthyMs, givesUp }: Settings, { revision, flaw }: Spec): TaskGroup {
+export function kindOf(groupName: string): Group {
+  return groupName === "side" ? "side" : "main";
+}
+
+function groupOf(
+  Name: string,
+  { rollout, minHealthyMs, givesUp, autoReverts }: Settings,
+  { revision, flaw }: Spec,
+): TaskGroup {
   const check = { Type: "tcp", Interval: 1e9, Timeout: 1e9 };
   return TaskGroup.create({
-    Name: JOB_ID,
+    Name,
     Count: 0,
     Update: {
       MaxParallel: rollout === "at once" ? 0 : 1,
       Canary: rollout === "canary" ? 1 : 0,
       MinHealthyTime: minHealthyMs * MILLISECOND,
       HealthyDeadline: 15e9,
-      ProgressDeadline: 60e9,
+      ProgressDeadline: autoReverts ? 25e9 : 60e9,
+      AutoRevert: autoReverts,
     },
     RestartPolicy: { Attempts: givesUp ? 1 : 20, Interval: 60e9, Delay: 1e9, Mode: givesUp ? "fail" : "delay" },
     ReschedulePolicy: { Unlimited: true, Delay: 5e9, DelayFunction: "constant" },
@@ -91,6 +106,7 @@ export function specOf(job: Job): Spec {
   return {
     revision: revisionOf(job),
     flaw: (job.TaskGroups[0]?.Tasks[0]?.Env.FLAW ?? "") as Spec["flaw"],
+    groups: job.TaskGroups.map(({ Name }) => Name),
     counts: Object.fromEntries(job.Multiregion?.Regions.map(({ Name, Count }) => [Name, Count ?? 1]) ?? []),
     failbackMs: (parseDuration(job.Meta.steppe_failback_after ?? "") ?? 0) / MILLISECOND,
   };

@@ -1,18 +1,22 @@
 // What the operator has asked of each region. The effect of a command is the model's own. A region's log only says
 // which global write has arrived there, by the number that the write was given, and when a local one has.
+import type { Job } from "@steppe/proto";
+import { jobKey } from "@steppe/state";
 import type { Region, World } from "../world/world.ts";
-import { JOB_ID, type Spec } from "./job.ts";
+import { type Group, JOB_ID, kindOf, revisionOf, type Spec, specOf } from "./job.ts";
 import type { Scenario } from "./plan.ts";
 
 export interface Asked {
   /** The number of the last global write that has arrived; 0 before the first. */
   readonly write: number;
   readonly spec: Spec;
-  /** A count in place of the spec's. */
+  /** The main group's count, in place of the spec's. */
   readonly scaled?: number | undefined;
   /** The command leaves it to the region which of two counts it takes. The model then takes the same. */
   readonly isCountOpen?: boolean;
   readonly isStopped?: boolean;
+  readonly isStoppedGlobally?: boolean;
+  readonly isPurged?: boolean;
   /** The revision that a revert has left. */
   readonly revertedFrom?: number | undefined;
 }
@@ -26,6 +30,9 @@ export interface Write {
   readonly atMs: number;
 }
 
+/** A region that lacks a reverted write may be given the version before, under a number that is so much lower. */
+const STAND_IN = 512;
+
 export class Model {
   /** By number. */
   readonly writes: Map<number, Write> = new Map();
@@ -34,23 +41,23 @@ export class Model {
   /** The command that has been sent, and has had no response. */
   open: Write | undefined;
   readonly #world: World;
-  readonly #scenario: Scenario;
+  readonly scenario: Scenario;
   readonly #asked: Map<string, Asked> = new Map();
   /** By region, the job's version when it was last observed. */
   readonly #versions: Map<string, number | undefined> = new Map();
 
   constructor(world: World, scenario: Scenario) {
     this.#world = world;
-    this.#scenario = scenario;
+    this.scenario = scenario;
   }
 
   askedOf(region: string): Asked {
-    return this.#asked.get(region) ?? { write: 0, spec: this.#scenario.spec, isStopped: true };
+    return this.#asked.get(region) ?? { write: 0, spec: this.scenario.spec, isStopped: true };
   }
 
-  countOf({ spec, scaled, isStopped }: Asked, region: string): number {
-    if (isStopped) return 0;
-    return scaled ?? (region === this.#scenario.standby ? 0 : (spec.counts[region] ?? 0));
+  countOf({ spec, scaled, isStopped }: Asked, region: string, group: Group = "main"): number {
+    if (isStopped || spec.counts[region] === undefined || !spec.groups.some((name) => kindOf(name) === group)) return 0;
+    return (group === "main" ? scaled : undefined) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
   }
 
   /** What is asked of a region once that write, if it is newer, has arrived. */
@@ -76,17 +83,37 @@ export class Model {
 
   observe(): void {
     for (const { name, witness } of this.#world.regions) {
-      const { rollout: write = 0, job } = witness.state.jobs.get("default", JOB_ID) ?? {};
-      const isLocalChange =
-        write > 0 && write === this.askedOf(name).write && job?.Version !== this.#versions.get(name);
+      const { jobs, registrations, deployments } = witness.state;
+      const { job, rollout = 0 } = jobs.get("default", JOB_ID) ?? {};
+      // A wiped region stores no registration until it has raised its log version.
+      const write = registrations.get(jobKey("default", JOB_ID))?.Rollout ?? rollout;
+      const [before, version] = [this.askedOf(name), this.#versions.get(name)];
+      const isLocalChange = write > 0 && write === before.write && job?.Version !== version;
       this.#versions.set(name, job?.Version);
+      const reverted = this.writes.get(write + STAND_IN);
       if (write === 0) this.#asked.delete(name);
+      else if (reverted && job && !this.writes.has(write))
+        this.writes.set(write, { ...reverted, effect: () => ({ spec: specOf(job), isCountOpen: true }) });
       else if (!this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
       const { isCountOpen, ...asked } = this.after(write, this.askedOf(name), name);
       this.#asked.set(name, isCountOpen ? { ...asked, scaled: job?.TaskGroups[0]?.Count } : asked);
+      const last = [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].findLast(
+        ({ deployment: it }) => it.JobVersion === (job?.Version ?? 0) - 1,
+      )?.deployment;
+      const hasRolledBack =
+        this.scenario.autoReverts && last?.Status === "failed" && last.ModifyIndex === job?.JobModifyIndex;
+      if (job && hasRolledBack && job.Version !== version) this.#rollBack(name, job);
       // A local command takes effect before its response arrives.
-      if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
+      else if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
     }
+  }
+
+  /** `auto_revert` is a revert that the operator has asked for in advance. */
+  #rollBack(region: string, job: Job): void {
+    const { write, spec } = this.askedOf(region);
+    this.commands += 1;
+    const revertedFrom = spec.revision === revisionOf(job) ? -1 : spec.revision;
+    this.#asked.set(region, { write, spec: specOf(job), scaled: job.TaskGroups[0]?.Count, revertedFrom });
   }
 
   #applyLocally({ effect, origin: { name } }: Write): void {

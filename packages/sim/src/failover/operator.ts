@@ -15,7 +15,7 @@ export type JobCommandName = keyof typeof JOB_COMMANDS;
 
 export type Command = { readonly region: string; readonly atMs: number } & (
   | { readonly kind: JobCommandName | "drain" | "undrain" | "bootstrap" }
-  | { readonly kind: "fail"; readonly other: string }
+  | { readonly kind: "fail" | "remove"; readonly other: string }
 );
 
 /** By then every region knows the management token, and has raised its log version. */
@@ -24,7 +24,7 @@ const FIRST_RUN_MS = 8000;
 export class Operator {
   /** From when a drain is sent until its end is acknowledged. */
   readonly draining: Set<string> = new Set();
-  /** The regions that `region fail` was sent for. */
+  /** The regions that `region fail` or `region remove` was sent for. */
   readonly failed: Set<string> = new Set();
   /** Commands that are due and not yet done. */
   pending = 0;
@@ -76,6 +76,14 @@ export class Operator {
       case "fail":
         this.failed.add(command.other);
         return void (await at.write("operator", "failRegion", { Name: command.other }));
+      case "remove": {
+        // As over HTTP, where it is a control of one server and no method of the API.
+        const { server, life } = at.region.servers.find(({ serves }) => serves) ?? {};
+        const nowMs = life?.clock.monotonicMs() ?? 0;
+        if (server === undefined || server.directory.regions(nowMs).includes(command.other)) return;
+        this.failed.add(command.other);
+        return server.directory.removeRegion(command.other, nowMs);
+      }
       case "bootstrap":
         return void (await at.write(
           "acl",
@@ -95,11 +103,16 @@ export class Session {
   readonly client: Client;
   readonly random: SeededRandom;
   readonly model: Model;
+  readonly scenario: Scenario;
+  /** The names of all other regions. */
+  readonly others: readonly string[];
   readonly #operator: Operator;
 
   constructor(operator: Operator, region: Region, world: World) {
     this.#operator = operator;
     this.region = region;
+    this.scenario = operator.scenario;
+    this.others = world.regions.flatMap(({ name }) => (name === region.name ? [] : name));
     this.model = operator.model;
     this.client = new Client(world, `${region.name}-operator`);
     this.random = this.client.random.child("choices");
@@ -110,13 +123,17 @@ export class Session {
     return this.model.askedOf(this.region.name);
   }
 
+  get deploymentId(): string {
+    return this.region.witness.state.deployments.latest("default", JOB_ID)?.deployment.ID ?? "";
+  }
+
   nextRevision(): number {
     this.#operator.revisions += 1;
     return this.#operator.revisions;
   }
 
   jobOf(spec: Spec): Job {
-    return { ...jobOf(this.#operator.scenario, spec), Region: this.region.name };
+    return { ...jobOf(this.scenario, spec), Region: this.region.name };
   }
 
   ask(effect: Effect, send: () => Promise<boolean>): Promise<void> {

@@ -5,7 +5,7 @@ import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
 import { JOB_COMMANDS } from "./commands.ts";
 import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
-import { type Settings, type Spec, TASK_CPU } from "./job.ts";
+import { JOB_ID, type Settings, type Spec, TASK_CPU } from "./job.ts";
 import type { Command, JobCommandName } from "./operator.ts";
 
 export interface Scenario extends Settings {
@@ -36,7 +36,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
   const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
   const settings = { ...drawSettings(names, random), ...NEEDS[episode] };
   const counts = Object.fromEntries(names.map((name) => [name, 1 + random.below(3)]));
-  const spec = { revision: 0, flaw: "", counts, failbackMs: random.pick([10_000, 15_000]) } as const;
+  const groups = !only && random.chance(0.25) ? [JOB_ID, "side"] : [JOB_ID];
+  const spec = { revision: 0, flaw: "", groups, counts, failbackMs: random.pick([10_000, 15_000]) } as const;
   const draw = (name: EpisodeName, atMs: number) =>
     EPISODES[name](shuffled(regions, random), { atMs, forMs: 45_000 + random.below(20_000) }, random);
   const events: ReturnType<Episode> = draw(episode, BEGIN_MS);
@@ -52,6 +53,7 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       events.push({ kind: "crash", machine, atMs: meanwhile(), forMs: 500 + random.below(5000) });
     }
   }
+  const hasSideGroup = groups.length > 1 || events.some(({ kind }) => kind === "add or remove a group");
   events.sort((a, b) => a.atMs - b.atMs);
   return {
     seed,
@@ -59,8 +61,9 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       seed,
       regions,
       tasks: "played",
-      // With three instances a node, some regions have no room for their share. A canary needs a place of its own.
-      nodeCpu: TASK_CPU * (settings.rollout === "canary" ? 16 : random.pick([3, 16])),
+      // With three instances a node, some regions have no room for their share. A canary needs a place of its own,
+      // and the checks do not divide a region's room among groups.
+      nodeCpu: TASK_CPU * (hasSideGroup ? 48 : settings.rollout === "canary" ? 16 : random.pick([3, 16])),
       server: {
         snapshotEntries: random.pick([40, 100_000]),
         numSchedulers: 1,
@@ -86,5 +89,6 @@ function drawSettings(names: readonly string[], random: SeededRandom): Settings 
     rollout: random.pick(["at once", "rolling", "rolling", "in turn", "in turn", "canary"]),
     minHealthyMs: random.pick([1000, 3000]),
     givesUp: random.chance(0.4),
+    autoReverts: random.child("auto_revert").chance(0.3),
   };
 }

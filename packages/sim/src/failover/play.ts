@@ -6,7 +6,7 @@ import { alone, failback, takeover } from "./checks/covers.ts";
 import { regionalJob, restart, version } from "./checks/regional.ts";
 import { watchStatus } from "./checks/status.ts";
 import { stop, total } from "./checks/total.ts";
-import { multiply, rollout, spread } from "./checks/versions.ts";
+import { multiply, rollout, spread, stable } from "./checks/versions.ts";
 import { describeFacts, type Facts, factsOf } from "./facts.ts";
 import { History, outdated, SAMPLE_MS } from "./history.ts";
 import { Model } from "./model.ts";
@@ -22,11 +22,13 @@ const CHECKS = {
   failback,
   alone,
   spread,
+  stable,
   multiply,
   rollout,
   stop,
   total,
 };
+const SIDE_CHECKS = { restart, stop, total };
 
 /** After healing. Stale votes could still start a failover during the least time. */
 const CALM_LEAST_MS = 10_000;
@@ -39,25 +41,31 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
   const model = new Model(world, scenario);
   const operator = new Operator(world, scenario, model);
   const history = new History(scenario, model);
+  const side = new History(scenario, model);
   const hasFailed = () => world.failures.length > 0;
-  const isSettled = () => operator.pending === 0 && isAsAsked(history);
-  const expectSettled = (when: string) => {
-    if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${describeFacts(history.now)}`);
-  };
+  const isSettled = () => operator.pending === 0 && isAsAsked(history) && side.now.every(runsOwnCount);
   let shown = "";
-  const judgeResponses = watchStatus(world, history, BEGIN_MS);
-  const watchUntil = async (untilMs: number, checks: Partial<typeof CHECKS> = CHECKS) => {
+  const expectSettled = (when: string) => {
+    if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${shown}`);
+  };
+  const judgeResponses = watchStatus(world, [history, side], BEGIN_MS);
+  const watchUntil = async (untilMs: number, isChecked = true) => {
     while (kernel.nowMs < untilMs && !hasFailed()) {
       await kernel.runUntil(kernel.nowMs + SAMPLE_MS, hasFailed);
-      history.add(factsOf(world, operator, history.now));
-      const text = describeFacts(history.now);
+      history.add(factsOf(world, operator, history.now, "main"));
+      side.add(factsOf(world, operator, side.now, "side"));
+      const hasSide = side.now.some(({ own, placed }) => own + placed.length > 0);
+      const text = `${describeFacts(history.now)}${hasSide ? `; side group: ${describeFacts(side.now)}` : ""}`;
       if (text !== shown) world.tell(text);
       shown = text;
       judgeResponses();
-      for (const [name, check] of Object.entries(checks)) for (const wrong of check(history)) world.fail(name, wrong);
+      for (const [name, check] of Object.entries(isChecked ? CHECKS : {}))
+        for (const wrong of check(history)) world.fail(name, wrong);
+      for (const [name, check] of Object.entries(isChecked && hasSide ? SIDE_CHECKS : {}))
+        for (const wrong of check(side)) world.fail(name, `side group: ${wrong}`);
     }
   };
-  await watchUntil(BEGIN_MS - SAMPLE_MS, {});
+  await watchUntil(BEGIN_MS - SAMPLE_MS, false);
   expectSettled("before any fault");
   await watchUntil(calmMs);
   if (!hasFailed()) faults.heal();
@@ -77,15 +85,16 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
 }
 
 function isAsAsked({ now }: History): boolean {
-  const newest = Math.max(...now.map(({ asked }) => asked.write));
-  // A region does not pass on a registration that it has stopped or reverted.
-  const isPassedOn = now.some(
-    ({ asked }) => asked.write === newest && !asked.isStopped && asked.revertedFrom === undefined,
-  );
-  return (
-    newest > 0 &&
-    now.every((it) => it.covers.length === 0 && runsOwnCount(it) && (it.asked.write === newest || !isPassedOn))
-  );
+  const isDone = (it: Facts) => it.covers.length === 0 && runsOwnCount(it) && !awaitsWrite(it, now);
+  return now.some(({ asked }) => asked.write > 0) && now.every(isDone);
+}
+
+/** A region that has reverted the newest write passes on only the version before, and only to a region that has none. */
+function awaitsWrite({ name, asked }: Facts, all: readonly Facts[]): boolean {
+  const newest = Math.max(...all.map((it) => it.asked.write));
+  const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
+  const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;
+  return asked.write < newest && senders.some((it) => lacksVersion || it.asked.revertedFrom === undefined);
 }
 
 function awaitsPromotion({ instances }: Facts): boolean {
@@ -94,12 +103,12 @@ function awaitsPromotion({ instances }: Facts): boolean {
 
 /** Only a new revision ends these. */
 function needsRepair(region: Facts, all: readonly Facts[]): boolean {
-  const { spec, isStopped } = region.asked;
+  const { write, spec, isStopped } = region.asked;
   const isReverted = all.some(({ asked }) => asked.revertedFrom === spec.revision);
-  // A wiped region is not given a registration that the others have reverted.
-  if (region.asked.revertedFrom !== undefined && all.some(({ asked }) => asked.write === 0)) return true;
   const isHeld = !region.hasLeftRollout && all.some(({ hasLeftRollout }) => hasLeftRollout) && outdated(region) > 0;
-  return region.hasFailedDeployment || (!isStopped && (spec.flaw !== "" || isReverted || isHeld));
+  // The others have given up its version for one that they have reverted since, or that does not name the region.
+  const isLeftBehind = region.awaitsTurn && all.some(({ asked }) => asked.write > write) && !awaitsWrite(region, all);
+  return region.hasFailedDeployment || (!isStopped && (spec.flaw !== "" || isReverted || isHeld || isLeftBehind));
 }
 
 function runsOwnCount(region: Facts): boolean {

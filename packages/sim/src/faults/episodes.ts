@@ -68,3 +68,7 @@ export function shuffled(regions: readonly RegionShape[], random: SeededRandom):
   const ranked = regions.map((region) => ({ region, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
   return ranked.map(({ region }) => region) as unknown as Regions;
 }
+
+export function lasting<Command>(forMs: number, episode: Episode<Command>): Episode<Command> {
+  return (regions, { atMs }, random) => episode(regions, { atMs, forMs }, random);
+}

@@ -36,7 +36,7 @@ const MUTANTS: [string, Mutant][] = [
   ],
   [
     "failover needs no majority",
-    { parts: { decideFailover: needNoMajority }, caughtBy: ["takeover"], plan: failoverEpisode("bad link") },
+    { parts: { planJob: needNoMajority }, caughtBy: ["takeover"], plan: failoverEpisode("bad link") },
   ],
   [
     "no region waits for a singleton's lease",

@@ -90,22 +90,22 @@ const MUTANTS: [string, Mutant][] = [
   [
     "failback comes before health",
     {
-      parts: { decideFailover: failBackAtOnce },
+      parts: { planJob: failBackAtOnce },
       caughtBy: ["failback"],
       plan: failoverEpisode("return without nodes"),
     },
   ],
   [
     "failback never comes",
-    { parts: { decideFailover: neverFailBack }, caughtBy: ["own count"], plan: failoverEpisode("isolate") },
+    { parts: { planJob: neverFailBack }, caughtBy: ["own count"], plan: failoverEpisode("isolate") },
   ],
   [
     "failover starts no instance",
-    { parts: { decideFailover: takeOverNothing }, caughtBy: ["total"], plan: failoverEpisode("crash") },
+    { parts: { planJob: takeOverNothing }, caughtBy: ["total"], plan: failoverEpisode("crash") },
   ],
   [
     "a region drain stops instances first",
-    { parts: { decideFailover: drainAtOnce }, caughtBy: ["stop"], plan: failoverEpisode("drain") },
+    { parts: { planJob: drainAtOnce }, caughtBy: ["stop"], plan: failoverEpisode("drain") },
   ],
 ];
 
@@ -122,11 +122,11 @@ describe.each([3, 4, 5])("in %i regions", (regions) => {
       { serve: takeRegionalForSubmitted },
       "GET and PUT",
     ],
-    ["a taker never passes its share on", "total", { decideFailover: keepShare }, "loss beside bad tasks"],
+    ["a taker never passes its share on", "total", { planJob: keepShare }, "loss beside bad tasks"],
     [
       "a version that is healthy nowhere multiplies",
       "multiply",
-      { decideFailover: multiplyBadVersion },
+      { planJob: multiplyBadVersion },
       "bad update everywhere",
     ],
   ])("simulator, where %s, notices", (_, check, parts, episode) =>

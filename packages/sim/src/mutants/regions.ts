@@ -1,10 +1,10 @@
 // Regions that disagree on what is healthy, lost or submitted, and broken rules for partial outages.
-import { decideFailover } from "@steppe/federation";
+import { planJob } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import type { Implementations, RegionServices } from "@steppe/regions";
 import { withJobs } from "./services.ts";
 
-type Decide = typeof decideFailover;
+type Decide = typeof planJob;
 type Report = RegionServices["federation"]["report"];
 
 function withReport(real: Implementations, change: (report: Report) => Report): Implementations {
@@ -59,11 +59,12 @@ export const keepShare: Decide = (view, given) => {
       return [name, new Proxy(peer, { get: (real, key) => (key === "job" ? job : Reflect.get(real, key)) })];
     }),
   );
-  return decideFailover({ ...view, peers }, { ...given, shortfallHere: () => 0 });
+  return planJob({ ...view, peers }, given);
 };
 
 /** Each region takes the version for healthy at home, and so starts more of it for the others. */
 export const multiplyBadVersion: Decide = (view, given) => {
-  const Groups = given.here.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));
-  return decideFailover(view, { ...given, here: { ...given.here, Groups }, shortfallHere: () => 0 });
+  const { report } = given.here;
+  const Groups = report.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));
+  return planJob(view, { ...given, here: { ...given.here, report: { ...report, Groups } } });
 };

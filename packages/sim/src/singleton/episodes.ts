@@ -8,6 +8,7 @@ import {
   type Episode as EpisodeOf,
   flapping,
   isolate,
+  lasting,
   later,
   next,
   noNodes,
@@ -20,6 +21,7 @@ import type { Fault } from "../faults/faults.ts";
 import { ELECTION_MS } from "../log/cut-off-node.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Expectation } from "./checks/liveness.ts";
+import type { Settings } from "./job.ts";
 import type { Command, CommandName } from "./operator.ts";
 
 export type Episode = EpisodeOf<Command>;
@@ -155,13 +157,44 @@ export const EPISODES = {
   "new voters behind a partition": [
     all(oneOf(isolate, split), next(next(all(give("purge -global"), soon(give("change regions")))))),
   ],
+  "deaf nodes": [
+    ([region], when) => nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", ...when })),
+    "moves",
+  ],
+  "renamed group": [give("rename a group")],
+  "holder is dropped": [next(give("drop the first region")), "hands over"],
+  "only node is drained": [between("drain node", "undrain node"), "hands over"],
+  "half of the job fits": [give("add a large group"), "gives up"],
+  "tasks crash in the holder": [
+    ([{ name }], when) => [{ kind: "bad-tasks", region: name, flaw: "crashes", ...when, forMs: 70_000 }],
+    "gives up",
+  ],
+  "handover during a bad update": [all(give("bad update"), later(8000, oneOf(give("hand over"), drain))), "rolls back"],
+  "loss of a paused holder": [all(give("scale to 0"), later(3000, crash), later(36_000, give("scale"))), "waits"],
+  "ordinary job after a local stop": [all(give("stop", "purge"), later(8000, give("run without steppe_singleton")))],
 } satisfies Record<string, readonly [Episode, Expectation?]>;
 
 export type EpisodeName = keyof typeof EPISODES;
 export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
 
+interface Needs {
+  readonly ttlMs?: number;
+  readonly hasSpares?: true;
+  /** In the first holder, and in its successor. */
+  readonly nodes?: readonly number[];
+  readonly settings?: Partial<Settings>;
+}
+
+const SERVICE = { runsMs: undefined };
+
 /** What an episode needs of the job to be of interest. */
-export const NEEDS: Partial<Record<EpisodeName, { readonly ttlMs?: number; readonly hasSpares?: true }>> = {
+export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
+  "only node is drained": { nodes: [1], settings: SERVICE },
+  "half of the job fits": { nodes: [1, 2], settings: SERVICE },
+  "tasks crash in the holder": { settings: { ...SERVICE, movesUnhealthy: true } },
+  "handover during a bad update": {
+    settings: { ...SERVICE, hasDeployments: true, autoReverts: true, killTimeoutMs: 2000 },
+  },
   "wiped voter of a longer TTL": { ttlMs: 30_000 },
   "new voters": { hasSpares: true },
   "new voters beside live tasks": { hasSpares: true },
@@ -203,10 +236,6 @@ function oneOf(...episodes: Episode[]): Episode {
 /** While what was begun with it is under way. */
 function soon(episode: Episode): Episode {
   return (regions, when, random) => later(random.below(random.pick([300, 3000])), episode)(regions, when, random);
-}
-
-function lasting(forMs: number, episode: Episode): Episode {
-  return (regions, { atMs }, random) => episode(regions, { atMs, forMs }, random);
 }
 
 /** It happens to as many of the other regions as a majority can spare. */

@@ -11,6 +11,9 @@ export interface Spec {
   /** The first holds the first lease. */
   readonly regions: readonly string[];
   readonly voters: readonly string[];
+  /** The names of its groups. One that is called `large` fits once on a node. */
+  readonly groups: readonly string[];
+  readonly crashes: boolean;
   readonly count: number;
   readonly ttlMs: number;
 }
@@ -23,16 +26,34 @@ export interface Settings {
   readonly exitsMs: number | undefined;
   readonly killTimeoutMs: number;
   readonly hasDeployments: boolean;
+  readonly autoReverts: boolean;
+  readonly movesUnhealthy: boolean;
 }
 
-export function jobOf({ runsMs, exitsMs, killTimeoutMs, hasDeployments }: Settings, spec: Spec): Job {
-  const Update = { MaxParallel: hasDeployments ? 1 : 0, MinHealthyTime: 1e9, HealthCheck: "task_states" };
+export function jobOf(
+  { runsMs, exitsMs, killTimeoutMs, hasDeployments, autoReverts, movesUnhealthy }: Settings,
+  spec: Spec,
+): Job {
+  const Update = {
+    MaxParallel: hasDeployments ? 1 : 0,
+    MinHealthyTime: 1e9,
+    HealthCheck: "task_states",
+    HealthyDeadline: 10e9,
+    ProgressDeadline: autoReverts ? 45e9 : 600e9,
+    AutoRevert: autoReverts,
+  };
+  const RestartPolicy = { Attempts: 1000, Interval: 3600e9, Delay: 1e9, Mode: "delay" };
   const Periodic = { Enabled: true, Spec: `*/${PERIOD_MS / 1000} * * * * * *`, SpecType: "cron", TimeZone: "UTC" };
   const task = {
     Name: "main",
     Driver: "exec",
     Config: { command: "/bin/sleep" },
-    Env: { REVISION: String(spec.revision), RUNS_MS: String(runsMs ?? ""), EXITS_MS: String(exitsMs ?? "") },
+    Env: {
+      REVISION: String(spec.revision),
+      RUNS_MS: String(runsMs ?? ""),
+      EXITS_MS: String(exitsMs ?? ""),
+      FLAW: spec.crashes && runsMs === undefined ? "crashes" : "",
+    },
     KillTimeout: killTimeoutMs * MILLISECOND,
     Resources: { CPU: 100, MemoryMB: 64 },
   };
@@ -45,12 +66,22 @@ export function jobOf({ runsMs, exitsMs, killTimeoutMs, hasDeployments }: Settin
       steppe_singleton: "true",
       steppe_failover_after: `${spec.ttlMs}ms`,
       steppe_failover_voters: spec.voters.join(","),
+      ...(movesUnhealthy && runsMs === undefined && { steppe_failover_unhealthy: "true" }),
     },
     Multiregion: { Regions: spec.regions.map((Name) => ({ Name, Count: spec.count })) },
-    TaskGroups: [{ Name: "main", Count: 0, ...(runsMs === undefined && { Update }), Tasks: [task] }],
+    TaskGroups: spec.groups.map((Name) => ({
+      Name,
+      Count: Name === "large" ? 2 : 0,
+      ...(runsMs === undefined && { Update, RestartPolicy }),
+      Tasks: [Name === "large" ? { ...task, Resources: { CPU: 3000, MemoryMB: 64 } } : task],
+    })),
   });
 }
 
 export function revisionOf(job: Job): number {
   return Number(job.TaskGroups[0]?.Tasks[0]?.Env.REVISION);
+}
+
+export function crashes(job: Job): boolean {
+  return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
 }

@@ -8,6 +8,7 @@ import {
   JobScaleRequest,
   NodeDrainRequest,
 } from "@steppe/proto";
+import { jobKey } from "@steppe/state";
 import { shuffled } from "../faults/episodes.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { Client } from "../workload/client.ts";
@@ -26,11 +27,42 @@ interface Session {
   readonly random: SeededRandom;
 }
 
+/** The deadline of a node drain. */
+export const NODE_DRAIN_MS = 2000;
+
 type Run = (at: Session) => Promise<unknown>;
 
 const JOB_COMMANDS = {
   start: (at) => runFile(at, {}),
-  update: (at) => runFile(at, { revision: at.operator.spec.revision + 1 }),
+  update: (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: false }),
+  "bad update": (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: true }),
+  "rename a group": (at) =>
+    runFile(at, {
+      groups: at.operator.spec.groups.with(0, at.operator.spec.groups[0] === "main" ? "renamed" : "main"),
+    }),
+  "add a large group": (at) => runFile(at, { groups: [at.operator.spec.groups[0] ?? "main", "large"] }),
+  /** What an operator does who finds that the job does not run. */
+  mend: (at) =>
+    runFile(at, {
+      revision: at.operator.spec.revision + 1,
+      crashes: false,
+      groups: at.operator.spec.groups.slice(0, 1),
+    }),
+  "drop the first region": (at) =>
+    runFile(at, { regions: at.operator.spec.regions.slice(at.operator.spec.regions.length > 1 ? 1 : 0) }),
+
+  /** After a global stop the job may become an ordinary one, which the checks do not expect. */
+  async "run without steppe_singleton"({ operator, client, region }) {
+    if (region.witness.state.registrations.get(jobKey("default", JOB_ID))?.Write?.Job === undefined) return;
+    const Job = { ...jobOf(operator.scenario, operator.spec), Region: region.name, Meta: {} };
+    const request = { ...JobRegisterRequest.create(), Job, Write: { ...client.write(region), AuthToken: MANAGEMENT } };
+    await client.call("jobs", "register", request, {
+      address: region.servers[0]?.address ?? "",
+      tries: 1,
+      timeoutMs: 2000,
+    });
+  },
+
   "change TTL": (at) => runFile(at, { ttlMs: at.operator.spec.ttlMs === TTL_MS ? 2 * TTL_MS : TTL_MS }),
 
   /** Also the voters, if there are more than three regions. */
@@ -42,10 +74,8 @@ const JOB_COMMANDS = {
     return runFile(at, { regions: voters.slice(0, 2), voters });
   },
 
-  scale({ client, region, random }) {
-    const request = JobScaleRequest.create({ JobID: JOB_ID, Target: { Group: "main" }, Count: 1 + random.below(3) });
-    return client.insist(region, "jobs", "scale", request);
-  },
+  scale: (at) => scale(at, 1 + at.random.below(3)),
+  "scale to 0": (at) => scale(at, 0),
 
   async revert({ client, region }) {
     const JobVersion = (region.witness.state.jobs.get("default", JOB_ID)?.job.Version ?? 0) - 1;
@@ -67,12 +97,14 @@ const REGION_COMMANDS = {
 
   drain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: true }),
   undrain: ({ client, region }) => client.insist(region, "operator", "drainRegion", { Draining: false }),
-  "drain node": (at) => drainNode(at, { DrainSpec: { Deadline: 2e9, IgnoreSystemJobs: false } }),
+  "drain node": (at) => drainNode(at, { DrainSpec: { Deadline: NODE_DRAIN_MS * 1e6, IgnoreSystemJobs: false } }),
   "undrain node": (at) => drainNode(at, { MarkEligible: true }),
 
   async "stop allocation"({ client, region, world }) {
-    const AllocID = world.runs.findLast((run) => isRunning(run) && run.region === region.name)?.allocId;
-    if (AllocID) await client.insist(region, "allocations", "stop", AllocationStopRequest.create({ AllocID }));
+    const run = world.runs.findLast((it) => isRunning(it) && it.region === region.name);
+    if (run === undefined) return;
+    run.isReplaced = true;
+    await client.insist(region, "allocations", "stop", AllocationStopRequest.create({ AllocID: run.allocId }));
   },
 
   bootstrap: ({ client, region }) =>
@@ -150,8 +182,13 @@ async function runFile({ operator, client, region, world }: Session, edit: Parti
   if (await client.insist(region, "jobs", "register", { ...JobRegisterRequest.create(), Job })) operator.spec = spec;
 }
 
-function stop({ operator, client, region }: Session, how: Partial<JobDeregisterRequest>): Promise<boolean> {
-  const Regions = operator.spec.regions.filter((name) => how.Global && name !== region.name);
+function scale({ client, region }: Session, Count: number): Promise<boolean> {
+  const Group = region.witness.state.jobs.get("default", JOB_ID)?.job.TaskGroups[0]?.Name ?? "main";
+  return client.insist(region, "jobs", "scale", JobScaleRequest.create({ JobID: JOB_ID, Target: { Group }, Count }));
+}
+
+function stop({ operator, client, region, world }: Session, how: Partial<JobDeregisterRequest>): Promise<boolean> {
+  const Regions = world.regions.flatMap(({ name }) => (how.Global && name !== region.name ? name : []));
   operator.hasStopped = true;
   return client.insist(region, "jobs", "deregister", JobDeregisterRequest.create({ JobID: JOB_ID, Regions, ...how }));
 }

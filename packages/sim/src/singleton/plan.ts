@@ -40,7 +40,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const name = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
   const [episode, promised]: readonly [Episode, Expectation?] = EPISODES[name];
   const isAlone = only !== undefined || random.chance(promised ? 0.5 : 0.25);
-  const { hasSpares = false, ttlMs = TTL_MS } = NEEDS[name] ?? {};
+  const { hasSpares = false, ttlMs = TTL_MS, nodes = [], settings } = NEEDS[name] ?? {};
   const size = hasSpares ? 5 : only ? 3 : random.pick([3, 3, 3, 3, 3, 4, 5]);
   const running = random.pick([2, 3]);
   const regions = shuffled(
@@ -49,13 +49,15 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   ).map((it, n) => ({
     ...it,
     servers: random.chance(n === 0 ? 0.3 : 0.08) ? 2 : 1,
-    nodes: n < running || hasSpares ? random.pick([1, 1, 2]) : 0,
+    nodes: nodes[n] ?? (n < running || hasSpares ? random.pick([1, 1, 2]) : 0),
   })) as unknown as Regions;
   const names = regions.map((it) => it.name);
   const spec: Spec = {
     revision: 0,
     regions: names.slice(0, running),
     voters: hasSpares ? names.slice(0, 3) : names,
+    groups: ["main"],
+    crashes: false,
     count: random.pick([1, 1, 2]),
     ttlMs,
   };
@@ -69,7 +71,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const events = withinAssumption(drawn, spec, beginMs).sort((a, b) => a.atMs - b.atMs);
   const faults = events.filter((it) => "forMs" in it);
   const losesData = faults.some(isDataLoss);
-  const expects = isAlone && !faults.some(isDeafNode) ? promised : undefined;
+  const expects = isAlone ? promised : undefined;
   return {
     seed,
     world: {
@@ -89,6 +91,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
     faults,
     singleton: {
       ...drawSettings(random),
+      ...settings,
       ...only?.settings,
       spec,
       commands: events.flatMap((it) => ("forMs" in it ? [] : it)),
@@ -149,11 +152,6 @@ function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs
   return kept.some(isDataLoss) ? kept.filter(({ kind }) => kind !== "clock-jump") : kept;
 }
 
-/** The manual promises no move while a node's heartbeats arrive and their responses do not. The other checks still apply. */
-function isDeafNode(fault: Fault): boolean {
-  return fault.kind === "cut-off" && fault.way === "in" && fault.forMs > TTL_MS;
-}
-
 function isDataLoss({ kind }: Fault | Command): boolean {
   return kind === "wipe" || kind === "restore";
 }
@@ -172,6 +170,8 @@ function drawSettings(random: SeededRandom): Settings {
     exitsMs: random.pick([undefined, undefined, 50, 1500]),
     killTimeoutMs: random.pick([2000, 5000, 30_000]),
     hasDeployments: random.chance(0.5),
+    autoReverts: random.chance(0.3),
+    movesUnhealthy: random.chance(0.3),
   };
 }
 

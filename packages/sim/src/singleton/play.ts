@@ -1,12 +1,13 @@
 // A singleton run: the job starts, faults and commands come and go, and in the end exactly one region must run it.
+import type { Job } from "@steppe/proto";
 import type { Faults } from "../faults/faults.ts";
 import type { Played } from "../run.ts";
 import { describeRun, isRunning, type TaskRun } from "../world/lease-node.ts";
 import type { World } from "../world/world.ts";
 import { oneHolder, oneLaunch, risingEpochs } from "./checks/exclusive.ts";
-import { asExpected, firstHolder, steadyRun, unaccounted } from "./checks/liveness.ts";
+import { asExpected, firstHolder, stableVersions, steadyRun, unaccounted } from "./checks/liveness.ts";
 import { describeStatus, Viewer } from "./checks/status.ts";
-import { JOB_ID } from "./job.ts";
+import { crashes, JOB_ID } from "./job.ts";
 import { Operator } from "./operator.ts";
 import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
 
@@ -29,7 +30,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   const hasFailed = () => {
     for (; judged < runs.length; judged++)
       for (const [name, check] of Object.entries(SAFETY))
-        for (const wrong of check(runs[judged] as TaskRun, runs.slice(0, judged), scenario)) world.fail(name, wrong);
+        for (const wrong of check(runs[judged] as TaskRun, runs.slice(0, judged))) world.fail(name, wrong);
     return world.failures.length > 0;
   };
   const runUntil = async (untilMs: number) => {
@@ -53,12 +54,13 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   let starts = 0;
   while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
     await runUntil(kernel.nowMs + STEP_MS);
+    expect("stable", stableVersions(world));
     const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
     if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
     const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
-    if (isIdle && starts < 2 && needsStart(world, operator)) {
+    if (isIdle && starts < 2 && scenario.expects === undefined && needsMending(world, operator)) {
       starts += 1;
-      operator.give({ kind: "start", region: operator.spec.regions[0] as string });
+      operator.give({ kind: "mend", region: operator.spec.regions[0] as string });
     }
   }
   const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
@@ -73,10 +75,12 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   return { operations: runs.length, copiesBehindAtMs: [] };
 }
 
-/** The operator has stopped the job somewhere, or no region is left that has it. */
-function needsStart({ regions }: World, { spec, hasStopped }: Operator): boolean {
-  const lacking = regions.filter(
-    ({ name, witness }) => spec.regions.includes(name) && witness.state.jobs.get("default", JOB_ID)?.job.Stop !== false,
-  );
-  return lacking.length >= (hasStopped ? 1 : spec.regions.length);
+/** The operator has stopped or paused the job somewhere, or submitted what cannot run, or no region is left that has it. */
+function needsMending({ regions }: World, { spec, hasStopped }: Operator): boolean {
+  const jobs = regions
+    .filter(({ name }) => spec.regions.includes(name))
+    .map(({ witness }) => witness.state.jobs.get("default", JOB_ID)?.job);
+  const cannotRun = (job: Job | undefined) =>
+    job !== undefined && (crashes(job) || job.TaskGroups.some(({ Name, Count }) => Count === 0 || Name === "large"));
+  return jobs.some(cannotRun) || jobs.filter((job) => job?.Stop !== false).length >= (hasStopped ? 1 : jobs.length);
 }

@@ -6,12 +6,11 @@ import { singletonPlanOf } from "./plan.ts";
 test.each<[string, EpisodeName, number | undefined]>([
   ["service", "isolate", undefined],
   ["service", "handover", undefined],
+  ["service", "deaf nodes", undefined],
   ["periodic job", "crash", 3000],
 ])("simulator: a singleton %s keeps its promises in the episode %s", (_, episode, runsMs) =>
   expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
 );
-
-test("simulator: a launch that a node drain stops is reported as missed", () => expectNoFailure(singletonPlanOf(594)));
 
 // Its own vote is applied 40 s late, so that its lease does not seem to have lapsed.
 test.each([3, 6])("simulator: a wiped voter does not revive an old epoch in seed %i", (seed) =>

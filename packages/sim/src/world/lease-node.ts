@@ -2,7 +2,8 @@
 //
 // 1. A task is a process of its own. It outlives a crash or a pause of the agent, and may ignore its kill signal.
 // 2. A watchdog kills it at the deadline of the last grant, by the node's clock, with or without the agent.
-// 3. `TaskRun` is what really happened to it, whatever the agent or the servers believe.
+// 3. `TaskRun` is what really happened to it, whatever the agent or the servers believe. It spans the restarts of a
+//    task that crashes.
 import { AllocationLease, type LeaseGrant } from "@steppe/client";
 import { decideChanges, JobCache } from "@steppe/client/internal";
 import { FENCING_DRIVERS, MILLISECOND, STOPPED_BY_NODE } from "@steppe/model";
@@ -18,6 +19,7 @@ export interface TaskRun {
   readonly allocId: string;
   /** Of the allocation. */
   readonly name: string;
+  readonly group: string;
   readonly job: Job;
   /** 0 if it was started without a lease. */
   readonly epoch: number;
@@ -28,6 +30,8 @@ export interface TaskRun {
   endMs: number;
   /** A batch task that ran to its end. */
   hasCompleted: boolean;
+  /** An operator has asked for its replacement. */
+  isReplaced?: true;
 }
 
 const TICK_MS = 500;
@@ -55,11 +59,11 @@ export class LeaseNode extends ReportingNode {
       const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks());
       const missing = isAfterDataLoss && message.Full ? [] : [...unlisted, ...forget];
       for (const it of [...start, ...unseen]) {
-        const allocation = new Allocation(this, it, jobs.find(it) as Job, life);
+        const allocation = new Allocation(this, it, jobs.find(it) as Job);
         allocations.set(it.ID, allocation);
         allocation.attach(life, connection);
       }
-      for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it), life);
+      for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it));
       for (const id of [...[...stop, ...unseen].map(({ ID }) => ID), ...missing]) allocations.get(id)?.unassign();
       for (const id of tell) allocations.get(id)?.task.tellAgain();
     };
@@ -77,7 +81,6 @@ class Allocation {
   readonly task: Task;
   readonly #node: LeaseNode;
   readonly #assigned: AssignedAllocation;
-  readonly #job: Job;
   #agent: { readonly life: Life; readonly connection: Connection; readonly lease: AllocationLease } | undefined;
   #grant: LeaseGrant | undefined;
   #run: TaskRun | undefined;
@@ -86,11 +89,10 @@ class Allocation {
   /** By the servers. */
   #isWanted = true;
 
-  constructor(node: LeaseNode, assigned: AssignedAllocation, job: Job, life: Life) {
-    this.task = new Task(assigned, job, life);
+  constructor(node: LeaseNode, assigned: AssignedAllocation, job: Job) {
+    this.task = new Task(assigned, job);
     this.#node = node;
     this.#assigned = assigned;
-    this.#job = job;
   }
 
   /** To a new life of the agent. */
@@ -138,7 +140,7 @@ class Allocation {
     const { life, connection, lease } = this.#agent;
     if (this.#run === undefined && !this.#isStopped && (lease.isHeld || !this.#assigned.Singleton)) this.#start();
     const run = this.#run;
-    if (run !== undefined && isRunning(run)) this.task.step(undefined, life);
+    if (run !== undefined && isRunning(run)) this.task.step(this.#node.region.flaws.at(-1), life);
     else if (run !== undefined || this.#isStopped) {
       this.task.end(false, life, run?.hasCompleted ? [] : this.#isWanted ? KILLED_BY_NODE : KILLED);
       lease.close();
@@ -161,13 +163,14 @@ class Allocation {
 
   #start(): void {
     const { world, region, name: node } = this.#node;
-    const { ID: allocId, Name: name } = this.#assigned;
+    const { ID: allocId, Name: name, TaskGroup: group } = this.#assigned;
     const run: TaskRun = {
       region: region.name,
       node,
       allocId,
       name,
-      job: this.#job,
+      group,
+      job: this.task.job,
       epoch: this.#grant?.epoch ?? 0,
       startMs: world.kernel.nowMs,
       isStopping: false,
@@ -177,7 +180,7 @@ class Allocation {
     this.#run = run;
     world.runs.push(run);
     world.tell(`${describeRun(run)} starts`);
-    const { RUNS_MS } = this.#job.TaskGroups[0]?.Tasks[0]?.Env ?? {};
+    const { RUNS_MS } = this.task.job.TaskGroups[0]?.Tasks[0]?.Env ?? {};
     if (!RUNS_MS) return;
     world.kernel.after(Number(RUNS_MS), "task completes", () => {
       run.hasCompleted = isRunning(run);
@@ -189,7 +192,7 @@ class Allocation {
     const run = this.#run;
     if (run === undefined || !isRunning(run)) return;
     const { world } = this.#node;
-    const { Env, KillTimeout = 0 } = this.#job.TaskGroups[0]?.Tasks[0] ?? {};
+    const { Env, KillTimeout = 0 } = this.task.job.TaskGroups[0]?.Tasks[0] ?? {};
     run.isStopping = true;
     world.tell(`${describeRun(run)} is stopped by ${by}`);
     if (Env?.EXITS_MS) world.kernel.after(Number(Env.EXITS_MS), "task exits", () => this.exit("exits"));

@@ -244,7 +244,7 @@ export class ServerMachine extends Machine {
         signal,
         lost,
         apply,
-        decideFailover: world.parts.decideFailover,
+        planJob: world.parts.planJob,
         leaseRules: world.parts.leaseRules,
         openRegion: open,
         channels: world.grpc.channels(life),

@@ -1,5 +1,5 @@
 import type { AllocationLeaseParts } from "@steppe/client";
-import { decideFailover, LEASE_RULES, type LeaseRules } from "@steppe/federation";
+import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
 import type { Implementations } from "@steppe/regions";
@@ -13,7 +13,7 @@ import type { LogEnd } from "../log/log-end.ts";
  */
 export interface Parts {
   readonly apply: typeof apply;
-  readonly decideFailover: typeof decideFailover;
+  readonly planJob: typeof planJob;
   readonly leaseRules: LeaseRules;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
@@ -29,7 +29,7 @@ export interface Parts {
 
 export const REAL_PARTS: Parts = {
   apply,
-  decideFailover,
+  planJob,
   leaseRules: LEASE_RULES,
   clock: (real) => real,
   log: (real) => real,

@@ -29,6 +29,7 @@ import {
   type TaskGroup,
   TaskState,
 } from "@steppe/proto";
+import { groupOf } from "@steppe/state";
 import type { Life } from "../kernel/life.ts";
 import { NodeMachine } from "./machine.ts";
 
@@ -87,8 +88,8 @@ export class TaskNode extends ReportingNode {
     const received = (message: NodeAllocations) => {
       jobs.take(message);
       const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks);
-      for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job, life));
-      for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it), life);
+      for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job));
+      for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it));
       for (const id of [...stop.map(({ ID }) => ID), ...unlisted]) tasks.get(id)?.end(false, life);
       for (const { ID } of unseen) outbox.add(unseenEnd(ID));
       for (const id of forget) tasks.delete(id);
@@ -130,15 +131,18 @@ export class Task {
   #restarts = { count: 0, intervalStartNs: 0 };
   #startsAtMs = 0;
   #passingSinceNs: number | undefined;
-  #judgedSinceMs: number;
+  #judgedSinceMs: number | undefined;
   #verdict: AllocDeploymentStatus | undefined;
   #told = "";
   #notedMs = 0;
 
-  constructor(assigned: AssignedAllocation, job: Job, { clock }: Life) {
+  constructor(assigned: AssignedAllocation, job: Job) {
     this.#assigned = assigned;
     this.#job = job;
-    this.#judgedSinceMs = clock.monotonicMs();
+  }
+
+  get job(): Job {
+    return this.#job;
   }
 
   get id(): string {
@@ -167,13 +171,13 @@ export class Task {
   }
 
   get #group(): TaskGroup {
-    return this.#job.TaskGroups[0] as TaskGroup;
+    return groupOf(this.#job, this.#assigned.TaskGroup) as TaskGroup;
   }
 
-  update(assigned: AssignedAllocation, job: Job | undefined, { clock }: Life): void {
+  update(assigned: AssignedAllocation, job: Job | undefined): void {
     if (assigned.DeploymentID !== this.#assigned.DeploymentID) {
       this.#verdict = undefined;
-      this.#judgedSinceMs = clock.monotonicMs();
+      this.#judgedSinceMs = undefined;
     }
     this.#assigned = assigned;
     this.#job = job ?? this.#job;
@@ -185,7 +189,7 @@ export class Task {
 
   losePower(): void {
     // Nothing will tell the servers that it did not last for `min_healthy_time`.
-    if (this.isPassing) this.healthyAtMs = this.passingAtMs;
+    if (this.isPassing || this.passingAtMs === this.#notedMs) this.healthyAtMs = this.passingAtMs;
     if (!this.terminal) this.#leave({ State: "pending" });
     this.tellAgain();
   }
@@ -259,6 +263,7 @@ export class Task {
     const states = new Map(group.Tasks.map(({ Name }) => [Name, this.#state]));
     const checks = [{ service: "", task: "", passingSinceNs: this.#passingSinceNs }];
     const now = { monotonicMs: clock.monotonicMs(), wallNs: clock.wallNs() };
+    this.#judgedSinceMs ??= now.monotonicMs;
     const kind = rules && decideHealth(rules, group, states, checks, this.#judgedSinceMs, now).kind;
     if (kind === undefined || kind === "wait") return undefined;
     return AllocDeploymentStatus.create({ Healthy: kind === "healthy", Timestamp: now.wallNs });

@@ -1,11 +1,14 @@
 // What moves a deployment along: its counts as its allocations come and report, and its status.
-import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, specChanged } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
-import { newestStable, type State } from "../state.ts";
+import { PLAN_LOG_VERSION } from "../log-version.ts";
+import { provesVersion } from "../proof.ts";
+import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
 import type { JobState } from "../tables/jobs.ts";
+import type { JobView, StateView } from "../view.ts";
 
 /** The one deployment of a job that may still change what runs. */
 export function activeDeployment(state: State, job: JobState): DeploymentEntry | undefined {
@@ -17,6 +20,18 @@ export function activeDeployment(state: State, job: JobState): DeploymentEntry |
 export function decide(state: State, step: Step, entry: DeploymentEntry, fields: Partial<Deployment>): void {
   entry.decidedIndex = step.index;
   state.putDeployment(step, { ...entry.deployment, ...fields });
+  const version = state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID)?.job;
+  if (version !== undefined && provesVersion(entry.deployment, version)) markProved(state, entry);
+}
+
+/** For an active deployment, or one that has just ended: its version is the job's newest. */
+export function markProved(state: State, { deployment }: DeploymentEntry): void {
+  const job = state.jobs.get(deployment.Namespace, deployment.JobID);
+  if (job !== undefined && needsProof(state, job)) job.amendVersion(deployment.JobVersion, { Proved: true });
+}
+
+function needsProof({ logVersion }: State, { rollout, job }: JobState): boolean {
+  return logVersion >= PLAN_LOG_VERSION && rollout !== 0 && !job.Proved;
 }
 
 export function cancelActive(state: State, step: Step, job: JobState, StatusDescription: string): void {
@@ -24,7 +39,7 @@ export function cancelActive(state: State, step: Step, job: JobState, StatusDesc
   if (entry !== undefined) decide(state, step, entry, { Status: "cancelled", StatusDescription });
 }
 
-/** Ends it well; the version it brought is one to go back to. */
+/** Ends it well; the version it brought is one to go back to, unless that is a multiregion job's and unproved. */
 export function succeed(state: State, step: Step, entry: DeploymentEntry, description = ""): void {
   decide(state, step, entry, {
     Status: "successful",
@@ -32,7 +47,8 @@ export function succeed(state: State, step: Step, entry: DeploymentEntry, descri
   });
   const { Namespace, JobID, JobCreateIndex, JobVersion } = entry.deployment;
   const job = state.jobs.get(Namespace, JobID);
-  if (job?.job.CreateIndex === JobCreateIndex) markStable(state, step, job, JobVersion, true);
+  if (job?.job.CreateIndex === JobCreateIndex && !needsProof(state, job))
+    markStable(state, step, job, JobVersion, true);
 }
 
 export function markStable(state: State, step: Step, job: JobState, version: number, stable: boolean): void {
@@ -83,10 +99,10 @@ export function runningDescription(deployment: Deployment): string {
   return auto ? DEPLOYMENT_DESCRIPTIONS.autoPromotion : DEPLOYMENT_DESCRIPTIONS.needsPromotion;
 }
 
-/** The version to go back to, and the text that says so or why there is none. */
-export function rollbackTarget(job: JobState): { readonly stable: Job | undefined; readonly differs: boolean } {
-  const stable = newestStable(job);
-  return { stable, differs: stable !== undefined && specChanged(stable, job.job) };
+/** The version to go back to. A rollback changes one region, so it must not change whether the job is a singleton. */
+export function rollbackVersion({ logVersion }: StateView, { job, versions }: JobView): Job | undefined {
+  const votersOf = (it: Job) => (logVersion < PLAN_LOG_VERSION ? undefined : singletonPolicyOf(it)?.voters.join());
+  return versions.findLast((it) => it.Stable && votersOf(it) === votersOf(job));
 }
 
 /** Changes groups by what each is given. There may be thousands, so the deployment is copied once for all of them. */

@@ -1,7 +1,8 @@
 // Keeps a deployment under way in step with counts that regional failover changes.
 import { failoverSettingsChanged, groupUpdate, own, preferencesChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
-import { PREFERENCES_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
+import { PLAN_LOG_VERSION, PREFERENCES_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
+import { groupNameIn } from "../renamed-groups.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import { type AllocationState, groupOf } from "../tables/allocations.ts";
@@ -30,7 +31,9 @@ function adjustTargets(state: State, step: Step, job: JobState): Deployment | un
   const entry = activeDeployment(state, job);
   if (entry === undefined) return undefined;
   const counted = [...job.allocations].filter((it) => isCounted(it, entry.deployment));
-  const byGroup = Map.groupBy(counted, ({ TaskGroup }) => TaskGroup);
+  const byGroup = Map.groupBy(counted, (it) =>
+    state.logVersion < PLAN_LOG_VERSION ? it.TaskGroup : groupNameIn(job.job, it),
+  );
   const changed = new Map<string, Targets>();
   for (const group of job.job.TaskGroups) {
     const before = own(entry.deployment.TaskGroups, group.Name);

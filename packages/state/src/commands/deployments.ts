@@ -7,6 +7,7 @@ import {
   regionsOf,
   rollbackDescription,
   rollbackNoOpDescription,
+  specChanged,
 } from "@steppe/model";
 import type {
   AdvanceDeployments,
@@ -19,7 +20,7 @@ import type {
   SetAllocationHealth,
   UnblockDeployment,
 } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION } from "../log-version.ts";
+import { FAILOVER_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
@@ -27,11 +28,13 @@ import {
   awaitsPromotion,
   deadlineFrom,
   decide,
-  rollbackTarget,
+  markProved,
+  rollbackVersion,
   runningDescription,
   succeed,
 } from "./deployment-course.ts";
 import { takeHealth } from "./deployment-health.ts";
+import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
 import { isRegisteredVersion, promoteRegistration } from "./promote-registration.ts";
@@ -147,7 +150,8 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
     decide(state, step, entry, { Status: "failed", StatusDescription: description });
     return evaluated(state, step, entry);
   }
-  const { stable, differs } = rollbackTarget(job);
+  const stable = rollbackVersion(state, job);
+  const differs = stable !== undefined && specChanged(stable, job.job);
   decide(state, step, entry, {
     Status: "failed",
     StatusDescription: rollbackText(description, stable?.Version, differs),
@@ -171,8 +175,13 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   const { From, Status, StatusDescription } = command;
   if (entry.deployment.Status !== From) return refuse(step, "refused", `deployment is no longer ${From}`);
   const isExplained = state.logVersion >= FAILOVER_LOG_VERSION;
+  const storesPlan = state.logVersion >= PLAN_LOG_VERSION;
+  if (command.Proved) markProved(state, entry);
   if (Status === "successful") succeed(state, step, entry, isExplained ? StatusDescription : undefined);
-  else decide(state, step, entry, { Status, StatusDescription });
+  else decide(state, step, entry, { Status, StatusDescription, Holds: storesPlan ? command.Holds : [] });
+  const job = state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID);
+  // The deployment had nothing to run, and now has.
+  if (storesPlan && job !== undefined && From === "blocked" && Status === "pending") followCounts(state, step, job);
   return evaluated(state, step, entry);
 }
 
@@ -181,10 +190,7 @@ export function unblockDeployment(state: State, step: Step, { DeploymentID }: Un
   const found = find(state, step, { DeploymentID, Term: 0 }, "can't unblock terminal deployment");
   if (!("entry" in found)) return found;
   const { deployment } = found.entry;
-  if (
-    state.logVersion >= FAILOVER_LOG_VERSION &&
-    deployment.StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held)
-  ) {
+  if (isHeld(state, deployment)) {
     decide(state, step, found.entry, { Status: "running", StatusDescription: runningDescription(deployment) });
     return evaluated(state, step, found.entry);
   }
@@ -193,6 +199,12 @@ export function unblockDeployment(state: State, step: Step, { DeploymentID }: Un
   }
   succeed(state, step, found.entry);
   return evaluated(state, step, found.entry);
+}
+
+/** The logs of earlier versions recorded a hold only in the description, and have to replay as they were applied. */
+function isHeld({ logVersion }: State, { Status, Holds, StatusDescription }: Deployment): boolean {
+  if (logVersion >= PLAN_LOG_VERSION) return Status === "pending" && Holds.length > 0;
+  return logVersion >= FAILOVER_LOG_VERSION && StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held);
 }
 
 export function setAllocationHealth(state: State, step: Step, command: SetAllocationHealth): Outcome {

@@ -27,7 +27,7 @@ function region() {
   const decide = (decision: Parameters<typeof JobFailover.create>[0]) => {
     const { Term } = ledger.run({ $case: "ClaimLease", value: ClaimLease.create({ Holder: "a", TTL: MINUTE }) });
     const Jobs = [JobFailover.create({ Namespace: "default", JobID: "web", ...decision })];
-    ledger.run({ $case: "SetFailovers", value: { Term, Jobs } });
+    ledger.run({ $case: "SetFailovers", value: { Term, Jobs, Index: 0 } });
   };
   return { ledger, register, decide };
 }

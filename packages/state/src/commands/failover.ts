@@ -1,5 +1,5 @@
 // What a region's leader and its operators record about other regions, and the counts that follow from it.
-import { regionsOf, registeredCounts } from "@steppe/model";
+import { regionsOf, registeredCounts, sameMessage } from "@steppe/model";
 import {
   type Job,
   JobFailover,
@@ -9,7 +9,8 @@ import {
   type SetFailovers,
   type UpdateRegion,
 } from "@steppe/proto";
-import { COUNT_MOVE_LOG_VERSION } from "../log-version.ts";
+import { COUNT_MOVE_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
+import { groupNameIn } from "../renamed-groups.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
@@ -37,12 +38,13 @@ function updated(record: RegionRecord, command: UpdateRegion, now: number): Regi
   return { ...record, Unreachable, Since, Failed: Unreachable && (command.Failed ?? record.Failed), Draining, Problem };
 }
 
-export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailovers): Outcome {
+export function setFailovers(state: State, step: Step, { Term, Jobs, Index }: SetFailovers): Outcome {
   if (termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
   for (const decision of Jobs) {
     const job = state.jobs.get(decision.Namespace, decision.JobID);
-    // It was purged while the leader decided.
-    if (job === undefined) continue;
+    // It was purged or changed while the leader decided.
+    if (job === undefined || (state.logVersion >= PLAN_LOG_VERSION && Index > 0 && job.job.JobModifyIndex > Index))
+      continue;
     const counts = () => job.job.TaskGroups.map((group) => wantedCount(state, job.job, group)).join();
     const before = counts();
     record(state, step, job, decision);
@@ -54,6 +56,19 @@ export function setFailovers(state: State, step: Step, { Term, Jobs }: SetFailov
   return done(step);
 }
 
+/** Extra instances follow a group that the next version renames. A raised count takes the place of those that cover no region. */
+export function carryExtras(state: State, step: Step, job: JobState, next: Job): void {
+  const decision = state.failovers.get(job.key);
+  if (decision === undefined || state.logVersion < PLAN_LOG_VERSION) return;
+  const Extra = decision.Extra.flatMap((extra) => {
+    const Name = groupNameIn(next, { Job: job.job, TaskGroup: extra.Name });
+    const raised = (groupOf(next, Name)?.Count ?? 0) - (groupOf(job.job, extra.Name)?.Count ?? 0);
+    const Count = extra.Count - (decision.Covers.length === 0 ? Math.max(0, Math.min(raised, extra.Count)) : 0);
+    return Count === 0 ? [] : { Name, Count };
+  });
+  if (!sameMessage("JobFailover", decision, { ...decision, Extra })) record(state, step, job, { ...decision, Extra });
+}
+
 /**
  * A registration may move counts from this region to others. The instances here are then kept as extras, which the leader
  * stops once the others are healthy. Call it before the new registration is recorded.
@@ -63,8 +78,10 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
   if (state.logVersion < COUNT_MOVE_LOG_VERSION || !previous || before.Stop || !failsOver(state, job.job)) return;
   const decision =
     state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
+  const nameIn = (version: Job | undefined, TaskGroup: string) =>
+    version && state.logVersion >= PLAN_LOG_VERSION ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
   const raisedIn = (region: string, group: string) => {
-    const [was, is] = [previous, registration].map((it) => registeredCounts(it, region).get(group));
+    const [was, is] = [previous, registration].map((it) => registeredCounts(it, region).get(nameIn(it.Job, group)));
     if (is === undefined || is.Since !== undefined) return 0;
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
     const reported = scaled?.Counts.find(({ Name }) => Name === group)?.Count ?? Infinity;
@@ -74,9 +91,9 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
   const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
     const raised = regionsOf(job.job).reduce((sum, region) => sum + raisedIn(region, Name), 0);
-    // Counts that move back take the place of the extras that were kept. Extras that cover a region stay on top.
-    const kept = decision.Covers.length === 0 ? (extras.get(Name) ?? 0) : 0;
-    const moved = Math.max(-kept, Math.min((groupOf(before, Name)?.Count ?? 0) - Count, raised));
+    // What `carryExtras` does from its log version on.
+    const kept = decision.Covers.length === 0 && state.logVersion < PLAN_LOG_VERSION ? (extras.get(Name) ?? 0) : 0;
+    const moved = Math.max(-kept, Math.min((groupOf(before, nameIn(before, Name))?.Count ?? 0) - Count, raised));
     return moved === 0 ? [] : { Name, moved };
   });
   if (moves.length === 0) return;

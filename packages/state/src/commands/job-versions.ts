@@ -1,10 +1,11 @@
 import type { Outcome, RevertJob, SetJobStability, TagJobVersion } from "@steppe/proto";
+import { PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { markStable } from "./deployment-course.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
-import { carrySource, putJob, singletonConflict } from "./register-job.ts";
+import { carrySource, putJob, singletonConflict, singletonElsewhere } from "./register-job.ts";
 
 /** Registers an older version again. Its specification becomes the newest version. */
 export function revertJob(state: State, step: Step, command: RevertJob): Outcome {
@@ -18,7 +19,9 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   if (EnforcePriorVersion !== undefined && EnforcePriorVersion !== Version) {
     return refuse(step, "refused", `Current job has version ${Version}; enforcing version ${EnforcePriorVersion}`);
   }
-  const conflict = singletonConflict(state, target, job.job);
+  const conflict =
+    singletonConflict(state, target, job.job) ??
+    (state.logVersion < PLAN_LOG_VERSION ? undefined : singletonElsewhere(state, target));
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   const source = job.sourceOf(JobVersion);
   const stored = putJob(state, step, target, job);

@@ -1,7 +1,8 @@
 import { DEPLOYMENT_DESCRIPTIONS, singletonPolicyOf, specChanged } from "@steppe/model";
 import { type Job, type JobSubmission, JobSummary, type Outcome, type RegisterJob } from "@steppe/proto";
+import { jobKey } from "../changes.ts";
 import { groupSummary } from "../job-summary.ts";
-import { AUTHORS_LOG_VERSION, SINGLETON_LOG_VERSION } from "../log-version.ts";
+import { AUTHORS_LOG_VERSION, PLAN_LOG_VERSION, SINGLETON_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
@@ -9,9 +10,13 @@ import { JobState } from "../tables/jobs.ts";
 import type { StateView } from "../view.ts";
 import { cancelActive } from "./deployment-course.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
+import { carryExtras } from "./failover.ts";
 
-/** Creates or updates a job, with its evaluation, as one step. An unchanged specification makes no new version. */
-export function registerJob(state: State, step: Step, command: RegisterJob): Outcome {
+/**
+ * Creates or updates a job, with its evaluation, as one step. An unchanged specification makes no new version.
+ * `isDelivered`: another region has accepted the job, and this one may have missed the global stop before it.
+ */
+export function registerJob(state: State, step: Step, command: RegisterJob, isDelivered = false): Outcome {
   const job = command.Job;
   if (job === undefined) return refuse(step, "invalid", "Job must be specified");
   if (command.CheckPlace) {
@@ -19,7 +24,10 @@ export function registerJob(state: State, step: Step, command: RegisterJob): Out
     if (missing !== undefined) return refuse(step, "refused", missing);
   }
   const existing = state.jobs.get(job.Namespace, job.ID);
-  const conflict = indexConflict(command, existing) ?? (existing && transitionConflict(state, job, existing.job));
+  const conflict =
+    indexConflict(command, existing) ??
+    (existing && transitionConflict(state, job, existing.job)) ??
+    (isDelivered || state.logVersion < PLAN_LOG_VERSION ? undefined : singletonElsewhere(state, job));
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   if (existing !== undefined) preserve(job, existing.job, command);
   const stored = putJob(state, step, job, existing);
@@ -59,6 +67,7 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
   state.parts.ofJob(next);
   if (existing === undefined) return createJob(state, step, next);
   cancelActive(state, step, existing, DEPLOYMENT_DESCRIPTIONS.newerJob);
+  carryExtras(state, step, existing, next);
   existing.push(next);
   if (job.Periodic !== undefined) existing.lastLaunch = step.time;
   const summary = state.changeSummary(step, existing);
@@ -134,8 +143,20 @@ export function transitionConflict(state: StateView, job: Job, before: Job): str
 
 /** Regions get a new version one by one, and must never run the job by different rules meanwhile. */
 export function singletonConflict({ logVersion }: StateView, job: Job, before: Job): string | undefined {
-  if (logVersion < SINGLETON_LOG_VERSION || before.Stop) return undefined;
-  const [was, is] = [before, job].map((it) => singletonPolicyOf(it)?.voters.join(", "));
+  return logVersion < SINGLETON_LOG_VERSION || before.Stop
+    ? undefined
+    : singletonChange(job, singletonPolicyOf(before)?.voters);
+}
+
+/** A singleton that was stopped or purged in this region alone still runs, in another region. */
+export function singletonElsewhere({ logVersion, registrations }: StateView, job: Job): string | undefined {
+  const { Write, Voters = [] } = registrations.get(jobKey(job.Namespace, job.ID)) ?? {};
+  const voters = Write?.Job ? (singletonPolicyOf(Write.Job)?.voters ?? []) : Voters;
+  return logVersion >= SINGLETON_LOG_VERSION && voters.length > 0 ? singletonChange(job, voters) : undefined;
+}
+
+function singletonChange(job: Job, votersBefore: readonly string[] | undefined): string | undefined {
+  const [was, is] = [votersBefore, singletonPolicyOf(job)?.voters].map((it) => it?.join(", "));
   if (was === is) return undefined;
   const change =
     formConflict("singleton", was !== undefined, is !== undefined) ??

@@ -30,7 +30,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
     return done(step, { JobModifyIndex: before?.job.JobModifyIndex ?? 0 });
   }
   const replaced = before?.job;
-  const outcome = registerJob(state, step, Register);
+  const outcome = registerJob(state, step, Register, !command.First);
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
   if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
@@ -85,6 +85,8 @@ function stopAs(state: State, step: Step, command: DeregisterJob, rollout: numbe
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job !== undefined) {
     job.rollout = rollout;
+    // What starts after a global stop must not fall back on what ran before it.
+    for (const { Version } of job.versions.filter(({ Proved }) => Proved)) job.amendVersion(Version, { Proved: false });
     state.jobs.classify(job);
   }
   return outcome;
@@ -120,7 +122,7 @@ function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void 
   if (owed.Job === undefined) forgetOldStops(state);
   const Key = jobKey(owed.Namespace, owed.JobID);
   const Earlier = earlierRegistrations(state, Key);
-  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier });
+  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier, Voters: [] });
 }
 
 /** What a start after a global stop, or a global revert, will need of the registrations that are being replaced. */

@@ -12,10 +12,10 @@ import {
   type UpdateLease,
 } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
-import { DRAINED_LAUNCH_LOG_VERSION, FAILOVER_HISTORY_LOG_VERSION } from "../log-version.ts";
+import { DRAINED_LAUNCH_LOG_VERSION, FAILOVER_HISTORY_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
-import type { AllocationView, StateView } from "../view.ts";
+import type { AllocationView, JobView, StateView } from "../view.ts";
 import { leaseKeyOf } from "../wanted-count.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { deregisterJob } from "./deregister-job.ts";
@@ -44,17 +44,35 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
     command.Missed.length + command.Launch > 0 && (Ballot?.Accounted ?? 0) <= (same?.Ballot?.Accounted ?? 0);
   if (isRepeat) return done(step);
 
-  const interrupted = Status === "held" ? [] : stopLaunches(state, step, key, Reason);
+  const interrupted = Status === "held" ? [] : stopLaunches(state, step, key, same, Reason);
   const Missed = [...(before?.Missed ?? []), ...command.Missed, ...interrupted].slice(-MISSED_KEPT);
   const Since = same?.Status === Status ? same.Since : step.time;
   const Allocations = same?.Allocations ?? [];
   const History = state.logVersion < FAILOVER_HISTORY_LOG_VERSION ? [] : historyAfter(before, command, step.time);
-  state.putSingleton(step, { Namespace, JobID, Ballot, Status, Reason, Since, Allocations, Missed, History });
+  const launches = same ? [] : command.MadeUp;
+  const outcome = {
+    Short: command.Short || (same?.Short ?? false),
+    MadeUp: [...(before?.MadeUp ?? []), ...launches].slice(-MISSED_KEPT),
+  };
+  state.putSingleton(step, {
+    Namespace,
+    JobID,
+    Ballot,
+    Status,
+    Reason,
+    Since,
+    Allocations,
+    Missed,
+    History,
+    ...outcome,
+  });
 
   const job = state.jobs.byKey.get(key);
   if (job === undefined || job.job.Stop) return done(step);
-  if (job.job.Periodic !== undefined)
+  if (job.job.Periodic !== undefined) {
+    for (const time of launches) launchChild(state, step, job, time);
     return command.Launch === 0 ? done(step) : launchChild(state, step, job, command.Launch);
+  }
   followCounts(state, step, job);
   createEvaluation(state, step, job.job, "region-failover");
   state.refreshStatus(step, job);
@@ -71,19 +89,40 @@ function historyAfter(before: SingletonLease | undefined, command: UpdateLease, 
 }
 
 /** A launch must not go on when the region holds the lease again. Its parent may have been purged. */
-function stopLaunches(state: State, step: Step, key: JobKey, reason: string): MissedLaunch[] {
+function stopLaunches(
+  state: State,
+  step: Step,
+  key: JobKey,
+  lease: SingletonLease | undefined,
+  reason: string,
+): MissedLaunch[] {
   const launches = [...state.jobs.byKey.values()].filter(
     ({ job }) => job.ParentID !== "" && job.Status !== "dead" && !job.Stop && leaseKeyOf(job) === key,
   );
-  return launches.map(({ job: { Namespace, ID } }) => {
+  return launches.map((launch) => {
+    const { Namespace, ID } = launch.job;
+    const isUnstarted = state.logVersion >= PLAN_LOG_VERSION && lease?.Status === "held" && !wasAdmitted(launch, lease);
     deregisterJob(state, step, DeregisterJob.create({ Namespace, JobID: ID }));
-    return interruption(ID, reason);
+    const missed = interruption(ID, reason);
+    return isUnstarted
+      ? { ...missed, Reason: `it did not start: ${reason}`, UnstartedIn: lease.Ballot?.Epoch ?? 0 }
+      : missed;
   });
+}
+
+/** An admitted allocation stays in the lease's list until its node reports its end, which the summary counts for good. */
+function wasAdmitted({ allocations, summary }: JobView, { Allocations }: SingletonLease): boolean {
+  const isListed = ({ ID }: AllocationView) => Allocations.some((it) => it.ID === ID);
+  const hasEnded = ({ ClientStatus }: AllocationView) => ClientStatus === "complete" || ClientStatus === "failed";
+  return (
+    [...allocations].some((it) => isListed(it) || hasEnded(it)) ||
+    Object.values(summary.Summary).some((it) => it.Complete + it.Failed > 0)
+  );
 }
 
 function interruption(launchId: string, reason: string): MissedLaunch {
   const time = Number(launchId.slice(launchId.lastIndexOf("-") + 1)) * 1e9;
-  return { From: time, To: time, Reason: `it was stopped before its end: ${reason}` };
+  return { From: time, To: time, Reason: `it was stopped before its end: ${reason}`, UnstartedIn: 0 };
 }
 
 export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllocation): Outcome {
@@ -99,11 +138,20 @@ export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllo
 }
 
 /** Why an allocation of a singleton may not start now. */
-export function admissionProblem({ singletons }: StateView, allocation: AllocationView): string | undefined {
+export function admissionProblem(
+  { singletons, logVersion }: StateView,
+  allocation: AllocationView,
+): string | undefined {
   const lease = singletons.get(leaseKeyOf(allocation.Job));
   if (lease?.Status !== "held") return "the region does not hold the lease";
   if (allocation.terminal) return "the allocation has been stopped";
-  const previous = lease.Allocations.find(({ Name }) => Name === allocation.Name);
+  const { Job } = allocation;
+  // A group that this version has renamed or removed may do the same work.
+  const isOfOtherVersion = (name: string) =>
+    logVersion >= PLAN_LOG_VERSION &&
+    Job.ParentID === "" &&
+    !Job.TaskGroups.some((it) => name.includes(`.${it.Name}[`));
+  const previous = lease.Allocations.find(({ Name }) => Name === allocation.Name || isOfOtherVersion(Name));
   return previous && `allocation ${previous.ID} has not ended yet`;
 }
 

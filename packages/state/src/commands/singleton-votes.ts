@@ -1,5 +1,6 @@
 // This region as a voter on singletons' leases. It promises one holder at a time, and never goes back to an earlier epoch.
 import type { Ballot, CastVote, Outcome, Vote } from "@steppe/proto";
+import { PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
@@ -7,7 +8,10 @@ import { done, refuse, type Step } from "../step.ts";
 const RESTORED = "restored";
 
 export function castVote(state: State, step: Step, command: CastVote): Outcome {
-  const { Ballot: ballot } = command;
+  const ballot = command.Ballot && {
+    ...command.Ballot,
+    Paused: state.logVersion < PLAN_LOG_VERSION ? 0 : command.Ballot.Paused,
+  };
   if (ballot === undefined) return refuse(step, "invalid", "Ballot must be specified");
   const before = state.votes.get(ballot.Key);
   const promised = before?.Ballot;

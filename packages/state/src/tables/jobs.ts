@@ -111,12 +111,13 @@ export class JobState {
     this.prune();
   }
 
-  /** Drops versions that are too many, the oldest first; those with a tag stay. */
+  /** Drops versions that are too many, the oldest first; those with a tag stay, and so does the last proved one. */
   prune(): void {
     let surplus = this.versions.reduce((count, { VersionTag }) => count + (VersionTag === undefined ? 1 : 0), 0);
     surplus -= TRACKED_VERSIONS;
     while (surplus > 0) {
-      const at = this.versions.findIndex(({ VersionTag }) => VersionTag === undefined);
+      const proved = this.versions.findLast(({ Proved }) => Proved);
+      const at = this.versions.findIndex((it) => it.VersionTag === undefined && it !== proved);
       const [dropped] = this.versions.splice(at, 1);
       this.submissions = this.submissions.filter(({ Version }) => Version !== dropped?.Version);
       surplus -= 1;

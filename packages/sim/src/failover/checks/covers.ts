@@ -6,8 +6,8 @@ import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 export function* takeover(history: History): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
   const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
-  const isDown = (it: Facts) => history.isLost(it) || (movesUnhealthy && isShort(it));
-  for (const [before, { name, covers, placed }] of history.steps) {
+  for (const [before, { name, covers, placed, failed }] of history.steps) {
+    const isDown = (it: Facts) => history.isLost(it, failed) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
       if (!isOrdered && !history.hasLasted(other, afterMs, isDown))
@@ -16,7 +16,7 @@ export function* takeover(history: History): Iterable<string> {
     if (placed.length <= before.placed.length) continue;
     // An instance that is kept for the total, after a failback or a move of counts, is replaced like any other.
     if (placed.every((it) => it.isRescheduled || before.placed.some(({ id }) => id === it.id))) continue;
-    const earlier = history.of(name, RECOVER_MS).slice(0, -1);
+    const earlier = history.whileIntact(name, RECOVER_MS).filter((it) => it.placed !== placed);
     if (earlier.some((it) => it.covers.length === 0 && it.placed.length >= placed.length)) continue;
     const hasReason = (it: Facts) => it.covers.length > 0 || hasCanary(it);
     if (!history.of(name, NOTICE_MS).some((it) => hasReason(it) || it.own >= placed.length))
@@ -26,8 +26,8 @@ export function* takeover(history: History): Iterable<string> {
 
 /** A region that flaps, is unhealthy, is behind or runs a reverted revision gets nothing back. */
 export function* failback(history: History): Iterable<string> {
-  for (const [before, { name, covers, asked }] of history.steps) {
-    if (asked.isStopped) continue;
+  for (const [before, { name, covers, asked, lastStop }] of history.steps) {
+    if (asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop) continue;
     const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
     const isWell = (it: Facts) => {
       const good = it.placed.filter(
@@ -37,6 +37,9 @@ export function* failback(history: History): Iterable<string> {
     };
     for (const other of before.covers.filter((it) => it !== name && !covers.includes(it))) {
       const lately = history.of(other, NOTICE_MS).map((it) => it.asked);
+      // A region where the operator has purged the job, or that the job no longer names, has no count left to cover.
+      const isPurged = history.hasLasted(other, 0, (it) => it.job === undefined && it.asked.write > 0);
+      if (isPurged || !(other in asked.spec.counts)) continue;
       if (!history.hasLasted(other, failbackMs, isWell))
         yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
       else if (lately.every((it) => !it.isStopped && it.spec.revision === before.asked.revertedFrom))

@@ -11,16 +11,20 @@ const EVERY_MS = 1500;
 const TIMEOUT_MS = 3000;
 
 /** Returns a function to call after each sample. A response is judged only then, because it can be newer than the last one. */
-export function watchStatus(world: World, history: History, fromMs: number): () => void {
+export function watchStatus(world: World, groups: readonly History[], fromMs: number): () => void {
   const unjudged: (() => void)[] = [];
   const clients = world.regions.map((region) => ({ region, client: new Client(world, `${region.name}-viewer`) }));
   const look = async () => {
     const { region, client } = world.random.child(`viewer ${world.kernel.nowMs}`).pick(clients);
     const Query = client.query(region);
     const once = { address: client.random.pick(region.servers).address, tries: 1, timeoutMs: TIMEOUT_MS };
-    const judge = <T>(check: string, falseClaims: (history: History, response: T) => Iterable<string>, response: T) =>
+    const judge = <T>(
+      check: string,
+      falseClaims: (groups: readonly History[], response: T) => Iterable<string>,
+      response: T,
+    ) =>
       unjudged.push(() => {
-        for (const claim of falseClaims(history, response)) world.fail(check, `${region.name} ${claim}`);
+        for (const claim of falseClaims(groups, response)) world.fail(check, `${region.name} ${claim}`);
       });
     const job = await client.call("jobs", "regions", { Query, JobID: JOB_ID }, once);
     if (job.kind === "ok" && job.value.Job !== undefined) judge("status", ofJob, job.value.Job);
@@ -44,31 +48,35 @@ export function watchStatus(world: World, history: History, fromMs: number): () 
   };
 }
 
-function* ofJob(history: History, { Status, Regions }: JobRegions): Iterable<string> {
-  const mostOf = (name: string) =>
+function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): Iterable<string> {
+  const mostIn = (history: History, name: string) =>
     Math.max(
       ...history
         .of(name, TIMEOUT_MS)
         .map(({ instances }) => instances.filter((it) => it.isPlaced && it.seemsHealthy).length),
     );
+  const mostOf = (name: string) => sum(groups, (history) => mostIn(history, name));
   for (const { Region, Healthy } of Regions)
     if (Healthy > mostOf(Region))
       yield `says that ${Region} has ${Healthy} healthy instances, and it has ${mostOf(Region)}`;
-  const healthy = sum(history.now, ({ name }) => mostOf(name));
-  const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map(totalOf)));
-  if (Status === "healthy" && healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
+  for (const history of Status === "healthy" ? groups : []) {
+    const healthy = sum(history.now, ({ name }) => mostIn(history, name));
+    const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map(totalOf)));
+    if (healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
+  }
 }
 
-function* ofRegions(history: History, regions: readonly RegionStatus[]): Iterable<string> {
+function* ofRegions(groups: readonly History[], regions: readonly RegionStatus[]): Iterable<string> {
   const isInUse = ({ placed, isDraining }: Facts) => !isDraining || placed.some(({ runs }) => runs);
   for (const { Name, Status } of regions)
-    if (Status === "drained" && history.of(Name, TIMEOUT_MS).every(isInUse))
+    if (Status === "drained" && groups.some((history) => history.of(Name, TIMEOUT_MS).every(isInUse)))
       yield `calls ${Name} drained, which it is not`;
 }
 
 /** A region whose servers have all just started lists every instance, until its nodes have had time for a heartbeat. */
-function* ofLookup(history: History, found: readonly ServiceRegistration[]): Iterable<string> {
-  const listable = history.now.flatMap(({ name }) => {
+function* ofLookup(groups: readonly History[], found: readonly ServiceRegistration[]): Iterable<string> {
+  const samples = groups.flatMap((history) => history.now.map(({ name }) => ({ history, name })));
+  const listable = samples.flatMap(({ history, name }) => {
     const hasJustStarted = history.of(name, SILENCE_MS + TIMEOUT_MS).some(({ reaches }) => reaches.length === 0);
     return history
       .of(name, TIMEOUT_MS)

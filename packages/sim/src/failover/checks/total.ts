@@ -42,37 +42,43 @@ export function* total(history: History): Iterable<string> {
   // Each region that cannot start its share keeps it for the failover time.
   const turns = 1 + history.now.filter((it) => !it.isAble && !history.isLost(it)).length;
   if (history.stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
-  if (awaitsPromotedFix(history) || awaitsRaisedCount(history)) return;
   for (const members of history.majorities()) {
     const reached = history.now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
     const ownOf = ({ name }: Facts) => Math.min(...members.map(({ known }) => known.get(name)?.own ?? 0));
-    const healthy = sum(reached, (it) => it.healthy);
     const kept = (it: Facts) => (reached.includes(it) ? Math.min(ownOf(it), capacityOf(it)) : 0);
-    const isProved = reached.every(({ asked }) => asked.spec.flaw === "") && healthy > 0;
-    const moves = (it: Facts) =>
-      !reached.includes(it) || it.room === 0 || it.isDraining || (movesUnhealthy && isProved);
+    const isDown = (it: Facts) => !reached.includes(it) || it.room === 0 || it.isDraining;
+    const hasGoodVersion =
+      members.every((it) => it.asked.spec.flaw === "" || it.hasFallback) && reached.some((it) => it.healthy > 0);
+    const moves = (it: Facts) => isDown(it) || (movesUnhealthy && hasGoodVersion);
     const moved = sum(history.now.filter(moves), (it) => ownOf(it) - kept(it));
-    const spare = sum(members, (it) => capacityOf(it) - kept(it));
-    const expected = sum(reached, kept) + Math.min(moved, spare);
+    const takers = members.filter(({ name }) => members.every(({ asked }) => name in asked.spec.counts));
+    const spare = sum(takers, (it) => capacityOf(it) - kept(it));
+    const isCovering = history.now.some((it) => isDown(it) && ownOf(it) > 0) && members.every((it) => it.hasFallback);
+    const owed = isCovering ? Infinity : Math.min(...members.map((it) => totalBeforeUpdate(history, it)));
+    const expected = Math.min(owed, sum(reached, kept) + Math.min(moved, spare));
+    const healthy = sum(reached, (it) => it.healthy + onTrial(it));
     if (healthy < expected) yield `${reached.map((it) => it.name)} run ${healthy} healthy, and could run ${expected}`;
   }
 }
 
-/** The instances of a bad revision stay until the operator promotes the canary that mends them. */
-function awaitsPromotedFix(history: History): boolean {
-  const runsBadRevision = (it: Facts) =>
-    !history.isLost(it) &&
-    it.placed.some(({ revision, isHealthy }) => !isHealthy && revision !== it.asked.spec.revision);
-  return history.now.some(runsBadRevision) && history.now.some(hasCanary);
+/** The instances that an update adds to the job start as their regions get their turns, unless a region is down. */
+function totalBeforeUpdate(history: History, { name }: Facts): number {
+  const waits = (it: Facts) => it.awaitsTurn || (it.hasFailedDeployment && !it.hasFallback);
+  const waitsSince = history.now.filter(waits).map(({ deployedWrite }) => deployedWrite);
+  const totals = history
+    .of(name)
+    .filter(({ asked }) => waitsSince.some((write) => asked.write >= write))
+    .map(totalOf);
+  return Math.min(...totals);
 }
 
-/** The instances that an update adds to a region wait for that region's turn. */
-function awaitsRaisedCount(history: History): boolean {
-  const waits = (it: Facts) => outdated(it) > 0 && history.of(it.name).some((was) => was.own < it.own);
-  return history.now.some((it) => waits(it) && !history.isLost(it));
+/** A region gives instances to the revision that it tries in its turn. If that fails, they stay for the operator to look at. */
+function onTrial({ instances, asked, hasFailedDeployment }: Facts): number {
+  if (asked.spec.flaw === "" && !hasFailedDeployment) return 0;
+  const tried = instances.filter((it) => it.revision === asked.spec.revision && !it.isCanary);
+  return tried.filter((it) => (it.isPlaced && !it.isHealthy) || it.hasFailed).length;
 }
 
-/** A deployment that has failed replaces nothing. */
-function capacityOf({ isAble, hasFailedDeployment, room, healthy }: Facts): number {
-  return isAble && !hasFailedDeployment ? room : healthy;
+function capacityOf(region: Facts): number {
+  return region.isAble ? region.room : region.healthy;
 }

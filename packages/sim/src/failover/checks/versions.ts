@@ -1,6 +1,6 @@
 // A revision goes further only once it has proved itself, and then it does.
 import { type Facts, sum } from "../facts.ts";
-import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 
 /** A rollout waits so long for a region that it does not hear. */
 const SKIP_MS = 15_000;
@@ -12,8 +12,9 @@ export function* spread(history: History): Iterable<string> {
     const { name, asked } = region;
     const { revision } = asked.spec;
     if (revision === 1 || has(before, revision) || !has(region, revision)) continue;
+    if (tookOverWithIt(history, region, revision)) continue;
     const lately = history.of(name, NOTICE_MS);
-    const others = history.now.filter((it) => it !== region);
+    const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const reverters = others.filter((it) => history.of(it.name, NOTICE_MS).every(hasReverted(revision)));
     const isHeld =
       rollout !== "at once" && reverters.some((it) => lately.every(({ hears }) => hears.includes(it.name)));
@@ -28,14 +29,24 @@ export function* spread(history: History): Iterable<string> {
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
-    // After a stop there is no earlier revision, so a takeover or a local start runs this one out of turn.
-    const hasNoChoice = (it: Facts) =>
-      history
-        .of(it.name)
-        .some((was) => was.asked.isStopped && (it.covers.length > 0 || (it.hasLeftRollout && !has(was, revision))));
-    const first = others.find((it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it) && !hasNoChoice(it));
-    if (first !== undefined && !hasNoChoice(region))
-      yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
+    const first = others.find(
+      (it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it) && !tookOverWithIt(history, it, revision),
+    );
+    if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
+  }
+}
+
+/** A takeover does not wait for a turn, and starts an unproved revision where the region has no other. */
+function tookOverWithIt(history: History, { name }: Facts, revision: number): boolean {
+  const start = history.of(name).find((it) => has(it, revision));
+  return start !== undefined && !start.hasFallback && start.covers.length > 0;
+}
+
+/** Only a revision that has been healthy is stable, or is started in place of another. */
+export function* stable(history: History): Iterable<string> {
+  for (const [before, { name, trusts }] of history.steps) {
+    for (const revision of trusts.filter((it) => !before.trusts.includes(it)))
+      if (!isProved(history, revision)) yield `${name} trusts revision ${revision}, which has been healthy nowhere`;
   }
 }
 
@@ -65,6 +76,8 @@ export function* multiply(history: History): Iterable<string> {
 /** A good revision reaches every member of a majority, whatever is lost or cut off. */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
+  for (const { name } of now.filter(({ blamesRejection }) => blamesRejection))
+    yield `${name} gives up a job that every region accepts`;
   if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
   const waitsForOperator = (it: Facts) =>
@@ -75,13 +88,15 @@ export function* rollout(history: History): Iterable<string> {
   if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
-    if (room === 0 || outdated(region) === 0) continue;
-    const ageMs = model.ageOf(asked.write) + NOTICE_MS;
+    if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
+    // The revision may have been registered again since.
+    const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
+    const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
     const isLostInTurn = (it: Facts) =>
       hears.includes(it.name)
         ? it.room === 0 && has(it, asked.spec.revision)
         : history.of(it.name, ageMs).some((was) => !history.isLost(was));
-    if (isProved(history, asked.spec.revision) || !now.some(isLostInTurn))
+    if (hasRunWell(history, asked.spec.revision) || !now.some(isLostInTurn))
       yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
   }
 }
@@ -95,6 +110,15 @@ function hasReverted(revision: number): (region: Facts) => boolean {
 }
 
 function isProved(history: History, revision: number): boolean {
-  const proves = ({ placed }: Facts) => placed.some((it) => it.revision === revision && it.isHealthy);
+  const proves = ({ placed }: Facts) => placed.some((it) => it.revision === revision && it.seemsHealthy);
   return history.now.some(({ name }) => history.of(name).some(proves));
+}
+
+/** A region has run nothing else, and all of it healthy, for long enough that the others must know. */
+function hasRunWell(history: History, revision: number): boolean {
+  const runsWell = ({ placed, hears }: Facts) =>
+    hears.length >= history.majority &&
+    placed.length > 0 &&
+    placed.every((it) => it.revision === revision && it.isHealthy);
+  return history.now.some(({ name }) => history.of(name).filter(runsWell).length * SAMPLE_MS > NOTICE_MS);
 }

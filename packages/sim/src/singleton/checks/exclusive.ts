@@ -1,13 +1,13 @@
 // Safety. Each check compares a task that has just started with those that started before it.
 import { describeRun, type TaskRun } from "../../world/lease-node.ts";
-import type { Scenario } from "../plan.ts";
 
-type Check = (run: TaskRun, earlier: readonly TaskRun[], scenario: Scenario) => Iterable<string>;
+type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
 
 export const oneHolder: Check = function* (run, earlier) {
   for (const other of earlier) {
     if (other.endMs <= run.startMs) continue;
-    if (other.region !== run.region || other.epoch !== run.epoch || other.name === run.name)
+    const isRenamed = run.job.ParentID === "" && !run.job.TaskGroups.some(({ Name }) => Name === other.group);
+    if (other.region !== run.region || other.epoch !== run.epoch || other.name === run.name || isRenamed)
       yield `${describeRun(run)} starts while ${describeRun(other)} runs`;
   }
 };
@@ -20,13 +20,13 @@ export const risingEpochs: Check = function* (run, earlier) {
   if (other !== undefined) yield `${describeRun(run)} starts after ${describeRun(other)}`;
 };
 
-/** A launch is a job, whose ID names its time. Within its epoch, its region may replace an unfinished task. */
-export const oneLaunch: Check = function* (run, earlier, { commands }) {
+/** A launch is a job, whose ID names its time. Within its epoch, its region may replace an unfinished task, or one that an operator has stopped. */
+export const oneLaunch: Check = function* (run, earlier) {
   if (run.job.ParentID === "") return;
-  // These ask for a replacement, and the task may finish before its node hears of that.
-  const isMoved = commands.some(({ kind }) => kind === "stop allocation" || kind === "drain node");
-  const isAnother = ({ job, epoch, name, hasCompleted }: TaskRun) =>
-    epoch !== run.epoch || job.CreateIndex !== run.job.CreateIndex || (name === run.name && hasCompleted && !isMoved);
+  const isAnother = ({ job, epoch, name, hasCompleted, isReplaced }: TaskRun) =>
+    epoch !== run.epoch ||
+    job.CreateIndex !== run.job.CreateIndex ||
+    (name === run.name && hasCompleted && !isReplaced);
   const other = earlier.find((it) => it.job.ID === run.job.ID && isAnother(it));
   if (other !== undefined) yield `${describeRun(run)} repeats ${describeRun(other)}`;
 };

@@ -4,14 +4,16 @@ import type { MissedLaunch } from "@steppe/proto";
 import { START_NS } from "../../kernel/life.ts";
 import { describeRun, isRunning, type TaskRun } from "../../world/lease-node.ts";
 import type { World } from "../../world/world.ts";
-import { JOB_ID, PERIOD_MS, revisionOf } from "../job.ts";
+import { crashes, JOB_ID, PERIOD_MS, revisionOf } from "../job.ts";
+import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
 /**
  * "stays": no task is disturbed. "fails over": the next region starts after the TTL, and within 5 s more. "moves": it
- * does so once the holder has given up. "hands over": it does so as soon as the tasks have stopped.
+ * does so once the holder has given up. "hands over": it does so as soon as the tasks have stopped. "gives up": the
+ * same, after one TTL. "rolls back": a good version runs again without the operator. "waits": no other region starts.
  */
-export type Expectation = "stays" | "fails over" | "moves" | "hands over";
+export type Expectation = "stays" | "fails over" | "moves" | "hands over" | "gives up" | "rolls back" | "waits";
 
 const FAILOVER_MS = 5000;
 const HANDOVER_MS = 3000;
@@ -27,6 +29,10 @@ export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<stri
 /** At the end of a run with one episode. */
 export function* asExpected(world: World, scenario: Scenario): Iterable<string> {
   const { expects, spec, beginMs } = scenario;
+  // The run has settled, and on a version that does not crash.
+  if (expects === "rolls back") return;
+  const stranger = world.runs.find(({ region }) => region !== spec.regions[0]);
+  if (expects === "waits") return yield* stranger ? [`${describeRun(stranger)} has started`] : [];
   const starts = world.runs.filter((run, n) => run.epoch !== world.runs[n - 1]?.epoch);
   const regions = starts.map(({ region }) => region).join();
   const expected = spec.regions.slice(0, expects === "stays" ? 1 : 2).join();
@@ -52,11 +58,13 @@ function successionMs({ options, runs }: World, scenario: Scenario): [number, nu
   const launchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
   if (expects === "fails over") return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + launchMs];
   if (expects === "moves") return [0, 2 * slowTtlMs + FAILOVER_MS + launchMs];
+  if (expects === "gives up") return [spec.ttlMs * (1 - drift), slowTtlMs + killTimeoutMs / (1 - drift) + FAILOVER_MS];
   const stoppedMs = Math.max(
     beginMs,
     ...runs.filter(({ region }) => region === spec.regions[0]).map(({ endMs }) => endMs),
   );
-  return [0, Math.min(stoppedMs - beginMs, killTimeoutMs / (1 - drift)) + HANDOVER_MS + launchMs];
+  const drainMs = scenario.commands.some(({ kind }) => kind === "drain node") ? NODE_DRAIN_MS + skewMs : 0;
+  return [0, Math.min(stoppedMs - beginMs, (drainMs + killTimeoutMs) / (1 - drift)) + HANDOVER_MS + launchMs];
 }
 
 /** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
@@ -66,19 +74,32 @@ export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario
   const running = runs.filter(isRunning);
   if (last === undefined || job === undefined || running.some(({ isStopping }) => isStopping)) return undefined;
   if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
-  const isAsAsked =
-    running.length === job.TaskGroups[0]?.Count && running.every((it) => revisionOf(it.job) === revisionOf(job));
-  return isAsAsked ? last : undefined;
+  // A region whose version has failed elsewhere runs the last proved one.
+  const isRight = (it: TaskRun) => !crashes(it.job) && (crashes(job) || revisionOf(it.job) === revisionOf(job));
+  const count = job.TaskGroups.reduce((sum, { Count = 1 }) => sum + Count, 0);
+  return count > 0 && running.length === count && running.every(isRight) ? last : undefined;
 }
 
-/** From the first launch to the last, every time ran to its end, still runs, or was reported as missed. */
-export function* unaccounted({ runs, options }: World, missed: readonly MissedLaunch[]): Iterable<string> {
+/** Only a version that has been healthy is stable. */
+export function* stableVersions({ regions }: World): Iterable<string> {
+  for (const { name, witness } of regions) {
+    const trusted = witness.state.jobs
+      .get("default", JOB_ID)
+      ?.versions.find((it) => (it.Stable || it.Proved) && crashes(it));
+    if (trusted !== undefined) yield `${name} trusts revision ${revisionOf(trusted)}, which crashes`;
+  }
+}
+
+/** From the first launch to the last, every time ran to its end, still runs, had a count of 0, or was reported as missed. */
+export function* unaccounted({ runs, options, regions }: World, missed: readonly MissedLaunch[]): Iterable<string> {
   const times = runs.map(launchMs);
   // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
     if (ms < submittedMs) continue;
     const ns = START_NS + ms * MILLISECOND;
+    const launches = regions.map(({ witness }) => witness.state.jobs.get("default", `${JOB_ID}/periodic-${ns / 1e9}`));
+    if (launches.some((it) => it?.job.TaskGroups.every(({ Count }) => Count === 0))) continue;
     const tasks = runs.filter((run) => launchMs(run) === ms);
     if (tasks.some((it) => it.hasCompleted || isRunning(it)) || missed.some(({ From, To }) => From <= ns && ns <= To))
       continue;

@@ -94,6 +94,8 @@ function* warningsOf(region: JobRegion): Generator<string> {
     yield `data from its read replica, last updated ${durationText(CopyAge / 1e6)} ago${then}`;
   }
   if (region.Blocked) yield "some allocations could not be placed";
+  if (region.Reason === "no-nodes") yield "no node can run the job";
+  if (region.Reason === "unhealthy") yield "some allocations are not healthy";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
 }

@@ -28,6 +28,13 @@ const situation = (given: Partial<Situation>): Situation => ({
   origin: "eu",
   submitTime: SUBMITTED,
   release: "unblock",
+  progress: RolloutProgress.create({ Proved: false }),
+  holds: [],
+  storesHolds: true,
+  isOutdated: false,
+  isCovered: false,
+  needsProof: true,
+  awaitsLease: false,
   before: [],
   after: [],
   ...given,
@@ -47,18 +54,37 @@ test.each<[string, Partial<Situation>, string[]]>([
   ["right after it took the registration", { before: [unseen(SUBMITTED)], origin: "us" }, ["us"]],
   ["and removed", { before: [{ ...inTurn, membership: "removed" }] }, []],
 ])("a region that is lost %s", (_, given, holders) => {
-  expect([...turnHolders(situation(given)).keys()].map(({ name }) => name)).toEqual(holders);
+  expect(turnHolders(situation(given)).map(({ Region }) => Region)).toEqual(holders);
 });
 
-test("a hold outlasts the leader, and ends when the region answers", () => {
-  const step = nextStep(situation({ before: [inTurn] }));
-  const StatusDescription = step.kind === "move" ? step.description : "";
-  expect(StatusDescription).toContain('region "us" was lost during its turn');
-  const deployment = Deployment.create({ Status: "pending", StatusDescription });
-  expect(nextStep(situation({ deployment, before: [unseen(0)] }))).toEqual({ kind: "wait" });
-  expect(nextStep(situation({ deployment, before: [heard("us", "running")] }))).toMatchObject({
+test("a hold outlasts the leader whatever its description says, and ends when the region answers", () => {
+  const holds = [{ Region: "us", Reason: "lost" }];
+  const description = expect.stringContaining('region "us" was lost during its turn');
+  expect(nextStep(situation({ before: [inTurn] }))).toMatchObject({ status: "pending", description, holds });
+  expect(nextStep(situation({ holds, before: [unseen(0)] }))).toMatchObject({ status: "pending", holds });
+  expect(nextStep(situation({ before: [unseen(0)] }))).toMatchObject({ status: "running" });
+  expect(nextStep(situation({ holds, before: [heard("us", "running")] }))).toMatchObject({
     description: DEPLOYMENT_DESCRIPTIONS.pendingForPeer,
+    holds: [],
   });
+});
+
+test("a deployment that has placed nothing goes back to waiting, unless an operator has started it", () => {
+  const deployment = Deployment.create({ Status: "running" });
+  const last = RolloutProgress.create({ Status: "cancelled", Reverted: true, Proved: false });
+  const after = [{ ...heard("us", "cancelled"), last }];
+  const holds = [{ Region: "us", Reason: "reverted" }];
+  expect(nextStep(situation({ deployment, after }))).toMatchObject({ status: "pending", holds });
+  expect(nextStep(situation({ deployment, after, holds }))).toEqual({ kind: "wait" });
+  const progress = RolloutProgress.create({ Placed: true });
+  expect(nextStep(situation({ deployment, after, progress }))).toEqual({ kind: "wait" });
+});
+
+test("a region that had nothing to run takes another turn once it runs the version before", () => {
+  const deployment = Deployment.create({ Status: "blocked" });
+  const after = [heard("us", "blocked", true)];
+  expect(nextStep(situation({ deployment, after, isOutdated: true }))).toMatchObject({ status: "pending" });
+  expect(nextStep(situation({ deployment, after, needsProof: false }))).toMatchObject({ status: "unblocking" });
 });
 
 test("the first region does not start before it knows the progress of the others", () => {
@@ -76,7 +102,7 @@ test.each([
   ["is lost", inTurn, "blocked"],
   ["gave the version up", heard("us", "cancelled"), "blocked"],
   ["proved the version", heard("us", "blocked"), "unblocking"],
-  ["runs nothing either", heard("us", "blocked", true), "unblocking"],
+  ["runs nothing either", heard("us", "blocked", true), "blocked"],
 ])("a standby whose peer %s", (_, peer, status) => {
   const deployment = Deployment.create({ Status: "blocked", TaskGroups: { web: {} } });
   expect(nextStep(situation({ deployment, after: [peer] }))).toMatchObject({ status });

@@ -2,13 +2,13 @@
 // registration asks only what the others would lack.
 import { quote, regionsOf, registeredCounts, SteppeError } from "@steppe/model";
 import { type GroupCount, type Job, JobRoomResponse, type TaskGroup } from "@steppe/proto";
-import { countsOf, weightOf } from "../regional-jobs/counts.ts";
+import { apportion } from "../plan/apportion.ts";
+import { sum } from "../plan/shares.ts";
+import { countsOf, standbyWeightOf } from "../regional-jobs/counts.ts";
 import type { Registration } from "../regional-jobs/registrations.ts";
 import { isUnreachable } from "../remote-call.ts";
 import { lackingVariables } from "../variables/lacking.ts";
 import { majorityOf } from "../view/view.ts";
-import { apportion } from "./apportion.ts";
-import { sum } from "./shares.ts";
 
 /** A dry run in one region, with so many instances beyond its own. */
 export type AskRoom = (region: string, extra: GroupCount[]) => Promise<JobRoomResponse>;
@@ -136,7 +136,7 @@ async function tryLoss(
       const weighted = takers.map((region) => {
         return {
           region,
-          weight: weightOf(job, region, countOf(region, group)),
+          weight: standbyWeightOf(job, region) ?? countOf(region, group),
           limit: limits.get(region) ?? Infinity,
         };
       });

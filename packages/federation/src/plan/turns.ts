@@ -1,5 +1,6 @@
 // Whose turn it is in a rollout over several regions. Pure.
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
+import type { RolloutHold } from "@steppe/proto";
 
 /**
  * How far another region is with the same rollout:
@@ -16,6 +17,7 @@ export type RolloutStep =
       readonly kind: "move";
       readonly status: "pending" | "running" | "blocked" | "unblocking" | "successful";
       readonly description: string;
+      readonly holds?: readonly RolloutHold[];
     }
   | { readonly kind: "fail"; readonly description: string }
   | { readonly kind: "wait" };

@@ -6,10 +6,10 @@ import { expect, test } from "vitest";
 import type { ObservedJob } from "../view/observed-jobs.ts";
 import { type Peer, PROBLEMS } from "../view/view.ts";
 import { apportion } from "./apportion.ts";
-import { decideFailover } from "./decide.ts";
+import { planJob } from "./plan.ts";
 
 const NOW = 1_000 * SECOND;
-const COVERED_SINCE = 1;
+const COVERED_SINCE = NOW - SECOND;
 
 /** Another region as us sees it. By default it is heard, runs its own count, and covers what us does. */
 interface Seen {
@@ -27,8 +27,7 @@ interface Seen {
   /** How many instances it has lacked for longer than the failover time. */
   short?: number;
   reverted?: true;
-  /** It has wanted less than its share for 5 s. */
-  lagging?: true;
+  removed?: true;
   /** The region that rejects its token. */
   rejectedBy?: string;
 }
@@ -37,6 +36,10 @@ interface World {
   counts?: Record<string, number>;
   standby?: string;
   movesUnhealthy?: boolean;
+  unproved?: true;
+  hasFallback?: true;
+  /** The regions have had time to notice the covers of us. */
+  settled?: true;
   /** Of the covers of us. */
   reason?: string;
   us?: Seen & { failed?: string; backSince?: Record<string, number> };
@@ -52,7 +55,6 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
   };
   const job = mockJob({
     Multiregion,
-    Stable: true,
     Meta: { steppe_failover_after: "10s", steppe_failover_standby: standby },
   });
   const ownOf = (name: string) => countIn(job, name, { Count: 0 });
@@ -75,46 +77,58 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       Drains: { us: drain },
     });
   };
+  const observed = (name: string, seen: Seen): ObservedJob => ({
+    report: report(name, seen),
+    noNodesForMs: undefined,
+    healthyForMs: undefined,
+    shortfall: () => seen.short ?? 0,
+    ...seen.job,
+  });
   const peer = (name: string, seen: Seen = {}): Peer => ({
     report: seen.silent ? undefined : RegionReport.create({ Now: NOW, Regions: records(name, seen) }),
     silentForMs: seen.silent && 10_000,
+    heardForMs: 0,
     isRelayed: false,
     isPolled: true,
     registrations: undefined,
     progress: () => undefined,
-    job: () => ({
-      report: report(name, seen),
-      noNodesForMs: undefined,
-      healthyForMs: undefined,
-      shortfall: () => seen.short ?? 0,
-      ...seen.job,
-    }),
+    job: () => observed(name, seen),
   });
   const names = Object.keys(counts);
   const back = Object.entries(us.backSince ?? {}).map(([Region, seconds]) =>
     RegionRecord.create({ Region, Since: NOW - seconds * SECOND }),
   );
-  const { Extra } = decideFailover(
+  const known = names.filter((name) => !others[name]?.removed);
+  const Since = world.settled ? 1 : COVERED_SINCE;
+  const { Extra } = planJob(
     {
       region: "us",
       now: NOW,
       records: new Map([...records("us", us), ...back].map((it) => [it.Region, it])),
-      peers: new Map(names.slice(1).map((name) => [name, peer(name, others[name])])),
-      majority: Math.floor(names.length / 2) + 1,
+      peers: new Map(known.slice(1).map((name) => [name, peer(name, others[name])])),
+      majority: Math.floor(known.length / 2) + 1,
     },
     {
-      job,
-      policy: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
-      here: report("us", us),
-      shortfallHere: () => us.short ?? 0,
-      counts: new Map(names.map((name) => [name, new Map([["web", ownOf(name)]])])),
-      before: {
-        lagging: new Map(names.flatMap((name) => (others[name]?.lagging ? [[`web/${name}`, NOW - 5 * SECOND]] : []))),
-        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason, Since: COVERED_SINCE, Drain: 0 })),
+      key: "default/web",
+      regions: names.map((name) => ({
+        name,
+        membership: known.includes(name) ? "known" : "removed",
+        own: new Map([["web", ownOf(name)]]),
+        weight: name === standby ? counts[name] : undefined,
+      })),
+      submitTime: 0,
+      here: observed("us", us),
+      isProved: !world.unproved,
+      hasFallback: world.hasFallback ?? false,
+      failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
+      decided: {
+        Covers: (us.covers ?? []).map((Region) => ({ Region, Reason, Since, Drain: 0 })),
         Extra: [{ Name: "web", Count: (us.runs ?? ownOf("us")) - ownOf("us") }],
       },
+      rollout: undefined,
+      singleton: undefined,
     },
-  );
+  ).counts;
   return ownOf("us") + (Extra[0]?.Count ?? 0);
 }
 
@@ -149,7 +163,7 @@ test.each<[string, World, number]>([
   ["of two, after the operator's command", { ...euLost({}, { failed: "eu" }), counts: { us: 2, eu: 2 } }, 4],
   ["eu says that it has no node", { others: { eu: { job: { noNodesForMs: 10_000 } } } }, 3],
   ["ap has no room", euLost(full), 4],
-  ["ap does not follow", euLost({ covers: [], lagging: true }, covering), 4],
+  ["ap does not follow", { ...euLost({ covers: [] }, covering), settled: true }, 4],
   ["ap has yet to follow", euLost({ covers: [] }, covering), 3],
   ["ap has found room, and is starting", euLost({ runs: 3, group: { Healthy: 2 } }, { ...covering, runs: 4 }), 4],
   ["ap runs its share at last", euLost({ runs: 3 }, { ...covering, runs: 4 }), 3],
@@ -196,7 +210,7 @@ test.each<[string, World, number]>([
   ["neither ap nor this region can", euLost({ runs: 3, short: 1 }, { ...covering, short: 1 }), 3],
   [
     "ap knows a lower count of eu",
-    { ...euLost({ runs: 3, lagging: true }, covering), counts: { us: 2, eu: 6, ap: 2 } },
+    { ...euLost({ runs: 3 }, covering), settled: true, counts: { us: 2, eu: 6, ap: 2 } },
     7,
   ],
   ["no failback while ap is short", euBack({ job: { healthyForMs: 30_000 } }, { covers: [], short: 1 }), 3],
@@ -227,8 +241,22 @@ test.each<[string, World, number]>([
   ],
   [
     "a standby, and the version is healthy nowhere",
-    { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us" },
+    { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us", unproved: true },
     0,
+  ],
+  [
+    "a standby, and a proved version fails elsewhere",
+    { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us" },
+    4,
+  ],
+  ["eu is lost, and then ap is failed", euLost(silent, { ...covering, votes: { eu: 99, ap: 1 }, failed: "ap" }), 6],
+  ["eu was not covered yet when ap was failed", euLost(silent, { votes: { eu: 10, ap: 1 }, failed: "ap" }), 6],
+  ["eu is removed before it is covered", { others: { eu: { removed: true } } }, 3],
+  ["ap has renamed the group", { ...euLost({ runs: 3, group: { Name: "api" } }, covering), settled: true }, 3],
+  [
+    "eu is lost, and ap's raised count waits for its turn",
+    { ...euLost({ runs: 3, group: { Placed: 2, Healthy: 2, Held: 1 } }, covering), settled: true, hasFallback: true },
+    4,
   ],
   [
     "a standby, and nobody has capacity for a stable version",

@@ -1,0 +1,143 @@
+// Rule 1 of `plan.ts`: which regions others run instances for, and how many instances each can be counted on for. Pure.
+import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
+import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
+import { renamed } from "@steppe/state";
+import { extrasOf, type ObservedJob } from "../view/observed-jobs.ts";
+import { type FederationView, hasPurged, isDraining, isFailed, lostForMs, type Peer } from "../view/view.ts";
+import type { NamedRegion, WholeJob } from "./whole-job.ts";
+
+/** A region that responds and still lacks a registration after this time is not about to get it. */
+export const DELIVERED_WITHIN_MS = 15_000;
+
+/** One of the job's regions, as this region sees it. */
+export interface JobRegion extends NamedRegion {
+  readonly isHere: boolean;
+  readonly isHeard: boolean;
+  /** The last, also if the region is no longer heard. */
+  readonly job: ObservedJob | undefined;
+  /** From when it is lost until it has been healthy for the job's failback time. */
+  readonly cover: CoveredRegion | undefined;
+  /** It is lost or draining now, so none of its count stays there. */
+  readonly isDown: boolean;
+}
+
+type Seen = Omit<JobRegion, "cover" | "isDown">;
+
+export function regionsIn(view: FederationView, job: WholeJob, policy: FailoverPolicy): JobRegion[] {
+  return job.regions.map((named) => {
+    const [isHere, peer] = [named.name === view.region, view.peers.get(named.name)];
+    const isHeard = isHere || peer?.report !== undefined;
+    const seen = { ...named, isHere, isHeard, job: isHere ? job.here : peer?.job(job.key) };
+    const covered = job.decided.Covers.find(({ Region }) => Region === named.name);
+    const Since = covered?.Since ?? view.now;
+    const coverFor = (Reason: string, Drain = 0) => ({ Region: named.name, Reason, Since, Drain });
+    const reason = whyDown(view, job, policy, seen);
+    if (reason !== undefined)
+      return { ...seen, cover: coverFor(reason, isHere ? Since : drainIn(seen.job?.report, named.name)), isDown: true };
+    if (isHere) return { ...seen, cover: undefined, isDown: false };
+    if (covered !== undefined && !failsBack(job, policy, seen, peer)) return { ...seen, cover: covered, isDown: false };
+    const isShort =
+      policy.movesUnhealthy && job.here.report.Groups.some((it) => isMovable(view, job, policy, seen, it));
+    return { ...seen, cover: isShort ? coverFor("unhealthy") : undefined, isDown: false };
+  });
+}
+
+/**
+ * How many instances of a group the region can be counted on for, its own included. `isSettling`: the regions notice a
+ * change at slightly different times, so for a while each is expected to follow.
+ */
+export function ableOf(job: WholeJob, region: JobRegion, name: string, isSettling: boolean): number {
+  const group = groupIn(job, region.job, name);
+  if (!isUsable(region) || group === undefined) return 0;
+  if (region.isHere) return Infinity;
+  const { Wanted, Placed, Healthy, Starting, Held, Blocked } = group;
+  if (!region.isHeard) return region.cover ? 0 : Math.min(Placed, Wanted);
+  if (region.cover && !region.isDown) return Math.min(Healthy + Starting, Wanted);
+  const short = region.job?.shortfall(group.Name, job.failover?.afterMs ?? 0) ?? 0;
+  if (Blocked || short > 0) return Math.min(Placed, Wanted - short);
+  return isSettling ? Infinity : Wanted - Held;
+}
+
+/** It runs the job, has a node, and is not lost. A draining region is usable, as the last resort. */
+export function isUsable({ job, isDown, cover }: JobRegion): boolean {
+  return job !== undefined && !job.report.Stopped && !job.report.NoNodes && (!isDown || cover?.Reason === "draining");
+}
+
+/**
+ * Whether this region may start instances for one that is merely unhealthy. A bad version must not multiply, so this
+ * region has to have a proved version, or one that is healthy somewhere, and must not be short itself.
+ */
+export function mayGrow(
+  view: FederationView,
+  job: WholeJob,
+  { Name, Wanted, Healthy, Starting, Held }: GroupReport,
+): boolean {
+  if (Healthy + Starting + Held < Wanted) return false;
+  const { Rollout, Reverted } = job.here.report;
+  const isHealthyIn = (peer: Peer) => {
+    const there = peer.report && peer.job(job.key);
+    return (
+      there?.report.Rollout === Rollout && !!there.report.Reverted === !!Reverted && groupIn(job, there, Name)?.Current
+    );
+  };
+  return job.isProved || job.hasFallback || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
+}
+
+/** A region on another version may have another name for the group. */
+export function groupIn({ here }: WholeJob, there: ObservedJob | undefined, name: string): GroupReport | undefined {
+  const groups = there?.report.Groups ?? [];
+  const itsName = renamed(name, here.report.Groups, groups);
+  return groups.find(({ Name }) => Name === itsName);
+}
+
+/** The drain of `region` that the reporting region has decided its counts for. */
+export function drainIn(report: JobReport | undefined, region: string): number {
+  return (report && own(report.Drains, region)) ?? 0;
+}
+
+/** For how long the region has been heard, and could have had this region's newest version. */
+export function awaitedForMs({ now }: FederationView, { submitTime, here }: WholeJob, peer: Peer | undefined): number {
+  // A registration that changes nothing here makes no version, so its number has to tell its time.
+  return Math.min((now - Math.max(submitTime, here.report.Rollout)) / MILLISECOND, peer?.heardForMs ?? Infinity);
+}
+
+function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolicy, region: Seen): string | undefined {
+  const { name, membership, isHere, job: there } = region;
+  if (isHere) return view.records.get(name)?.Draining ? "draining" : undefined;
+  const peer = view.peers.get(name);
+  if (membership === "removed" || isFailed(view, name)) return "failed";
+  if ((lostForMs(view, name) ?? -1) >= afterMs) return "unreachable";
+  if (isDraining(peer?.report)) return "draining";
+  if ((there?.noNodesForMs ?? -1) >= afterMs) return "no-nodes";
+  const lacksJob =
+    there === undefined && peer?.report && peer.registrations && !hasPurged(peer, job.key, job.here.report.Rollout);
+  return lacksJob && awaitedForMs(view, job, peer) >= Math.max(afterMs, DELIVERED_WITHIN_MS) ? "no-job" : undefined;
+}
+
+/** Work returns to a region that runs this registration or a later one. After a revert here, to any but the reverted one. */
+function failsBack(
+  { key, here }: WholeJob,
+  { failbackMs }: FailoverPolicy,
+  { job }: Seen,
+  peer: Peer | undefined,
+): boolean {
+  const { Rollout, Reverted } = here.report;
+  if (job === undefined) return hasPurged(peer, key, Rollout);
+  if ((job.healthyForMs ?? -1) < failbackMs) return false;
+  if (job.report.Rollout !== Rollout) return job.report.Rollout > Rollout || Reverted === true;
+  // Older releases do not report a revert.
+  return !Reverted || job.report.Stopped || job.report.Reverted !== false;
+}
+
+/** Whether the region has been short of its own instances. What it lacks of its extras passes on without a cover. */
+function isMovable(
+  view: FederationView,
+  job: WholeJob,
+  policy: FailoverPolicy,
+  region: Seen,
+  here: GroupReport,
+): boolean {
+  const group = groupIn(job, region.job, here.Name);
+  const short = group && region.job ? region.job.shortfall(group.Name, policy.afterMs) - extrasOf(group) : 0;
+  return short > 0 && mayGrow(view, job, here);
+}

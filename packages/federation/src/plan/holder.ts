@@ -1,0 +1,130 @@
+// Rule 1 of `plan.ts` for a singleton: which one region should run it. Pure. Safety does not depend on this: the voters
+// decide who holds the lease, and the nodes enforce it.
+//
+// 1. The holder keeps the job until it is not able to run it, and another region is. Nothing moves back.
+// 2. The successor that the last holder named goes first, else that holder, then the job's following regions.
+// 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
+import { MILLISECOND } from "@steppe/model";
+import type { Ballot, SingletonReport } from "@steppe/proto";
+import type { FederationView } from "../view/view.ts";
+import type { Singleton, WholeJob } from "./whole-job.ts";
+
+export interface HolderPlan {
+  /** The regions that can take a free lease, in their order. */
+  readonly order: readonly string[];
+  /** Set if this region, as the holder, has to give the job up. */
+  readonly handover: Handover | undefined;
+  readonly isPaused: boolean;
+}
+
+export interface Handover {
+  readonly reason: string;
+  readonly successor: string;
+  /** It is for being short of instances. */
+  readonly isShort: boolean;
+}
+
+export interface Reports {
+  readonly region: string;
+  readonly here: SingletonReport;
+  /** Of the other regions that are heard. Undefined for one that has not reported on this job yet. */
+  readonly others: ReadonlyMap<string, SingletonReport | undefined>;
+}
+
+export function reportsIn({ region, peers }: FederationView, here: SingletonReport): Reports {
+  // Until its first poll has ended, a region is neither heard nor gone.
+  const heard = [...peers].filter(([, { report, isPolled }]) => report !== undefined || !isPolled);
+  const others = heard.map(
+    ([name, { report }]) => [name, report?.Singletons.find((it) => it.Key === here.Key)] as const,
+  );
+  return { region, here, others: new Map(others) };
+}
+
+export function planHolder(view: FederationView, job: WholeJob, singleton: Singleton): HolderPlan {
+  const reports = reportsIn(view, singleton.report);
+  const { region, here, others } = reports;
+  const reportOf = (name: string) => (name === region ? here : others.get(name));
+  const last = newestBallot(allOf(reports));
+  const isPaused = isPausedBy(last, last && reportOf(last.Holder), here.Rollout);
+  const first = last === undefined ? "" : last.Successor || (last.Released ? "" : last.Holder);
+  const couldTake = (name: string) => {
+    const report = reportOf(name);
+    if (report === undefined) return others.has(name);
+    // When the job starts, its registration may still be on the way to the first region.
+    return report.Obstacle === "" || (first === "" && report.Rollout < here.Rollout);
+  };
+  const rank = (name: string) => Number(reportOf(name)?.Draining ?? false);
+  const order = rotated(regionsOf(reports), first).filter(couldTake);
+  return {
+    order: isPaused ? [] : order.sort((a, b) => rank(a) - rank(b)),
+    handover: here.Lease?.Status === "held" ? handoverOf(job, singleton, reports) : undefined,
+    isPaused,
+  };
+}
+
+function handoverOf(
+  job: WholeJob,
+  { policy, hasNoNode, stuckForMs }: Singleton,
+  reports: Reports,
+): Handover | undefined {
+  const { region, here } = reports;
+  const ttlMs = policy.ttl / MILLISECOND;
+  const { Groups } = job.here.report;
+  const because = (why: string, isShort: boolean, successor: string | undefined) =>
+    successor === undefined ? undefined : { reason: `region "${region}" ${why}`, successor, isShort };
+  const next = successorOf(reports);
+  if (here.Draining) return because("is draining", false, here.Paused ? region : next);
+  if (here.Paused) return undefined;
+  if (!regionsOf(reports).includes(region)) return because("is no longer in the job's multiregion block", false, next);
+  if (Groups.every(({ Own }) => Own === 0)) return because("has a count of 0", false, next);
+  if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
+
+  // Healthy instances are not stopped for a region that has just been short too.
+  const better =
+    successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
+  if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
+  // While an update is tried, the version is the likelier cause, and its deployment decides.
+  const isTrying = job.hasFallback && !job.isProved && job.rollout?.deployment.Status === "running";
+  const isUnhealthy =
+    policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
+  return isUnhealthy ? because("cannot keep the job healthy", true, better) : undefined;
+}
+
+/** The region that a handover goes to, unless the operator names one. */
+export function successorOf(
+  reports: Reports,
+  accepts: (report: SingletonReport) => boolean = () => true,
+): string | undefined {
+  return rotated(regionsOf(reports), reports.region).find((name) => {
+    const report = reports.others.get(name);
+    return report !== undefined && report.Obstacle === "" && !report.Draining && accepts(report);
+  });
+}
+
+/** Rule 3. The votes tell for a holder that is lost. An operator's handover, or a later registration, ends the pause. */
+export function isPausedBy(last: Ballot | undefined, holder: SingletonReport | undefined, rollout: number): boolean {
+  if (last === undefined || (last.Released && last.Successor !== last.Holder)) return false;
+  return holder?.Paused ?? (last.Paused > 0 && last.Paused >= rollout);
+}
+
+/** Those of the newest registration that any region has. A region that was dropped from the job does not get that one. */
+export function regionsOf(reports: Reports): readonly string[] {
+  const naming = allOf(reports).filter(({ Regions }) => Regions.length > 0);
+  return naming.sort((a, b) => b.Rollout - a.Rollout)[0]?.Regions ?? [];
+}
+
+export function allOf({ here, others }: Pick<Reports, "here" | "others">): SingletonReport[] {
+  return [here, ...[...others.values()].filter((it) => it !== undefined)];
+}
+
+/** Of one epoch, a release is newer than a renewal. Of its renewals, one that tells of a pause may be the newest. */
+export function newestBallot(reports: readonly SingletonReport[]): Ballot | undefined {
+  return reports
+    .flatMap(({ Vote }) => Vote?.Ballot ?? [])
+    .sort((a, b) => b.Epoch - a.Epoch || Number(b.Released) - Number(a.Released) || b.Paused - a.Paused)[0];
+}
+
+function rotated(regions: readonly string[], first: string): string[] {
+  const at = Math.max(0, regions.indexOf(first));
+  return [...regions.slice(at), ...regions.slice(0, at)];
+}

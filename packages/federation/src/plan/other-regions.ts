@@ -1,0 +1,136 @@
+// What the view says about the other regions of one rollout, and the order of their turns. Pure.
+import { MILLISECOND } from "@steppe/model";
+import {
+  type FederationView,
+  hasPurged,
+  isDraining,
+  isFailed,
+  isOlderRelease,
+  lostForMs,
+  witnessesOf,
+} from "../view/view.ts";
+import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
+import type { OtherRegion, Situation } from "./next-step.ts";
+import { phaseOf } from "./turns.ts";
+import type { NamedRegion, Rollout, WholeJob } from "./whole-job.ts";
+
+/** A region that has been silent for so long is no longer waited for. */
+const AWAY_AFTER_MS = 15_000;
+
+type Cover = OtherRegion["cover"];
+
+export function situationOf(view: FederationView, job: WholeJob, rollout: Rollout, isWanted: boolean): Situation {
+  const covered = coveredRegions(view, job, rollout);
+  // The others skip a covered region, so it goes last. A draining one goes first of those, since nodes can return unseen.
+  const rank = ({ name }: NamedRegion) => (covered.get(name) === "draining" ? 1 : covered.has(name) ? 2 : 0);
+  const order = job.regions.toSorted((a, b) => rank(a) - rank(b));
+  const turn = order.findIndex(({ name }) => name === view.region);
+  const others = order
+    .filter(({ name }) => name !== view.region)
+    .map((it) => otherRegionOf(view, job, rollout, it, covered.get(it.name)));
+  const skippers = unheardMajority(view, rollout);
+  const { before = [], after = [] } = Object.groupBy(others, ({ name }, position) =>
+    position < turn || skippers.includes(name) ? "before" : "after",
+  );
+  // Until some region holds a singleton, none would have anything to try.
+  const { Vote, Lease } = job.singleton?.report ?? {};
+  const { Released = true, Holder } = Vote?.Ballot ?? {};
+  const isUnheld = job.singleton !== undefined && (Released || (Holder === view.region && Lease?.Status !== "held"));
+  const needsProof = isWanted && (job.failover ?? job.singleton) !== undefined;
+  return {
+    ...rollout,
+    submitTime: job.submitTime,
+    isCovered: covered.has(view.region),
+    needsProof,
+    awaitsLease: isWanted && isUnheld,
+    before,
+    after,
+  };
+}
+
+/**
+ * The regions that are not heard, if they are a majority and the version came from one of them. They will skip this
+ * region, so their turns come first.
+ */
+function unheardMajority(view: FederationView, { origin = view.region }: Rollout): string[] {
+  const unheard = [...view.peers].flatMap(([name, { silentForMs }]) =>
+    silentForMs === undefined || isFailed(view, name) ? [] : name,
+  );
+  return unheard.length >= view.majority && unheard.includes(origin) ? unheard : [];
+}
+
+/**
+ * Those that any region covers, each judged by its own report, so that all agree on the order of turns. None beside an
+ * older release, which would wait for them while they wait for it.
+ */
+function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): Map<string, Cover> {
+  const { region, peers, records } = view;
+  const heard = job.regions.flatMap(({ name }) => (peers.get(name)?.report ? name : []));
+  if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Map();
+  const reportOf = (name: string) => (name === region ? job.here : peers.get(name)?.job(job.key))?.report;
+  // Only covers that were reported already: a region must be able to know that it is skipped.
+  const covered = [region, ...heard].flatMap((name) => reportOf(name)?.Covers ?? []);
+  const coverOf = (name: string): Cover => {
+    if (records.get(name)?.Draining || isDraining(peers.get(name)?.report)) return "draining";
+    return reportOf(name)?.NoNodes ? "no-nodes" : "unhealthy";
+  };
+  const keepsTurn = (name: string) => coverOf(name) === "unhealthy" && hasBadVersion(view, job, rollout, name);
+  return new Map(covered.filter((name) => !keepsTurn(name)).map((name) => [name, coverOf(name)]));
+}
+
+/**
+ * Whether the region last ran an earlier version that was proved nowhere. That version may be why it is covered, so
+ * it keeps its turn: otherwise each attempt at a fix would take down one more region.
+ */
+function hasBadVersion(view: FederationView, { key, regions }: WholeJob, { progress }: Rollout, name: string): boolean {
+  const progressIn = (it: string) => (it === view.region ? progress : view.peers.get(it)?.progress(key));
+  const lastStable = Math.max(...regions.map((it) => progressIn(it.name)?.LastStable ?? 0));
+  const lastPlaced = progressIn(name)?.LastPlaced ?? 0;
+  return lastStable < lastPlaced && lastPlaced < progress.Rollout;
+}
+
+function otherRegionOf(
+  view: FederationView,
+  job: WholeJob,
+  { origin, lastSeen, rejectionBy, progress: { Rollout } }: Rollout,
+  { name, membership }: NamedRegion,
+  cover: Cover,
+): OtherRegion {
+  const isOrigin = (origin ?? view.region) === view.region;
+  const peer = view.peers.get(name);
+  const there = peer?.progress(job.key);
+  const isSilent = there === undefined || there.Rollout < Rollout;
+  // A wiped region rejects every request, and says nothing about the job.
+  const isReplaced = membership === "removed" || (job.failover !== undefined && lostForMs(view, name) !== undefined);
+  const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
+  // A purge ends the region's turn as a stop does, but leaves no deployment to say so.
+  const seen = lastSeen.get(name);
+  const isPurged = seen?.Status === "running" && there?.Rollout === 0 && hasPurged(peer, job.key, Rollout);
+  const known = { name, membership, isSilent, last: isPurged ? { ...seen, Status: "cancelled" } : seen, rejection };
+
+  if (peer?.silentForMs !== undefined) {
+    const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;
+    const isReached = !isLost && witnessesOf(view, name).length > 0;
+    const isAway = isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS;
+    const record = view.records.get(name);
+    // A region works on its own: what was submitted to it does not wait for a majority.
+    const mayBeRunning = !isLost && (isReached || !isOrigin);
+    // When a partition heals, the registration can arrive before the reports of those that have tried it meanwhile.
+    const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
+    return {
+      ...known,
+      phase: isAway ? "away" : "waiting",
+      isAwaited: (mayBeRunning && hasJustArrived) || (!isAway && (!peer.isPolled || isReached)),
+      unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
+      mayBeRunning,
+    };
+  }
+  if (!isSilent && there.Rollout > Rollout) return { ...known, cover, phase: "over", isAhead: true };
+  if (!isSilent) return { ...known, cover, phase: phaseOf(there.Status) };
+  if (peer === undefined) {
+    const isAway = membership === "removed" || awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS;
+    return { ...known, phase: isAway ? "away" : "waiting" };
+  }
+  const isAway = there !== undefined && awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS;
+  return { ...known, cover, phase: isAway ? "away" : "waiting", isAwaited: there === undefined };
+}

@@ -1,0 +1,61 @@
+// The plan of one multiregion job. Pure. Failover, drains, rollouts and singletons only carry it out. Every region's
+// leader makes its own, and where their views differ they run too many instances rather than too few.
+//
+// 1. Able (`able.ts`, `shares.ts`). One test says how many instances a region can be counted on for. What regions
+//    cannot run is divided afresh among those that can. A singleton goes whole to one of them (`holder.ts`).
+// 2. Proved (`next-step.ts`). An unproved version starts only in the region whose turn it is, or where there is no other.
+//    The scheduler starts a proved one everywhere else.
+// 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
+// 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
+// 5. A region that hears no majority changes no count.
+
+import type { JobFailover } from "@steppe/proto";
+import { type FederationView, hasMajority } from "../view/view.ts";
+import { regionsIn } from "./able.ts";
+import { type HolderPlan, planHolder } from "./holder.ts";
+import { nextStep } from "./next-step.ts";
+import { situationOf } from "./other-regions.ts";
+import { countOf, sum } from "./shares.ts";
+import type { RolloutStep } from "./turns.ts";
+import type { WholeJob } from "./whole-job.ts";
+
+export interface Plan {
+  /** The regions whose instances run elsewhere, and what that adds to each group's count here. */
+  readonly counts: Counts;
+  /** What becomes of this region's deployment, if one is active. */
+  readonly step: RolloutStep | undefined;
+  /** Only for a singleton. */
+  readonly holder: HolderPlan | undefined;
+}
+
+type Counts = Pick<JobFailover, "Covers" | "Extra">;
+
+const OWN_COUNTS: Counts = { Covers: [], Extra: [] };
+
+export function planJob(view: FederationView, job: WholeJob): Plan {
+  const counts = planCounts(view, job);
+  const holder = job.singleton && planHolder(view, job, job.singleton);
+  const isWanted = !holder?.isPaused && sum(job.regions.flatMap(({ own }) => [...own.values()])) > 0;
+  const situation = job.rollout && situationOf(view, job, job.rollout, isWanted);
+  return { counts, holder, step: situation && nextStep(situation) };
+}
+
+function planCounts(view: FederationView, job: WholeJob): Counts {
+  const { failover, here, decided } = job;
+  if (failover === undefined || here.report.Stopped) return OWN_COUNTS;
+  if (!hasMajority(view)) return unchanged(view, decided);
+  const regions = regionsIn(view, job, failover);
+  const Covers = regions.flatMap(({ cover }) => cover ?? []);
+  if (Covers.length + decided.Extra.length === 0) return OWN_COUNTS;
+  const Extra = here.report.Groups.map((group) => ({
+    Name: group.Name,
+    Count: countOf(view, job, regions, group) - group.Own,
+  }));
+  return { Covers, Extra: Extra.filter(({ Count }) => Count !== 0) };
+}
+
+/** Rule 5. To end its own drain, a region needs no majority. */
+function unchanged({ region, records }: FederationView, { Covers, Extra }: Counts): Counts {
+  if (records.get(region)?.Draining) return { Covers, Extra };
+  return { Covers: Covers.filter((it) => it.Region !== region), Extra: Extra.filter(({ Count }) => Count > 0) };
+}

@@ -1,0 +1,87 @@
+// Rules 1 and 3 of `plan.ts`: how many instances of one task group this region wants. Pure.
+import { SECOND } from "@steppe/model";
+import type { GroupReport } from "@steppe/proto";
+import type { FederationView } from "../view/view.ts";
+import { ableOf, drainIn, groupIn, isUsable, type JobRegion, mayGrow } from "./able.ts";
+import { apportion } from "./apportion.ts";
+import type { WholeJob } from "./whole-job.ts";
+
+/** Regions notice a loss or a new version at slightly different times. */
+const AGREE_WITHIN = 5 * SECOND;
+
+/** A region's part in one group. */
+interface Part {
+  readonly region: JobRegion;
+  readonly own: number;
+  /** How many of its own instances have to run elsewhere. */
+  readonly lacking: number;
+  readonly able: number;
+}
+
+export function countOf(view: FederationView, job: WholeJob, regions: readonly JobRegion[], here: GroupReport): number {
+  const { Name, Wanted } = here;
+  const covers = regions.flatMap(({ cover }) => cover ?? []);
+  const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
+  // While a region is covered, the instances that wait for a turn are missed too, and a proved version stands in.
+  const missesHeld = covers.length > 0 && job.hasFallback && !isSettling;
+  const parts = regions.map((region): Part => {
+    // The counts do not tell of a stop under a later registration, which a region that the job has dropped never gets.
+    const isStopped = region.job?.report.Stopped && region.job.report.Rollout > job.here.report.Rollout;
+    const own = region.membership === "unknown" || isStopped ? 0 : (region.own.get(Name) ?? 0);
+    const able = ableOf(job, region, Name, isSettling);
+    const held = missesHeld ? (groupIn(job, region.job, Name)?.Held ?? 0) : 0;
+    const kept = region.isDown ? 0 : region.cover ? able : own - held;
+    return { region, own, able, lacking: Math.min(own, Math.max(0, own - kept)) };
+  });
+  const targets = divide(parts);
+  const target = targets.get(view.region) ?? here.Own;
+  // A region that cannot grow still wants its plain share of what is lost, so that it starts that once it can.
+  const share = mayGrow(view, job, here)
+    ? target
+    : Math.max(Math.min(target, Wanted), divide(parts.map(ifOnlyLossesCounted)).get(view.region) ?? 0);
+
+  const drain = regions.find(({ isHere }) => isHere)?.cover?.Drain;
+  const healthyElsewhere = parts.map(({ region, own }) => {
+    // The extras of a region that has not heard of this drain may be left from an earlier loss, and about to stop.
+    const knowsDrain = drain === undefined || drainIn(region.job?.report, view.region) === drain;
+    return Math.min(reliableIn(job, region, Name), knowsDrain ? (targets.get(region.name) ?? 0) : own);
+  });
+  return Math.max(share, Math.min(Wanted, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));
+}
+
+/** By region, how many instances it should want. Draining regions get only what no other region can take. */
+function divide(parts: readonly Part[]): Map<string, number> {
+  const lacking = sum(parts.map((it) => it.lacking));
+  const { up = [], down = [] } = Object.groupBy(parts, ({ region }) => (region.isDown ? "down" : "up"));
+  const shareOut = (count: number, takers: readonly Part[]) =>
+    apportion(
+      count,
+      takers.map(({ region, own, able, lacking }) => ({
+        region: region.name,
+        weight: region.weight ?? own,
+        limit: able - (own - lacking),
+      })),
+    );
+  const extras = shareOut(lacking, up);
+  const kept = shareOut(lacking - sum([...extras.values()]), down);
+  return new Map([...kept, ...up.map(({ region: { name }, own }) => [name, own + (extras.get(name) ?? 0)] as const)]);
+}
+
+function ifOnlyLossesCounted(part: Part): Part {
+  const { region, lacking } = part;
+  const isLost = region.cover !== undefined && region.cover.Reason !== "unhealthy";
+  const able = isUsable(region) && region.isHeard && (region.isHere || !region.cover) ? Infinity : 0;
+  return { ...part, able, lacking: isLost ? lacking : 0 };
+}
+
+/** Rule 3. A covered region may be flapping, so it counts only after its failback, or for what it runs while it is short. */
+function reliableIn(job: WholeJob, { isHere, isHeard, cover, job: there }: JobRegion, name: string): number {
+  const group = groupIn(job, there, name);
+  if (isHere || !isHeard || group === undefined) return 0;
+  const isReliable = cover === undefined || (cover.Reason === "unhealthy" && there?.shortfall(group.Name, 0));
+  return isReliable ? Math.min(group.Healthy, group.Wanted) : 0;
+}
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

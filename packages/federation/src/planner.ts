@@ -1,0 +1,84 @@
+// Reads each job that needs a plan from this region's state, and plans it. Lives for one term.
+import type { NodeLiveness } from "@steppe/control";
+import { failoverPolicyOf, regionsOf, singletonPolicyOf } from "@steppe/model";
+import { isSingleton, type JobKey, type JobView, provedVersions } from "@steppe/state";
+import type { LeaderContext } from "./context.ts";
+import type { Plan, planJob } from "./plan/plan.ts";
+import type { NamedRegion, WholeJob } from "./plan/whole-job.ts";
+import { ownCounts, standbyWeightOf } from "./regional-jobs/counts.ts";
+import { registrationsInForce } from "./regional-jobs/registrations.ts";
+import type { Rollouts } from "./rollouts/rollouts.ts";
+import type { SingletonLeader } from "./singleton/leader.ts";
+import { jobReportOf } from "./view/job-report.ts";
+import { type ObservedJob, ObservedJobs } from "./view/observed-jobs.ts";
+import type { FederationView } from "./view/view.ts";
+
+export interface PlannerContext extends LeaderContext {
+  readonly nodes: NodeLiveness;
+  readonly planJob: typeof planJob;
+}
+
+const NOTHING_DECIDED = { Covers: [], Extra: [] };
+
+export class Planner {
+  readonly #context: PlannerContext;
+  readonly #rollouts: Rollouts;
+  readonly #singletons: SingletonLeader;
+  /** This region is timed like any other. */
+  readonly #here: ObservedJobs = new ObservedJobs();
+
+  constructor(context: PlannerContext, rollouts: Rollouts, singletons: SingletonLeader) {
+    this.#context = context;
+    this.#rollouts = rollouts;
+    this.#singletons = singletons;
+  }
+
+  /** Of the jobs that have failover, are singletons or are being rolled out, and of those that had failover. */
+  plans(view: FederationView): Map<JobKey, Plan> {
+    const { state, nodes, clock, planJob } = this.#context;
+    const moves = ({ job }: JobView) => failoverPolicyOf(job) !== undefined || isSingleton(state, job);
+    const others = [...this.#rollouts.jobs(), ...state.failovers.keys()].flatMap(
+      (key) => state.jobs.byKey.get(key) ?? [],
+    );
+    const entries = [...new Set([...[...state.jobs.multiregion].filter(moves), ...others])];
+    const observation = { now: view.now, nodes };
+    this.#here.observe(
+      entries.map((it) => jobReportOf(state, it, observation)),
+      false,
+      clock.monotonicMs(),
+    );
+    return new Map(entries.map((entry) => [entry.key, planJob(view, this.#wholeJob(view, entry))]));
+  }
+
+  #wholeJob(view: FederationView, entry: JobView): WholeJob {
+    const { state } = this.#context;
+    const { job, key } = entry;
+    const proved = provedVersions(entry);
+    const policy = isSingleton(state, job) ? singletonPolicyOf(job) : undefined;
+    const here = this.#here.get(key) as ObservedJob;
+    return {
+      key,
+      regions: this.#regionsOf(entry),
+      submitTime: job.SubmitTime,
+      here,
+      isProved: proved.includes(job),
+      hasFallback: proved.some((it) => it !== job),
+      failover: failoverPolicyOf(job),
+      decided: state.failovers.get(key) ?? NOTHING_DECIDED,
+      rollout: this.#rollouts.of(view, entry),
+      singleton: policy && this.#singletons.of(entry, policy, here.report),
+    };
+  }
+
+  /** A revert here neither hides a region that the registration has added, nor forgets one that it has dropped. */
+  #regionsOf(entry: JobView): NamedRegion[] {
+    const { state, membershipOf } = this.#context;
+    const versions = [entry.job, ...registrationsInForce(state, entry).map(({ Job }) => Job)];
+    return [...new Set(versions.flatMap(regionsOf))].map((name) => ({
+      name,
+      membership: membershipOf(name),
+      own: ownCounts(state, entry, name),
+      weight: standbyWeightOf(versions.find((it) => regionsOf(it).includes(name)) ?? entry.job, name),
+    }));
+  }
+}

@@ -1,0 +1,24 @@
+// Which versions of a multiregion job are proved: their instances have been healthy in some region.
+import type { Deployment, Job } from "@steppe/proto";
+import { groupOf } from "./tables/allocations.ts";
+import type { JobView } from "./view.ts";
+
+const COMPLETE: readonly string[] = ["blocked", "unblocking", "successful"];
+
+/** Oldest first. A global stop ends every proof. Below the log version that stores proofs, only stable versions count. */
+export function provedVersions({ versions }: Pick<JobView, "versions">): Job[] {
+  const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
+  return versions.filter((it, at) => !it.Stop && (it.Proved || (it.Stable && at > stoppedAt)));
+}
+
+/** A deployment also completes when a drain or a handover leaves it nothing to run, and that proves nothing. */
+export function provesVersion({ Status, TaskGroups }: Deployment, version: Job): boolean {
+  const groups = Object.entries(TaskGroups);
+  // A standby may have taken over only some of the groups.
+  const isStandby = version.TaskGroups.every(({ Count }) => Count === 0);
+  const isUnused = (name: string) => !isStandby && groupOf(version, name)?.Count === 0;
+  const tried = groups.filter(([name, { PlacedAllocs }]) => PlacedAllocs > 0 || !isUnused(name));
+  // The deployment of a batch job has no groups.
+  const isHealthy = groups.length === 0 || (tried.length > 0 && tried.every(([, it]) => it.HealthyAllocs > 0));
+  return isHealthy && COMPLETE.includes(Status);
+}
