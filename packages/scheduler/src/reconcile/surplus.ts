@@ -28,7 +28,9 @@ export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationVi
 /** A task that has restarted may be in a crash loop, and running only for the moment. */
 function ailmentOf(allocation: AllocationView, { group, now }: GroupOptions): number {
   const isStarting = !allocation.isHealthy && now - allocation.CreateTime < (group.Update?.MinHealthyTime ?? 0);
-  if (isStarting || !isHealthy(allocation) || allocation.FailingChecks?.Unhealthy) return 2;
+  if (isStarting || allocation.ClientStatus !== "running" || allocation.FailingChecks?.Unhealthy) return 4;
+  // An in-place update leaves an allocation without a verdict, although it may have run well for long.
+  if (!isHealthy(allocation)) return allocation.isHealthy === false ? 3 : 2;
   return Object.values(allocation.TaskForms).some(({ Restarts }) => Restarts > 0) ? 1 : 0;
 }
 
