@@ -2,7 +2,7 @@
 // the model, and allocations and covers from the region's log. Nothing comes from the reports, votes and verdicts that
 // the product decides by.
 import { isKnownVersion, parseRegionVersions } from "@steppe/model";
-import type { Job } from "@steppe/proto";
+import type { Deployment, Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
@@ -63,11 +63,9 @@ export interface Facts {
   readonly trusts: readonly number[];
   /** One of those is of an earlier version, which no global stop has ended. */
   readonly hasFallback: boolean;
-  /** For the trace: the status of its deployment, unless that was successful, and what holds it. */
-  readonly rollout: string;
+  /** The newest. */
+  readonly deployment: Deployment | undefined;
   readonly hasFailedDeployment: boolean;
-  /** The deployment has failed, and blames a region for rejecting the job. */
-  readonly blamesRejection: boolean;
   /** Its deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
   /** The last write that it has had no turn to wait for. */
@@ -160,11 +158,8 @@ export function factsOf(
       lastStop: versions[stoppedAt]?.JobModifyIndex,
       trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),
       hasFallback,
-      rollout: [deployment?.Status, ...(deployment?.Holds ?? []).map((it) => `${it.Region} ${it.Reason}`)]
-        .filter((it) => it !== undefined && it !== "successful")
-        .join(", "),
+      deployment,
       hasFailedDeployment: deployment?.Status === "failed",
-      blamesRejection: deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"),
       awaitsTurn,
       deployedWrite: isDeployed ? asked.write : (before[n]?.deployedWrite ?? 0),
       hasLeftRollout:
@@ -226,12 +221,14 @@ export function sum<T>(items: readonly T[], of: (item: T) => number): number {
 
 /** An instance is shown by its revision, with `c` if it is a canary and `?` if it is not healthy. */
 export function describeFacts(all: readonly Facts[]): string {
-  const describe = ({ name, own, asked, instances, covers, rollout }: Facts) => {
+  const describe = ({ name, own, asked, instances, covers, deployment }: Facts) => {
+    const { Status = "successful", Holds = [] } = deployment ?? {};
+    const rollout = Status === "successful" ? [] : [Status, ...Holds.map((it) => `${it.Region} ${it.Reason}`)];
     const shown = instances
       .filter(({ isPlaced }) => isPlaced)
       .map((it) => `${it.revision}${it.isCanary ? "c" : ""}${it.isHealthy ? "" : "?"}`);
     const wish = asked.isStopped ? "stopped" : `${own} of revision ${asked.spec.revision}`;
-    return `${name} (${wish}${rollout && `, ${rollout}`}) [${shown.join(" ")}]${covers.length > 0 ? ` covers ${covers}` : ""}`;
+    return `${name} (${[wish, ...rollout].join(", ")}) [${shown.join(" ")}]${covers.length > 0 ? ` covers ${covers}` : ""}`;
   };
   return all.map(describe).join("; ");
 }

@@ -56,7 +56,11 @@ export const keepShare: Decide = (view, given) => {
         const there = peer.job(key);
         return there && { ...there, shortfall: () => 0 };
       };
-      return [name, new Proxy(peer, { get: (real, key) => (key === "job" ? job : Reflect.get(real, key)) })];
+      const methods = { job, progress: peer.progress.bind(peer) };
+      return [
+        name,
+        new Proxy(peer, { get: (real, key) => Reflect.get(Object.hasOwn(methods, key) ? methods : real, key) }),
+      ];
     }),
   );
   return planJob({ ...view, peers }, given);

@@ -29,8 +29,12 @@ export function* spread(history: History): Iterable<string> {
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
+    // A new registration of the revision begins the turns again.
+    const isTrying = (it: Facts) =>
+      it.instances.some((one) => one.isPlaced && one.revision === revision) ||
+      (history.of(it.name).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
     const first = others.find(
-      (it) => has(it, revision) && !isOutOfSight(it) && !isCovered(it) && !tookOverWithIt(history, it, revision),
+      (it) => isTrying(it) && !isOutOfSight(it) && !isCovered(it) && !tookOverWithIt(history, it, revision),
     );
     if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
   }
@@ -57,7 +61,9 @@ export function* multiply(history: History): Iterable<string> {
     const count = placed.filter((it) => it.revision === revision).length;
     if (flaw === "" || placed.length <= before.placed.length) continue;
     const wasDown = (it: Facts) =>
-      history.of(it.name).some((was) => history.isLost(was) || was.isDraining || was.isFailed);
+      history
+        .of(it.name)
+        .some((was) => was.reaches.length < history.majority || history.isLost(was) || was.isDraining || was.isFailed);
     const mostOf = (it: Facts) => Math.max(...history.of(it.name).map(({ own }) => own));
     const allowed = sum(
       history.now.filter((it) => it.name === name || wasDown(it)),
@@ -76,9 +82,9 @@ export function* multiply(history: History): Iterable<string> {
 /** A good revision reaches every member of a majority, whatever is lost or cut off. */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
-  for (const { name } of now.filter(({ blamesRejection }) => blamesRejection))
-    yield `${name} gives up a job that every region accepts`;
-  if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
+  for (const { name, deployment } of now)
+    if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
+      yield `${name} gives up a job that every region accepts`;
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
   const waitsForOperator = (it: Facts) =>
     it.hasFailedDeployment ||
@@ -86,6 +92,8 @@ export function* rollout(history: History): Iterable<string> {
     it.asked.revertedFrom !== undefined ||
     it.instances.some((one) => one.isPlaced && (one.isCanary || one.missedDeadline));
   if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
+  if (stableForMs > 2 * NOTICE_MS && standsStill(now)) yield "no region takes its turn, although all hear each other";
+  if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
     if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
@@ -99,6 +107,18 @@ export function* rollout(history: History): Iterable<string> {
     if (hasRunWell(history, asked.spec.revision) || !now.some(isLostInTurn))
       yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
   }
+}
+
+/** All regions are well and have the same registration, one waits for its turn, and none is taking one. */
+function standsStill(all: readonly Facts[]): boolean {
+  const isReady = ({ name, isIntact, isFailed, hears, asked }: Facts) =>
+    isIntact &&
+    !isFailed &&
+    hears.length === all.length &&
+    name in asked.spec.counts &&
+    asked.write === all[0]?.asked.write;
+  const statuses = all.map(({ deployment }) => deployment?.Status);
+  return all.every(isReady) && statuses.includes("pending") && !statuses.includes("running");
 }
 
 function has({ instances }: Facts, revision: number): boolean {
