@@ -6,7 +6,7 @@ import type { LeaderContext } from "./context.ts";
 import type { Plan, planJob } from "./plan/plan.ts";
 import type { NamedRegion, WholeJob } from "./plan/whole-job.ts";
 import { ownCounts, standbyWeightOf } from "./regional-jobs/counts.ts";
-import { registrationsInForce } from "./regional-jobs/registrations.ts";
+import { jobsInForce } from "./regional-jobs/registrations.ts";
 import type { Rollouts } from "./rollouts/rollouts.ts";
 import type { SingletonLeader } from "./singleton/leader.ts";
 import { jobReportOf } from "./view/job-report.ts";
@@ -70,10 +70,9 @@ export class Planner {
     };
   }
 
-  /** A revert here neither hides a region that the registration has added, nor forgets one that it has dropped. */
   #regionsOf(entry: JobView): NamedRegion[] {
     const { state, membershipOf } = this.#context;
-    const versions = [entry.job, ...registrationsInForce(state, entry).map(({ Job }) => Job)];
+    const versions = jobsInForce(state, entry);
     return [...new Set(versions.flatMap(regionsOf))].map((name) => ({
       name,
       membership: membershipOf(name),

@@ -571,5 +571,3 @@ export class State {
 function same(offered: ServiceRegistration, before: ServiceRegistration | undefined): boolean {
   return before !== undefined && JSON.stringify(offered) === JSON.stringify(before);
 }
-
-/** The newest version that was marked stable, for rollbacks and comparisons. */

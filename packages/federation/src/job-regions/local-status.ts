@@ -7,7 +7,7 @@ import { historyOf } from "../failover/history.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
 import { localDifferences } from "../regional-jobs/differences.ts";
-import { registrationsInForce } from "../regional-jobs/registrations.ts";
+import { jobsInForce } from "../regional-jobs/registrations.ts";
 import type { Observation } from "../view/health.ts";
 import { jobReportOf } from "../view/job-report.ts";
 
@@ -60,7 +60,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   const { Groups, NoNodes } = jobReportOf(view, entry, observed);
   const decision = view.failovers.get(entry.key);
   // A launched job inherits its parent's block, but exists in one region only.
-  const versions = job.ParentID === "" ? [job, ...registrationsInForce(view, entry).map(({ Job }) => Job)] : [];
+  const versions = job.ParentID === "" ? jobsInForce(view, entry) : [];
   const regions = namesRegions(job) ? [...new Set(versions.flatMap(regionsOf))] : [];
   return {
     Job: regionalJob(view, entry),

@@ -31,6 +31,11 @@ export function registrationsInForce(view: StateView, entry: JobView): Registrat
   return [reverted, newestRegistration(view, entry.key)].filter((it) => it !== undefined);
 }
 
+/** With these, a revert here neither hides a region that the registration has added, nor forgets one that it has dropped. */
+export function jobsInForce(view: StateView, entry: JobView): Job[] {
+  return [entry.job, ...registrationsInForce(view, entry).map(({ Job }) => Job)];
+}
+
 /**
  * For a region that has no version to run: the one that this region has reverted to, or else the last proved one of a job
  * whose instances move between regions.

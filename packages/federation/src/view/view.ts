@@ -79,7 +79,8 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     return silentForMs === undefined ? [] : [silentForMs];
   };
   const votes = ageOf(records.get(region), now);
-  for (const [voter, report] of votersOf(view)) {
+  const voters = new Map(votersOf(view));
+  for (const [voter, report] of voters) {
     const contact = records.get(voter);
     if (contact?.Unreachable) continue;
     const backForMs = (now - (contact?.Since ?? 0)) / MILLISECOND;
@@ -88,8 +89,9 @@ export function lostForMs(view: FederationView, region: string): number | undefi
   }
   if (votes.length === 0) return undefined;
   // A failed region that is back, as far as this one can tell, has its own vote again.
-  const isCounted = (name: string) => name === region || votersOf(view).some(([voter]) => voter === name);
-  const failed = [...peers.keys()].filter((name) => !isCounted(name) && isFailed(view, name)).length;
+  const failed = [...peers.keys()].filter(
+    (name) => name !== region && !voters.has(name) && isFailed(view, name),
+  ).length;
   return votes.sort((a, b) => b - a)[Math.max(1, majority - failed) - 1];
 }
 

@@ -5,8 +5,7 @@ import type { Flaw } from "../world/task-node.ts";
 
 export const JOB_ID = "web";
 /** The checks follow each group by itself. The main group's name changes, and the side group comes and goes. */
-export const GROUPS = ["main", "side"] as const;
-export type Group = (typeof GROUPS)[number];
+export type Group = "main" | "side";
 export const TASK_CPU = 250;
 
 /** What stays the same in all versions of the job. */
