@@ -47,11 +47,14 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
   return [...view.peers].flatMap(([Region, peer]) => {
     const declared = declaredCounts(state, entry, Region);
     const report = peer.job(key)?.report;
-    const ifDiffering = (Counts: ScaledRegion["Counts"]) =>
-      declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count)
-        ? []
-        : { Region, Rollout, Counts };
-    if (hasPurged(peer, key, Rollout)) return ifDiffering(job.TaskGroups.map(({ Name }) => ({ Name, Count: 0 })));
+    const ifDiffering = (reported: ScaledRegion["Counts"]) => {
+      // A region runs none of a group that its version lacks.
+      const lacking = job.TaskGroups.filter(({ Name }) => !reported.some((it) => it.Name === Name));
+      const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
+      const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
+      return isAsDeclared ? [] : { Region, Rollout, Counts };
+    };
+    if (hasPurged(peer, key, Rollout)) return ifDiffering([]);
     // A stop that is not of a registration in force here is a global one, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && report.Rollout !== job.Rollout;
     // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.

@@ -40,6 +40,8 @@ export interface Facts {
   readonly own: number;
   /** What is asked of each region, as far as this one can know. */
   readonly known: ReadonlyMap<string, Asked & { readonly own: number }>;
+  /** The sum of those counts. */
+  readonly total: number;
   /** How many instances fit on its live nodes. */
   readonly room: number;
   /** It has a leader, and all its processes are alive. */
@@ -111,9 +113,10 @@ export function factsOf(
       // In place of a reverted write, a region that has no version gets the one that was reverted to.
       const lacksVersion = there.write === 0 || there.isStoppedGlobally;
       const standIn = lacksVersion && there.write < asked.write ? { write: there.write, spec: asked.spec } : there;
-      const known = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
-      return [other, { ...known, own: model.countOf(known, other, group) }] as const;
+      const wish = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
+      return [other, { ...wish, own: model.countOf(wish, other, group) }] as const;
     };
+    const known = new Map(regions.map((it) => knownOf(it.name)));
     const versions = entry?.versions ?? [];
     const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
     const hasFallback = versions
@@ -143,7 +146,8 @@ export function factsOf(
       name,
       asked,
       own: model.countOf(asked, name, group),
-      known: new Map(regions.map((it) => knownOf(it.name))),
+      known,
+      total: sum([...known.values()], ({ own }) => own),
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
@@ -209,10 +213,6 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
 
 export function hasCanary({ instances }: Facts): boolean {
   return instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
-}
-
-export function totalOf({ known }: Facts): number {
-  return sum([...known.values()], ({ own }) => own);
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {

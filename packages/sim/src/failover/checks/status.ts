@@ -2,7 +2,7 @@
 import { type JobRegions, type RegionStatus, ServiceGetRequest, type ServiceRegistration } from "@steppe/proto";
 import { Client } from "../../workload/client.ts";
 import type { World } from "../../world/world.ts";
-import { type Facts, SILENCE_MS, sum, totalOf } from "../facts.ts";
+import { type Facts, SILENCE_MS, sum } from "../facts.ts";
 import type { History } from "../history.ts";
 import { JOB_ID } from "../job.ts";
 
@@ -61,7 +61,7 @@ function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): It
       yield `says that ${Region} has ${Healthy} healthy instances, and it has ${mostOf(Region)}`;
   for (const history of Status === "healthy" ? groups : []) {
     const healthy = sum(history.now, ({ name }) => mostIn(history, name));
-    const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map(totalOf)));
+    const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map((it) => it.total)));
     if (healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
   }
 }

@@ -1,5 +1,5 @@
 // The job keeps its total of healthy instances while there is a way to.
-import { type Facts, hasCanary, sum, totalOf } from "../facts.ts";
+import { type Facts, hasCanary, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
@@ -22,7 +22,7 @@ export function* stop(history: History): Iterable<string> {
       outdated(region) > 0 && placed.some((it) => !it.isHealthy && it.revision === asked.spec.revision);
     const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length || +isUpdating;
     const left = replaced + sum(history.now, (it) => reliedOn(history, it, it === region));
-    const total = Math.min(...lately.map(totalOf));
+    const total = Math.min(...lately.map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
 }
@@ -65,11 +65,9 @@ export function* total(history: History): Iterable<string> {
 function totalBeforeUpdate(history: History, { name }: Facts): number {
   const waits = (it: Facts) => it.awaitsTurn || (it.hasFailedDeployment && !it.hasFallback);
   const waitsSince = history.now.filter(waits).map(({ deployedWrite }) => deployedWrite);
-  const totals = history
-    .of(name)
-    .filter(({ asked }) => waitsSince.some((write) => asked.write >= write))
-    .map(totalOf);
-  return Math.min(...totals);
+  if (waitsSince.length === 0) return Infinity;
+  const since = Math.min(...waitsSince);
+  return Math.min(...history.of(name).map((it) => (it.asked.write >= since ? it.total : Infinity)));
 }
 
 /** A region gives instances to the revision that it tries in its turn. If that fails, they stay for the operator to look at. */

@@ -10,10 +10,19 @@ import type { Scenario } from "../plan.ts";
 
 /**
  * "stays": no task is disturbed. "fails over": the next region starts after the TTL, and within 5 s more. "moves": it
- * does so once the holder has given up. "hands over": it does so as soon as the tasks have stopped. "gives up": the
+ * does so once the holder has given up. "tries again and moves": the holder first has one TTL for another node of its own.
+ * "hands over": it does so as soon as the tasks have stopped. "gives up": the
  * same, after one TTL. "rolls back": a good version runs again without the operator. "waits": no other region starts.
  */
-export type Expectation = "stays" | "fails over" | "moves" | "hands over" | "gives up" | "rolls back" | "waits";
+export type Expectation =
+  | "stays"
+  | "fails over"
+  | "moves"
+  | "tries again and moves"
+  | "hands over"
+  | "gives up"
+  | "rolls back"
+  | "waits";
 
 const FAILOVER_MS = 5000;
 const HANDOVER_MS = 3000;
@@ -58,6 +67,7 @@ function successionMs({ options, runs }: World, scenario: Scenario): [number, nu
   const launchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
   if (expects === "fails over") return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + launchMs];
   if (expects === "moves") return [0, 2 * slowTtlMs + FAILOVER_MS + launchMs];
+  if (expects === "tries again and moves") return [0, 3 * slowTtlMs + FAILOVER_MS + launchMs];
   if (expects === "gives up") return [spec.ttlMs * (1 - drift), slowTtlMs + killTimeoutMs / (1 - drift) + FAILOVER_MS];
   const stoppedMs = Math.max(
     beginMs,
