@@ -70,7 +70,8 @@ export async function prepareSingleton(job: Job, call: WriteCall, here: Region):
   const Voters = [...policy.voters];
   const stored = view.jobs.byKey.get(key)?.job;
   const wasFounded = isFounded(policy, [here.singletons.report(key)]);
-  if (wasFounded && stored !== undefined && isSingleton(view, stored)) return;
+  // While the job was stopped, a change of voters may have been begun elsewhere, and interrupted.
+  if (wasFounded && stored !== undefined && !stored.Stop && isSingleton(view, stored)) return;
   const unknown = Voters.find((name) => !regions.known().includes(name));
   if (unknown !== undefined && !wasFounded)
     throw rejection(`no region ${quote(unknown)} is known${didYouMean(unknown, regions.known())}`);

@@ -1,7 +1,7 @@
 // Who holds a singleton and why, from the reports of the regions that respond. Pure.
 
 import type { Ballot, SingletonReport, SingletonStatus, SingletonVoter } from "@steppe/proto";
-import { sameLease } from "@steppe/state";
+import { sameLease, sameVoters } from "@steppe/state";
 import { isPausedBy, newestBallot } from "../plan/holder.ts";
 import { majorityOf } from "../view/view.ts";
 
@@ -77,6 +77,9 @@ function withoutHolder(
   const counted = votes.filter(({ Vote }) => Vote?.Unconfirmed === "");
   const isFounded = votes.some(({ Vote }) => Vote?.Founded);
   if (votes.length < majority) return ["unknown", `only ${responding}`];
+  const changed = votes.filter(({ Vote }) => Vote?.Ballot && !sameVoters(Vote.Ballot, { Voters: voters }));
+  if (voters.length - changed.length < (isFounded ? majority : voters.length))
+    return ["unknown", "a change of voters is incomplete: stop the job with -global, and register it again"];
   if (!isFounded && votes.length < voters.length)
     return ["unknown", `the first lease needs all voters, and ${responding}`];
   if (isFounded && counted.filter((it) => !isGranting(it)).length < majority) {

@@ -138,6 +138,7 @@ export class Operator {
   doneMs = 0;
   /** It has sent a stop or a purge. */
   hasStopped = false;
+  hasFailedToChangeVoters = false;
   readonly #world: World;
   readonly #sessions: ReadonlyMap<string, Session>;
   readonly #queues: Map<string, Promise<void>> = new Map();
@@ -180,6 +181,7 @@ async function runFile({ operator, client, region, world }: Session, edit: Parti
   const Job = { ...jobOf(operator.scenario, spec), Region: region.name };
   world.tell(`operator: registers ${JSON.stringify(spec)}`);
   if (await client.insist(region, "jobs", "register", { ...JobRegisterRequest.create(), Job })) operator.spec = spec;
+  else if (edit.voters !== undefined) operator.hasFailedToChangeVoters = true;
 }
 
 function scale({ client, region }: Session, Count: number): Promise<boolean> {

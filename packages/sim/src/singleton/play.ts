@@ -1,5 +1,5 @@
 // A singleton run: the job starts, faults and commands come and go, and in the end exactly one region must run it.
-import type { Job } from "@steppe/proto";
+import type { Job, SingletonStatus } from "@steppe/proto";
 import type { Faults } from "../faults/faults.ts";
 import type { Played } from "../run.ts";
 import { describeRun, isRunning, type TaskRun } from "../world/lease-node.ts";
@@ -8,7 +8,7 @@ import { oneHolder, oneLaunch, risingEpochs } from "./checks/exclusive.ts";
 import { asExpected, firstHolder, stableVersions, steadyRun, unaccounted } from "./checks/liveness.ts";
 import { describeStatus, Viewer } from "./checks/status.ts";
 import { crashes, JOB_ID } from "./job.ts";
-import { Operator } from "./operator.ts";
+import { type CommandName, Operator } from "./operator.ts";
 import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
 
 const SAFETY = { "one holder": oneHolder, epoch: risingEpochs, "one launch": oneLaunch };
@@ -18,6 +18,7 @@ const STEP_MS = 500;
 const STEADY_MS = 6000;
 /** A lease of the longer TTL may have to be waited out, and then a holder that cannot place the job. */
 const CALM_MOST_MS = 120_000;
+const REMEDIES_MAX = 2;
 
 export async function playSingleton(world: World, faults: Faults, scenario: Scenario, calmMs: number): Promise<Played> {
   const { kernel, runs } = world;
@@ -51,16 +52,17 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
       steady.epoch > 0 && kernel.nowMs - steady.sinceMs >= STEADY_MS && Status === "held" && Epoch === steady.epoch
     );
   };
-  let starts = 0;
+  let remedies = 0;
   while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
     await runUntil(kernel.nowMs + STEP_MS);
     expect("stable", stableVersions(world));
     const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
     if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
     const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
-    if (isIdle && starts < 2 && scenario.expects === undefined && needsMending(world, operator)) {
-      starts += 1;
-      operator.give({ kind: "mend", region: operator.spec.regions[0] as string });
+    const remedy = isIdle && scenario.expects === undefined ? remedyOf(world, operator, viewer.status) : undefined;
+    if (remedy !== undefined && remedies < REMEDIES_MAX) {
+      remedies += 1;
+      operator.give({ kind: remedy, region: operator.spec.regions[0] as string });
     }
   }
   const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
@@ -73,6 +75,14 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     expect("missed launch", unaccounted(world, viewer.missed));
   viewer.close();
   return { operations: runs.length, copiesBehindAtMs: [] };
+}
+
+function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
+  if (needsMending(world, operator)) return "mend";
+  // The operator's own change of voters has failed halfway, and the status says what to do.
+  return operator.hasFailedToChangeVoters && status?.Reason.includes("stop the job with -global")
+    ? "stop -global"
+    : undefined;
 }
 
 /** The operator has stopped or paused the job somewhere, or submitted what cannot run, or no region is left that has it. */
