@@ -25,7 +25,6 @@ const ROUND_MS = 500;
 const IDLE_ROUND_MS = 1_000;
 /** Each may create an evaluation; other writes get their turn between two commands. */
 const JOBS_PER_COMMAND = 256;
-const SEND_TIMEOUT_MS = 5_000;
 
 type Kind = NonNullable<Command["Kind"]>;
 
@@ -81,7 +80,7 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     await Promise.all(withdraw);
     for (const { Region, Jobs, standIns } of convergence.redeliveries(viewNow(), state)) {
       for (const job of standIns) {
-        sendJob(job, Region, context.route, SEND_TIMEOUT_MS).catch((err: unknown) =>
+        sendJob(job, Region, context.route).catch((err: unknown) =>
           logger.warn(
             { err, region: Region, job: job.JobID },
             "cannot deliver a job's last good version; trying again",

@@ -18,7 +18,6 @@ const FIRST_ATTEMPT_MS = 5_000;
 /** Between two attempts; doubles up to the maximum. */
 const RETRY_MS = 1_000;
 const RETRY_MAX_MS = 15_000;
-const SEND_TIMEOUT_MS = 5_000;
 /** Different jobs need no order, and those that arrive together share log entries. */
 const JOBS_AT_ONCE = 32;
 
@@ -78,9 +77,8 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
     // A region that was wiped needs a proved version to run until its turn. Any other region ignores it.
     const good = job.Job && context.lastGoodRegistration(jobKey(Namespace, JobID), region);
     try {
-      if (good && good.Rollout < Rollout)
-        await sendJob(good, region, context.route, SEND_TIMEOUT_MS).catch(unlessRejection);
-      await sendJob(job, region, context.route, SEND_TIMEOUT_MS);
+      if (good && good.Rollout < Rollout) await sendJob(good, region, context.route).catch(unlessRejection);
+      await sendJob(job, region, context.route);
     } catch (error) {
       if (isNotApplied(error) || signal.aborted) throw error;
       // A rejection is retried too: its cause, such as a missing namespace, may be fixed.

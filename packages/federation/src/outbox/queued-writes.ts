@@ -4,8 +4,7 @@ import type { StateView } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { deliverEarlierJobs } from "./order.ts";
 import { isNotApplied, isRejection } from "./rejections.ts";
-
-const SEND_TIMEOUT_MS = 5_000;
+import { SEND_TIMEOUT_MS } from "./send-job.ts";
 
 /**
  * Takes a queued write one step further, and rejects if it has to be retried. The write is marked as sent first: from

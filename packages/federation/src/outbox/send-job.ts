@@ -3,6 +3,8 @@ import { type JobRegisterResponse, type OwedCopies, RegionReportRequest, WriteOp
 import { SINGLETON_LOG_VERSION } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 
+export const SEND_TIMEOUT_MS = 5_000;
+
 /** Identifies one registration or global stop of a multiregion job. */
 export type RegistrationKey = Pick<OwedCopies, "Namespace" | "JobID" | "Rollout">;
 
@@ -18,7 +20,7 @@ export async function sendJob(
   job: OwedCopies,
   region: string,
   route: RouteTo,
-  timeoutMs: number,
+  timeoutMs: number = SEND_TIMEOUT_MS,
 ): Promise<JobRegisterResponse> {
   const Write = WriteOptions.create({ Region: region, Namespace: job.Namespace, RequestID: requestIdOf(job) });
   const call = { signal: new AbortController().signal, timeoutMs };
