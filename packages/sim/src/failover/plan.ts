@@ -53,8 +53,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       events.push({ kind: "crash", machine, atMs: meanwhile(), forMs: 500 + random.below(5000) });
     }
   }
-  const hasSideGroup = groups.length > 1 || events.some(({ kind }) => kind === "add or remove a group");
   events.sort((a, b) => a.atMs - b.atMs);
+  const failover = { ...settings, spec, commands: events.flatMap((it) => ("forMs" in it ? [] : it)) };
   return {
     seed,
     world: {
@@ -63,7 +63,7 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       tasks: "played",
       // With three instances a node, some regions have no room for their share. A canary needs a place of its own,
       // and the checks do not divide a region's room among groups.
-      nodeCpu: TASK_CPU * (hasSideGroup ? 48 : settings.rollout === "canary" ? 16 : random.pick([3, 16])),
+      nodeCpu: TASK_CPU * (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" ? 16 : random.pick([3, 16])),
       server: {
         snapshotEntries: random.pick([40, 100_000]),
         numSchedulers: 1,
@@ -77,8 +77,12 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
     },
     calmMs: Math.max(...events.map((it) => it.atMs + ("forMs" in it ? it.forMs : 0))),
     faults: events.filter((it) => "forMs" in it),
-    failover: { ...settings, spec, commands: events.flatMap((it) => ("forMs" in it ? [] : it)) },
+    failover,
   };
+}
+
+export function mayHaveSideGroup({ spec, commands }: Scenario): boolean {
+  return spec.groups.length > 1 || commands.some(({ kind }) => kind === "add or remove a group");
 }
 
 function drawSettings(names: readonly string[], random: SeededRandom): Settings {

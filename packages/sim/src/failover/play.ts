@@ -11,7 +11,7 @@ import { describeFacts, type Facts, factsOf } from "./facts.ts";
 import { History, outdated, SAMPLE_MS } from "./history.ts";
 import { Model } from "./model.ts";
 import { Operator } from "./operator.ts";
-import { BEGIN_MS, type Scenario } from "./plan.ts";
+import { BEGIN_MS, mayHaveSideGroup, type Scenario } from "./plan.ts";
 
 /** Each yields what is wrong with the newest sample. */
 const CHECKS = {
@@ -42,18 +42,19 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
   const operator = new Operator(world, scenario, model);
   const history = new History(scenario, model);
   const side = new History(scenario, model);
+  const groups = mayHaveSideGroup(scenario) ? [history, side] : [history];
   const hasFailed = () => world.failures.length > 0;
   const isSettled = () => operator.pending === 0 && isAsAsked(history) && side.now.every(runsOwnCount);
   let shown = "";
   const expectSettled = (when: string) => {
     if (!hasFailed() && !isSettled()) world.fail("own count", `${when}: ${shown}`);
   };
-  const judgeResponses = watchStatus(world, [history, side], BEGIN_MS);
+  const judgeResponses = watchStatus(world, groups, BEGIN_MS);
   const watchUntil = async (untilMs: number, isChecked = true) => {
     while (kernel.nowMs < untilMs && !hasFailed()) {
       await kernel.runUntil(kernel.nowMs + SAMPLE_MS, hasFailed);
       history.add(factsOf(world, operator, history.now, "main"));
-      side.add(factsOf(world, operator, side.now, "side"));
+      if (groups.includes(side)) side.add(factsOf(world, operator, side.now, "side"));
       const hasSide = side.now.some(({ own, placed }) => own + placed.length > 0);
       const text = `${describeFacts(history.now)}${hasSide ? `; side group: ${describeFacts(side.now)}` : ""}`;
       if (text !== shown) world.tell(text);

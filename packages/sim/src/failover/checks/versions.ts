@@ -69,11 +69,8 @@ export function* multiply(history: History): Iterable<string> {
       history.now.filter((it) => it.name === name || wasDown(it)),
       mostOf,
     );
-    // Extra instances from before the update are replaced like any others.
-    const had = Math.max(
-      0,
-      ...history.of(name).map((it) => (it.asked.spec.revision === revision ? 0 : it.placed.length)),
-    );
+    // Extra instances of another revision are updated like any others.
+    const had = Math.max(...history.of(name).map((it) => it.placed.filter((one) => one.revision !== revision).length));
     if (count > Math.max(allowed, had))
       yield `${name} has ${count} instances of revision ${revision}, which is healthy nowhere`;
   }

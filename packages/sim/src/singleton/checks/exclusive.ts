@@ -6,11 +6,15 @@ type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
 export const oneHolder: Check = function* (run, earlier) {
   for (const other of earlier) {
     if (other.endMs <= run.startMs) continue;
-    const isRenamed = run.job.ParentID === "" && !run.job.TaskGroups.some(({ Name }) => Name === other.group);
+    const isRenamed = run.job.ParentID === "" && !hasGroupOf(run, other) && !hasGroupOf(other, run);
     if (other.region !== run.region || other.epoch !== run.epoch || other.name === run.name || isRenamed)
       yield `${describeRun(run)} starts while ${describeRun(other)} runs`;
   }
 };
+
+function hasGroupOf({ job }: TaskRun, { group }: TaskRun): boolean {
+  return job.TaskGroups.some(({ Name }) => Name === group);
+}
 
 export const risingEpochs: Check = function* (run, earlier) {
   if (run.epoch === 0) yield `${describeRun(run)} starts without a lease`;
