@@ -265,11 +265,12 @@ function isBusy(state: StateView, entry: JobView): boolean {
 function isStuck(state: StateView, entry: JobView, { Groups }: JobReport): boolean {
   const lease = state.singletons.get(entry.key);
   const isPeriodic = entry.job.Periodic !== undefined;
-  // A launch that runs is not given up for a later one.
-  if (lease?.Status !== "held" || (isPeriodic && lease.Allocations.length > 0)) return false;
+  if (lease?.Status !== "held") return false;
   const jobs = isPeriodic ? launchesOf(state, entry) : [entry];
   const isUnplaced = ({ job }: JobView) => job.TaskGroups.some(({ Name }) => placementFailure(state, job, Name));
   const isUnstarted = ({ allocations }: JobView) =>
     [...allocations].some((it) => admissionProblem(state, it) === undefined);
-  return jobs.some(isUnstarted) || (isPeriodic ? jobs.some(isUnplaced) : Groups.some(({ Blocked }) => Blocked));
+  if (jobs.some(isUnstarted)) return true;
+  // A launch that runs is not given up for a later one, which may only be waiting for its room.
+  return isPeriodic ? lease.Allocations.length === 0 && jobs.some(isUnplaced) : Groups.some(({ Blocked }) => Blocked);
 }

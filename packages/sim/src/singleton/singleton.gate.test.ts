@@ -8,6 +8,7 @@ test.each<[string, EpisodeName, number | undefined]>([
   ["service", "handover", undefined],
   ["service", "deaf nodes", undefined],
   ["periodic job", "crash", 3000],
+  ["periodic job", "deaf nodes", 9000],
 ])("simulator: a singleton %s keeps its promises in the episode %s", (_, episode, runsMs) =>
   expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
 );
