@@ -24,9 +24,14 @@ export async function tearDown(world: World): Promise<void> {
     const empty = () => new Teardown(world, region, client).run().finally(() => pending--);
     client.life.post(kernel.nowMs, "begins", () => void empty());
   }
-  const untilMs = kernel.nowMs + 4 * PHASE_MOST_MS;
+  const untilMs = kernel.nowMs + 4 * phaseMostMs(world);
   await kernel.runUntil(untilMs, () => pending === 0 || world.failures.length > 0);
   if (pending > 0 && world.failures.length === 0) world.fail("empty", "a region does not answer");
+}
+
+/** Drifting clocks can change the leader, and a new one gives a dead node longer to miss its heartbeat. */
+function phaseMostMs({ options }: World): number {
+  return PHASE_MOST_MS + (options.server.failoverHeartbeatTtlMs ?? 0);
 }
 
 class Teardown {
@@ -101,7 +106,7 @@ class Teardown {
       const states = [witness.state, ...servers.flatMap(({ server }) => server?.opened.replica.state ?? [])];
       return [...new Set(states.flatMap(wrongIn))];
     };
-    const untilMs = kernel.nowMs + PHASE_MOST_MS;
+    const untilMs = kernel.nowMs + phaseMostMs(this.#world);
     while (wrong().length > 0 && kernel.nowMs < untilMs) {
       await act();
       await this.#client.life.clock.after(STEP_MS);

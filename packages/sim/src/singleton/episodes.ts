@@ -161,7 +161,6 @@ export const EPISODES = {
     all(oneOf(isolate, split), next(next(all(give("purge -global"), soon(give("change regions")))))),
   ],
   "deaf nodes": [deafNodes, "moves"],
-  "deaf nodes, and one is idle": [lasting(60_000, deafNodes), "tries again and moves"],
   "renamed group": [give("rename a group")],
   "holder is dropped": [next(give("drop the first region")), "hands over"],
   "only node is drained": [between("drain node", "undrain node"), "hands over"],
@@ -190,8 +189,6 @@ const SERVICE = { runsMs: undefined };
 
 /** What an episode needs of the job to be of interest. */
 export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
-  "deaf nodes": { nodes: [1] },
-  "deaf nodes, and one is idle": { nodes: [3] },
   "only node is drained": { nodes: [1], settings: SERVICE },
   "half of the job fits": { nodes: [1, 2], settings: SERVICE },
   "tasks crash in the holder": { settings: { ...SERVICE, movesUnhealthy: true } },

@@ -63,7 +63,8 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   };
   // Some faults meet the first registration and the first lease.
   const beginMs = !isAlone && random.chance(0.15) ? FIRST_RUN_MS + random.below(2500) : BEGIN_MS + random.below(1000);
-  const forMs = promised === "moves" ? 40_000 : 24_000 + random.below(6000);
+  const hasSecondNode = regions[0].nodes > 1;
+  const forMs = promised === "moves" ? (hasSecondNode ? 55_000 : 40_000) : 24_000 + random.below(6000);
   const drawn = [
     ...episode(regions, { atMs: beginMs, forMs }, random),
     ...(isAlone ? [] : drawMore(regions, beginMs, random)),
@@ -71,7 +72,9 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const events = withinAssumption(drawn, spec, beginMs).sort((a, b) => a.atMs - b.atMs);
   const faults = events.filter((it) => "forMs" in it);
   const losesData = faults.some(isDataLoss);
-  const expects = isAlone ? promised : undefined;
+  // A node that cannot receive still sends heartbeats, so only an allocation that it does not start gives it away.
+  const triesAgain = hasSecondNode && faults.some((it) => it.kind === "cut-off" && it.way === "in");
+  const expects = isAlone ? (promised === "moves" && triesAgain ? "tries again and moves" : promised) : undefined;
   return {
     seed,
     world: {
