@@ -48,8 +48,9 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     const declared = declaredCounts(state, entry, Region);
     const report = peer.job(key)?.report;
     const ifDiffering = (reported: ScaledRegion["Counts"]) => {
-      // A region runs none of a group that its version lacks.
-      const lacking = job.TaskGroups.filter(({ Name }) => !reported.some((it) => it.Name === Name));
+      // A region runs none of a group that its version lacks. One that was lost before it got the group is owed it.
+      const isOwed = peer.report === undefined && report !== undefined && report.Rollout < Rollout;
+      const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
       const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
       return isAsDeclared ? [] : { Region, Rollout, Counts };
