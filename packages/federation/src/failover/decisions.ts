@@ -60,8 +60,9 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
     const isStop = report?.Stopped && report.Rollout !== Rollout && report.Rollout !== job.Rollout;
     // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.
     const isBehind = report !== undefined && report.Rollout < Rollout && !isReverted(entry);
-    // `ownCounts` knows whether an earlier report still holds.
-    if (report === undefined || isStop || isBehind) return recorded.Scaled.filter((it) => it.Region === Region);
+    // `ownCounts` knows whether an earlier report still holds, unless the region has since lost its data.
+    if (report === undefined || isStop || isBehind)
+      return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
     return ifDiffering(
       report.Groups.map(({ Name, Own }) => ({ Name: renamed(Name, report.Groups, job.TaskGroups), Count: Own })),
     );
