@@ -29,15 +29,20 @@ export function* spread(history: History): Iterable<string> {
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
-    // A new registration of the revision begins the turns again.
+    // A new registration of the revision begins the turns again, and a region that was wiped has to take a new one.
     const isTrying = (it: Facts) =>
       it.instances.some((one) => one.isPlaced && one.revision === revision) ||
-      (history.of(it.name).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
+      (sinceWipe(history, it).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
     const first = others.find(
       (it) => isTrying(it) && !isOutOfSight(it) && !isCovered(it) && !tookOverWithIt(history, it, revision),
     );
     if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
   }
+}
+
+function sinceWipe(history: History, { name }: Facts): Facts[] {
+  const all = history.of(name);
+  return all.slice(all.findLastIndex(({ asked }) => asked.write === 0) + 1);
 }
 
 /** A takeover does not wait for a turn, and starts an unproved revision where the region has no other. */
