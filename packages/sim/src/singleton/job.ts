@@ -1,6 +1,7 @@
 // The job of a singleton run.
 import { MILLISECOND } from "@steppe/model";
 import { Job } from "@steppe/proto";
+import { START_NS } from "../kernel/life.ts";
 
 export const JOB_ID = "primary";
 export const PERIOD_MS = 4000;
@@ -84,4 +85,10 @@ export function revisionOf(job: Job): number {
 
 export function crashes(job: Job): boolean {
   return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
+}
+
+/** The time that a launch is for, since the start of the simulation. One that is made up for may have a later second in its ID. */
+export function launchMs({ ID }: Job): number {
+  const ms = Number(ID.split("-").at(-1)) * 1000 - START_NS / MILLISECOND;
+  return ms - (ms % PERIOD_MS);
 }

@@ -1,5 +1,6 @@
 // Safety. Each check compares a task that has just started with those that started before it.
 import { describeRun, type TaskRun } from "../../world/lease-node.ts";
+import { launchMs } from "../job.ts";
 
 type Check = (run: TaskRun, earlier: readonly TaskRun[]) => Iterable<string>;
 
@@ -31,6 +32,8 @@ export const oneLaunch: Check = function* (run, earlier) {
     epoch !== run.epoch ||
     job.CreateIndex !== run.job.CreateIndex ||
     (name === run.name && hasCompleted && !isReplaced);
-  const other = earlier.find((it) => it.job.ID === run.job.ID && isAnother(it));
+  const other = earlier.find(
+    (it) => it.job.ParentID === run.job.ParentID && launchMs(it.job) === launchMs(run.job) && isAnother(it),
+  );
   if (other !== undefined) yield `${describeRun(run)} repeats ${describeRun(other)}`;
 };

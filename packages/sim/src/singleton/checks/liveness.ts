@@ -4,7 +4,7 @@ import type { MissedLaunch } from "@steppe/proto";
 import { START_NS } from "../../kernel/life.ts";
 import { describeRun, isRunning, type TaskRun } from "../../world/lease-node.ts";
 import type { World } from "../../world/world.ts";
-import { crashes, JOB_ID, PERIOD_MS, revisionOf } from "../job.ts";
+import { crashes, JOB_ID, launchMs, PERIOD_MS, revisionOf } from "../job.ts";
 import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
@@ -64,17 +64,18 @@ function successionMs({ options, runs }: World, scenario: Scenario): [number, nu
   const { drift, skewMs } = options;
   const slowTtlMs = spec.ttlMs / (1 - drift);
   // The next time may have to come first, by a clock that is behind the last holder's.
-  const launchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
-  if (expects === "fails over") return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + launchMs];
-  if (expects === "moves") return [0, 2 * slowTtlMs + FAILOVER_MS + launchMs];
-  if (expects === "tries again and moves") return [0, 3 * slowTtlMs + FAILOVER_MS + launchMs];
+  const untilLaunchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
+  if (expects === "fails over")
+    return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + untilLaunchMs];
+  if (expects === "moves") return [0, 2 * slowTtlMs + FAILOVER_MS + untilLaunchMs];
+  if (expects === "tries again and moves") return [0, 3 * slowTtlMs + FAILOVER_MS + untilLaunchMs];
   if (expects === "gives up") return [spec.ttlMs * (1 - drift), slowTtlMs + killTimeoutMs / (1 - drift) + FAILOVER_MS];
   const stoppedMs = Math.max(
     beginMs,
     ...runs.filter(({ region }) => region === spec.regions[0]).map(({ endMs }) => endMs),
   );
   const drainMs = scenario.commands.some(({ kind }) => kind === "drain node") ? NODE_DRAIN_MS + skewMs : 0;
-  return [0, Math.min(stoppedMs - beginMs, (drainMs + killTimeoutMs) / (1 - drift)) + HANDOVER_MS + launchMs];
+  return [0, Math.min(stoppedMs - beginMs, (drainMs + killTimeoutMs) / (1 - drift)) + HANDOVER_MS + untilLaunchMs];
 }
 
 /** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
@@ -102,7 +103,7 @@ export function* stableVersions({ regions }: World): Iterable<string> {
 
 /** From the first launch to the last, every time ran to its end, still runs, had a count of 0, or was reported as missed. */
 export function* unaccounted({ runs, options, regions }: World, missed: readonly MissedLaunch[]): Iterable<string> {
-  const times = runs.map(launchMs);
+  const times = runs.map(({ job }) => launchMs(job));
   // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
@@ -110,14 +111,9 @@ export function* unaccounted({ runs, options, regions }: World, missed: readonly
     const ns = START_NS + ms * MILLISECOND;
     const launches = regions.map(({ witness }) => witness.state.jobs.get("default", `${JOB_ID}/periodic-${ns / 1e9}`));
     if (launches.some((it) => it?.job.TaskGroups.every(({ Count }) => Count === 0))) continue;
-    const tasks = runs.filter((run) => launchMs(run) === ms);
+    const tasks = runs.filter((run) => launchMs(run.job) === ms);
     if (tasks.some((it) => it.hasCompleted || isRunning(it)) || missed.some(({ From, To }) => From <= ns && ns <= To))
       continue;
     yield `the launch for ${ms / 1000} s ${tasks.length > 0 ? "was cut short" : "did not run"}, and is not reported as missed`;
   }
-}
-
-/** Since the start of the simulation. */
-function launchMs({ job }: TaskRun): number {
-  return Number(job.ID.split("-").at(-1)) * 1000 - START_NS / MILLISECOND;
 }
