@@ -114,7 +114,9 @@ export function factsOf(
       const lacksVersion = there.write === 0 || there.isStoppedGlobally;
       const standIn = lacksVersion && there.write < asked.write ? { write: there.write, spec: asked.spec } : there;
       const wish = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
-      return [other, { ...wish, own: model.countOf(wish, other, group) }] as const;
+      // Of two counts that a region may take, only the lower is owed until it has chosen.
+      const choices = wish.isCountOpen ? [wish, { ...wish, scaled: undefined }] : [wish];
+      return [other, { ...wish, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) }] as const;
     };
     const known = new Map(regions.map((it) => knownOf(it.name)));
     const versions = entry?.versions ?? [];

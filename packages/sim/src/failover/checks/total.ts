@@ -14,7 +14,10 @@ export function* stop(history: History): Iterable<string> {
     const movesCounts = (was: Facts) =>
       was.asked.write !== asked.write &&
       [...region.known].some(([other, it]) => it.own > (was.known.get(other)?.own ?? 0));
-    const isAskedHere = asked.isStopped || lately.some((was) => was.own > own && !movesCounts(was));
+    const isAskedHere =
+      asked.isStopped ||
+      region.lastStop !== before.lastStop ||
+      lately.some((was) => was.own > own && !movesCounts(was));
     const isPromotion = lately.some(hasCanary);
     if (isAskedHere || isPromotion) continue;
     // A rolling update may have one instance down.
