@@ -14,12 +14,15 @@ RUN if [ -d packages ]; then \
 
 FROM ${NODE_IMAGE}
 COPY --from=build /app /app
-# Fill Node's compile cache, which saves each container half a second of CPU time at startup.
-RUN NODE_COMPILE_CACHE=/app/compile-cache node /app/dist/steppe.js agent -help >/dev/null
 # The user is numeric, so that a container runtime can verify that it is not root.
-RUN mkdir -p /data && chown 1000:1000 /data
+RUN mkdir -p /data /app/compile-cache && chown 1000:1000 /data /app/compile-cache
 USER 1000:1000
 ENV PATH=/app/bin:$PATH NODE_ENV=production NODE_COMPILE_CACHE=/app/compile-cache
+# An agent that has started fills the compile cache, which saves each container a third of its CPU time at startup.
+# Node keeps a cache for each user, and a node agent that runs docker tasks is root.
+RUN node /app/dist/steppe.js agent -dev >/dev/null & \
+    until node /app/healthcheck.js 2>/dev/null; do kill -0 $! && sleep 1 || exit; done; kill $! && wait $!; \
+    node /app/dist/steppe.js worker -help >/dev/null && cd /app/compile-cache && for own in *-1000; do ln -s $own ${own%1000}0; done
 WORKDIR /data
 EXPOSE 4646 4647
 # The timeouts are long because a host that starts thirty containers at once is slow to respond.

@@ -63,6 +63,8 @@ async function bundle(entries, external, output) {
   const build = await rolldown({
     input: Object.fromEntries(Object.entries(entries).map(([name, file]) => [name, join(root, file)])),
     platform: "node",
+    // Paths in the chunks, and so their names, must not depend on where it is called: an image has a code cache for those names.
+    cwd: root,
     external: [
       // Fastify loads these only for schemas and for `inject`, which the command never uses; each start would parse them.
       "@fastify/ajv-compiler",
