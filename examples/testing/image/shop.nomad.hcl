@@ -5,7 +5,7 @@ variable "image" {
 
 job "shop" {
   meta {
-    steppe_failover_after = "2s"
+    steppe_failover_after = "10s"
   }
 
   multiregion {

@@ -142,6 +142,7 @@ function labelsOf(context: TaskContext, task: DockerTask, options: DockerOptions
     ...task.labels,
     [LABELS.allocation]: context.allocId,
     [LABELS.node]: context.node.id,
+    ...(context.guard !== undefined && { "steppe.singleton": "true" }),
     ...Object.fromEntries(extra),
   };
 }

@@ -133,7 +133,9 @@ export class DockerDriver implements Driver {
 
   /** Not where containers outlive the watchdog: on another machine, or beside a container that the agent is in. */
   async canFence(): Promise<boolean> {
-    if (!this.engine.isLocal || this.#parts.options.publishAddress !== undefined) return false;
+    const { publishAddress, isInLocalCluster } = this.#parts.options;
+    if (!this.engine.isLocal) return false;
+    if (publishAddress !== undefined) return isInLocalCluster;
     const own = ownContainerId();
     if (own === undefined) return true;
     // An engine that does not know the agent's container runs inside it.

@@ -29,6 +29,8 @@ export interface ImageName {
   readonly podman?: Readonly<Record<string, string | boolean>> | undefined;
 }
 
+const GIVE_A_TAG = `. The tag "latest" is always pulled: to run the image on this node, give it another tag`;
+
 export class Images {
   readonly #engine: Engine;
   readonly #options: DockerOptions;
@@ -61,8 +63,10 @@ export class Images {
     try {
       await this.#pull(name, { repository, tag, podman: task.podman?.pull }, task, request);
     } catch (error) {
-      // A registry that cannot be reached says nothing against the image that is here.
-      if (here === undefined || !(error instanceof EngineError) || isRefusal(error)) throw pullFailure(name, error);
+      if (here === undefined || !(error instanceof EngineError)) throw pullFailure(name, error);
+      // A registry that cannot be reached says nothing against the image that is here. Nor does any in a local cluster.
+      const isFromBuild = this.#options.isInLocalCluster && task.force_pull !== true;
+      if (isRefusal(error) && !isFromBuild) throw pullFailure(name, error, task.force_pull ? "" : GIVE_A_TAG);
       request.note(`Failed to check for a newer image, using the local one: ${error.message}`);
       return here.Id;
     }
@@ -209,7 +213,7 @@ function isRefusal({ status, message }: EngineError): boolean {
   return status === 404 || /denied|unauthorized|not found|manifest unknown|no basic auth|forbidden/i.test(message);
 }
 
-function pullFailure(name: string, error: unknown): Error {
+function pullFailure(name: string, error: unknown, advice = ""): Error {
   if (!(error instanceof EngineError)) return error as Error;
-  return new DriverError(`Failed to pull \`${name}\`: ${error.message}`, !isRefusal(error), { cause: error });
+  return new DriverError(`Failed to pull \`${name}\`: ${error.message}${advice}`, !isRefusal(error), { cause: error });
 }

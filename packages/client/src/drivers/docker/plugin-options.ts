@@ -45,6 +45,8 @@ export interface DockerOptions {
   readonly endpoint: string;
   /** Set for an agent in a container: the address of the engine's host at which its tasks' ports are published. */
   readonly publishAddress: string | undefined;
+  /** Images are built on this engine, and a singleton's containers are stopped with the agent's own. */
+  readonly isInLocalCluster: boolean;
   /** Paths of PEM files. */
   readonly tls: { readonly cert?: string; readonly key?: string; readonly ca?: string };
   readonly auth: { readonly config?: string; readonly helper?: string };
@@ -88,6 +90,7 @@ export function compileDockerOptions(
   return {
     endpoint: options.endpoint || environment.DOCKER_HOST || "unix:///var/run/docker.sock",
     publishAddress: publishAddressOf(environment.STEPPE_DOCKER_PUBLISH),
+    isInLocalCluster: environment.STEPPE_LOCAL_CLUSTER === "1",
     tls: options.tls ?? (options.endpoint ? {} : certificatesIn(environment.DOCKER_CERT_PATH)),
     auth: options.auth ?? {},
     extraLabels: options.extra_labels ?? [],
