@@ -104,7 +104,7 @@ test("a region that is cut off, is shown as it was, and comes back when the link
   const eu = card(page, "Region eu");
   await eu.getByText("reachable", { exact: true }).waitFor();
   await copiedFromEu("hello-again");
-  await eu.getByRole("button", { name: "Partition" }).click();
+  await eu.getByRole("button", { name: "Cut", exact: true }).click();
   await eu.getByText("unreachable", { exact: true }).waitFor();
   await eu.getByText(/Last known state, from/).waitFor();
   // Jobs, allocations, nodes.

@@ -20,7 +20,7 @@ await accessControl();
 process.stdout.write(`${DIRECTORY}\n`);
 
 async function threeRegions(): Promise<void> {
-  await using stage = await startStage({ regions: REGIONS, servers: 2, clients: 2 });
+  await using stage = await startStage({ regions: REGIONS, servers: 2, clients: 2, network: true });
   const { cluster } = stage;
   for (const region of cluster.regions) await fill(region);
   await registerShop(cluster.region("us"), REGIONS);

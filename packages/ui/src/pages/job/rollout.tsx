@@ -22,6 +22,7 @@ export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
   const groups = Object.entries(TaskGroups);
   const isActive = ACTIVE_DEPLOYMENT.includes(Status) && !isDark(name.region);
   const waits = groups.some(([, { DesiredCanaries, Promoted }]) => DesiredCanaries > 0 && !Promoted);
+  const isIdle = Boolean(overall?.Singleton) && groups.every(([, { DesiredTotal }]) => DesiredTotal === 0);
   const write =
     (action: "promote" | "pause" | "fail", more: object = {}) =>
     async () => {
@@ -57,21 +58,25 @@ export function Rollout({ name, deployment, overall, reload }: RolloutProps) {
       <p class="faint">
         {StatusDescription}. Started <Ago ns={CreateTime} />.
       </p>
-      <Table heads={["Task group", ">Desired", ">Placed", ">Healthy", ">Unhealthy", ">Canaries", "Promoted"]}>
-        {groups.map(([group, state]) => (
-          <tr key={group}>
-            <td>{group}</td>
-            <td class="right">{state.DesiredTotal}</td>
-            <td class="right">{state.PlacedAllocs}</td>
-            <td class="right">{state.HealthyAllocs}</td>
-            <td class="right">{state.UnhealthyAllocs}</td>
-            <td class="right">
-              {(state.PlacedCanaries ?? []).length} of {state.DesiredCanaries}
-            </td>
-            <td>{state.DesiredCanaries === 0 ? "–" : state.Promoted ? "yes" : "no"}</td>
-          </tr>
-        ))}
-      </Table>
+      {isIdle ? (
+        <p>This region did not hold the lease then, so it had nothing to deploy.</p>
+      ) : (
+        <Table heads={["Task group", ">Desired", ">Placed", ">Healthy", ">Unhealthy", ">Canaries", "Promoted"]}>
+          {groups.map(([group, state]) => (
+            <tr key={group}>
+              <td>{group}</td>
+              <td class="right">{state.DesiredTotal}</td>
+              <td class="right">{state.PlacedAllocs}</td>
+              <td class="right">{state.HealthyAllocs}</td>
+              <td class="right">{state.UnhealthyAllocs}</td>
+              <td class="right">
+                {(state.PlacedCanaries ?? []).length} of {state.DesiredCanaries}
+              </td>
+              <td>{state.DesiredCanaries === 0 ? "–" : state.Promoted ? "yes" : "no"}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
     </section>
   );
 }

@@ -70,8 +70,8 @@ export function Singleton({ name, job, singleton, reload }: SingletonProps) {
                 </td>
                 <td>{it.Holder}</td>
                 <td class="right">{it.Epoch}</td>
-                <td>{it.Reason}</td>
-                <td>{it.EndReason || "–"}</td>
+                <td class="sentence">{it.Reason}</td>
+                <td class="sentence">{it.EndReason || "–"}</td>
               </tr>
             ))}
           </Table>
