@@ -21,20 +21,29 @@ if [ ${#packages[@]} -gt 0 ]; then
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
 fi
 
+conda_install() {
+  has micromamba || { echo "$2: not found. Put it on the PATH, or install micromamba." >&2; exit 1; }
+  echo "installing conda-forge package: $2" >&2
+  micromamba create --quiet --yes --prefix "$1" --override-channels --channel conda-forge "$2"
+}
+
 for entry in nomad=1.11.3 vault consul "$@"; do
   package="${entry%:*}"
   programs="${entry#*:}"
   programs="${programs%=*}"
   has ${programs//,/ } && continue
   prefix="${XDG_CACHE_HOME:-$HOME/.cache}/steppe/test-programs/${package/=/-}"
-  if [ ! -x "$prefix/bin/${programs%%,*}" ]; then
-    has micromamba || { echo "$programs: not found. Put it on the PATH, or install micromamba." >&2; exit 1; }
-    echo "installing conda-forge package: $package" >&2
-    micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$package"
-  fi
+  [ -x "$prefix/bin/${programs%%,*}" ] || conda_install "$prefix" "$package"
   # npm puts this folder on the PATH of every script.
   for program in ${programs//,/ }; do ln -sf "$prefix/bin/$program" node_modules/.bin/; done
 done
+
+# Under another name, because Debian's docker-compose is version 1, on which deploy/compose.yaml is tested too.
+prefix="${XDG_CACHE_HOME:-$HOME/.cache}/steppe/test-programs/docker-compose-2"
+if ! docker compose version >/dev/null 2>&1; then
+  [ -x "$prefix/bin/docker-compose" ] || conda_install "$prefix" 'docker-compose=2'
+  ln -sf "$prefix/bin/docker-compose" node_modules/.bin/docker-compose-2
+fi
 
 nats=$("${NATS_SERVER-nats-server}" --version) || { echo "nats-server does not run. Check NATS_SERVER." >&2; exit 1; }
 echo "tests run on $nats" >&2

@@ -47,7 +47,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   certificates: [],
   template: ["model"],
   checkers: [],
-  cluster: ["model", "api-client", "checkers"],
+  cluster: ["model", "api-client", "checkers", "certificates"],
   chaos: ["model", "jobspec", "api-client", "checkers", "cluster"],
   library: ["cluster", "chaos"],
   cli: ["proto", "model", "template", "job-files", "server", "agent", "certificates", "cluster", "chaos", "api-client"],

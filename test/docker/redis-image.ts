@@ -9,7 +9,7 @@ server=$(command -v redis-server) cli=$(command -v redis-cli)
 mkdir bin
 cp -L "$server" "$cli" bin
 cp -L --parents $(ldd "$server" "$cli" | grep -o '/[^ ]* (' | tr -d '(' | sort -u) .
-printf 'FROM %s\\nCOPY . /\\n' "$1-base" | docker build -q -t "$1" -f - .`;
+printf 'FROM %s\\nCOPY . /\\nEXPOSE 6379\\n' "$1-base" | docker build -q -t "$1" -f - .`;
 
 /** Puts an image under the name that has this machine's busybox, redis-server and redis-cli. */
 export function buildRedisImage(name: string): void {

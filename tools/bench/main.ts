@@ -9,6 +9,7 @@ import { busy } from "./busy.ts";
 import { checkers } from "./checkers.ts";
 import { cluster } from "./cluster.ts";
 import { coldStarts } from "./cold-starts.ts";
+import { compose } from "./compose.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
 import { evaluation } from "./evaluation.ts";
@@ -53,6 +54,7 @@ const SCENARIOS: readonly Scenario[] = [
   c2m,
   start,
   cluster,
+  compose,
   soak,
   growth,
   scheduler,

@@ -8,7 +8,7 @@ export { clearReport, writeReport } from "./report/write-report.ts";
 export { emptyResult } from "./run/experiment.ts";
 export { checkPlan, prepareReport, type RunOptions, runPlan, temporaryReportFolder } from "./run/run-chaos.ts";
 export { FIELDS } from "./scenario/fields.ts";
-export { checkForNewCluster, shapeDifferences, withNetwork } from "./scenario/fit.ts";
+export { checkForNewCluster, shapeDifferences, withRequirements } from "./scenario/fit.ts";
 export { chooser, dealer } from "./scenario/generate.ts";
 export { type Plan, planScenario } from "./scenario/plan.ts";
 export { type Fields, readFields, SPAN, TIME } from "./schema/field-types.ts";

@@ -5,9 +5,9 @@ import { WIDTH, wrap } from "./help.ts";
 
 /** Every top-level command, under the heading that the overview and the reference list it under. */
 export const CATEGORIES: Readonly<Record<string, readonly string[]>> = {
-  "Common commands": ["agent", "job", "status", "ui", "version"],
+  "Common commands": ["agent", "chaos", "cluster", "job", "status", "ui", "version"],
   "Jobs and workloads": ["alloc", "deployment", "eval", "fmt", "namespace", "scaling", "service", "var", "volume"],
-  "Regions and testing": ["chaos", "cluster", "demo", "region", "simulate-nodes"],
+  "Regions and testing": ["demo", "region", "simulate-nodes"],
   "Operations and setup": [
     "acl",
     "agent-info",

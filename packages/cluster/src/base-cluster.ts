@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
+import type { ComposeContainer, ComposeService } from "./faults/compose-services.ts";
 import type { Joined } from "./faults/joined.ts";
 import {
   type FaultKind,
@@ -11,7 +12,7 @@ import {
   type OperationKind,
 } from "./faults/operations.ts";
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
-import { processesInState, processesNamed, processesTargeted } from "./faults/targets.ts";
+import { processesInState, processesNamed, processesTargeted, withMachines } from "./faults/targets.ts";
 import { NO_TASK } from "./http/tunnel.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
 import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
@@ -36,6 +37,10 @@ export interface ContainerSettings {
   readonly dockerJobs?: boolean | undefined;
   readonly diskSizeMb?: number | undefined;
   readonly image?: string | undefined;
+  /** Absolute paths. */
+  readonly compose?: readonly string[] | undefined;
+  readonly composeRegions?: Readonly<Record<string, string>> | undefined;
+  readonly composeProfiles?: readonly string[] | undefined;
 }
 
 /** The network of a cluster that supports `partition` and `degrade`. */
@@ -56,7 +61,8 @@ const BOOTSTRAP_AGAIN_MS = 30_000;
 
 /**
  * The base class of `Cluster` and `ContainerCluster`, with their jobs and faults. A `name` is a region (`eu`) or one of
- * its processes (`eu/server-1`).
+ * its processes (`eu/server-1`). For `crash`, `freeze`, `partition`, `degrade`, `restart` and `resume`, it may also be a
+ * Compose service (`db`).
  */
 export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
   L,
@@ -106,6 +112,16 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** The active faults, oldest first. */
   get faults(): readonly Fault[] {
     return this.#faults.list();
+  }
+
+  /** The services of the `compose` option. */
+  get composeServices(): readonly ComposeService[] {
+    return [];
+  }
+
+  /** Lists the containers of those services, including any that are down. */
+  async composeContainers(): Promise<ComposeContainer[]> {
+    return [];
   }
 
   /** The operations that this kind of cluster supports. `check` may still reject one. */
@@ -166,7 +182,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     const missing = this.#missingFor(kind);
     if (missing !== undefined) throw new Error(`${kind} requires ${missing}`);
     const { context } = this.#faults;
-    const targeted = processesTargeted(this.processes, operation);
+    const targeted = processesTargeted(this.processes, operation, this.composeServices);
     const ids = targeted.map(({ id }) => id);
     const limitation = OPERATIONS[kind].limitation?.(context, ids) ?? this.limitation?.(operation, targeted);
     if (limitation !== undefined) throw new Error(limitation);
@@ -184,7 +200,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Applies any operation. Resolves with undefined for one that creates no fault, such as `heal`. */
   apply(operation: Operation | string): Promise<Fault | undefined>;
   async apply(asked: Operation | string): Promise<Fault | undefined> {
-    const operation = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
+    const written = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
+    const operation = withMachines(written, this.composeServices);
     // Nothing is awaited for local processes, so that they get their signal synchronously.
     if (this.containers !== undefined) await Promise.all([this.refresh(), this.hasEnded || this.joined?.refresh()]);
     const { isDestructive = false } = OPERATIONS[operation.kind];
@@ -353,7 +370,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Not async, so that `cut` and `slow` throw on a wrong name even if the caller does not await them. */
   #apply(operation: Operation): Promise<Fault | undefined> {
     this.check(operation);
-    const targeted = processesTargeted(this.processes, operation);
+    const targeted = processesTargeted(this.processes, operation, this.composeServices);
     const processes = processesInState(targeted, operation);
     const skipped = targeted.filter((it) => !processes.includes(it));
     return this.#faults.apply(operation, processes, skipped).finally(() => this.changed());

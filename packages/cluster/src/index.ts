@@ -2,6 +2,12 @@
 
 export { joinAddress } from "./address.ts";
 export { type ClientContainer, mountArguments, startClientContainer } from "./backends/docker/client-container.ts";
+export {
+  type ComposeProject,
+  checkServices,
+  composeFiles,
+  readCompose,
+} from "./backends/docker/compose/read-project.ts";
 export type { ContainerSettings } from "./base-cluster.ts";
 export { callControls, findControls, startDaemon, suspendCluster } from "./daemon/background.ts";
 export { type ControlServer, openControls } from "./daemon/control-server.ts";
@@ -10,6 +16,13 @@ export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
 export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
+export {
+  containerProblem,
+  isServiceMachine,
+  rejectOutsider,
+  serviceNames,
+  servicesNamed,
+} from "./faults/compose-services.ts";
 export { isFault, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
@@ -20,7 +33,7 @@ export { steppeCommand } from "./host/command.ts";
 export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { NO_TASK, openTunnel, serveTunnel } from "./http/tunnel.ts";
-export { driversOf, isSingleton, type JobSpec, namespaceOf, regionsOf } from "./jobs/spec.ts";
+export { driversOf, isSingleton, type JobSpec, NEEDS_DOCKER_JOBS, namespaceOf, regionsOf } from "./jobs/spec.ts";
 export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";

@@ -8,6 +8,7 @@ export type { ContainerOptions } from "./backends/docker/plan.ts";
 export { Cluster, type ClusterState } from "./backends/process/cluster.ts";
 export type { BaseCluster, CutOptions, NetworkSettings, Region } from "./base-cluster.ts";
 export type { Fault } from "./faults/active-faults.ts";
+export type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
 export type { FaultKind, Operation, OperationKind } from "./faults/operations.ts";
 export { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
 export type { RunJobOptions, RunJobResult } from "./jobs/run-job.ts";

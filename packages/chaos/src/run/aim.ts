@@ -4,6 +4,7 @@ import { OPERATIONS, type Operation } from "@steppe/cluster";
 import { readRegion } from "@steppe/cluster/jobs";
 import { isOfJob, mayDeclare } from "../schema/job.ts";
 import { endsOf, type Selector, selectorsOf, withEnds } from "../schema/selector.ts";
+import { composeInstances, composeServicesNamed } from "../target/compose.ts";
 import type { Allocation } from "../target/inventory.ts";
 import { regionOf } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
@@ -36,7 +37,10 @@ export class Aim {
   }
 
   #isFaulted(name: string): boolean {
-    return this.#context.target.faults.some(({ parts }) => parts.some((id) => id === name || regionOf(id) === name));
+    return this.#context.target.faults.some(
+      ({ parts, operation }) =>
+        endsOf(operation)[0] === name || parts.some((id) => id === name || regionOf(id) === name),
+    );
   }
 
   async #select(selector: Selector): Promise<string[]> {
@@ -49,8 +53,14 @@ export class Aim {
     );
   }
 
-  async #matches({ type, name, isPassing }: Selector, region: string): Promise<Allocation[]> {
+  async #matches({ type, name, isPassing }: Selector, region: string): Promise<Pick<Allocation, "node" | "region">[]> {
     const { target, inventory } = this.#context;
+    if (type === "service" && composeServicesNamed(target, name).length > 0) {
+      const instances = await composeInstances(target, name, isPassing);
+      return instances.flatMap((it) =>
+        it.region === region && it.state === "running" ? { node: it.machine ?? "", region } : [],
+      );
+    }
     const running = await inventory.running(region);
     if (type === "job") return running.filter(({ job }) => isOfJob(job, name));
     const candidates = running.filter(({ spec }) => spec !== undefined && mayDeclare(spec, name));

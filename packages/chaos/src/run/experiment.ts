@@ -27,7 +27,7 @@ import { Prober } from "../workloads/prober.ts";
 import { WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
 import { judgeHits } from "./hits.ts";
-import { judgeJobs } from "./job-recovery.ts";
+import { judgeComposeServices, judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
 import { recordJobs, rejectRollbacks } from "./leftovers.ts";
 import { notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnReplacements, notesOnWrites } from "./notes.ts";
@@ -126,7 +126,7 @@ export class Experiment {
   }
 
   async #conclude(timeline: Timeline, { seen, ledger, ofJobs, running, remaining }: Observed): Promise<ChaosResult> {
-    const { plan, workloads } = this.#context;
+    const { plan, workloads, target } = this.#context;
     const judged = this.#judgeWorkloads(timeline, seen.durationMs);
     const ofClients = [...judged.map(({ safety }) => safety), ...seen.expectations, ...timeline.checks];
     const ofWrites = judgeWrites(plan.expect, { ...seen, ledger });
@@ -154,7 +154,7 @@ export class Experiment {
       ...workloads.flatMap(notesOnWorkload),
       ...notesOnReplacements(this.#context, running, remaining),
       ...notesOnOtherJobs(this.#context, running),
-      ...notesOnKinds(plan.jobs.length + running.length > 0 ? kinds : []),
+      ...notesOnKinds(plan.jobs.length + running.length + (target.composeServices?.length ?? 0) > 0 ? kinds : []),
       ...notesOnWrites(ledger, ofWrites),
     ];
     const activity = judged.map((it, n) => workloadResult(it, 1000 / (plan.workloads[n]?.rate ?? 1), seen.durationMs));
@@ -237,9 +237,12 @@ export class Experiment {
 
   async #judgeJobs(timeline: Timeline): Promise<ExpectationResult[]> {
     const context = { ...this.#context, signal: this.#interrupt };
-    const { startedWith } = timeline.steadyState;
-    const judged = this.#isOnCourse(timeline) && (await this.#guard(() => judgeJobs(context, startedWith)));
-    return judged || (await judgeJobs(context));
+    const { startedWith, composeServices } = timeline.steadyState;
+    const judge = async (isComplete: boolean): Promise<ExpectationResult[]> => {
+      const ofJobs = judgeJobs(context, isComplete ? startedWith : undefined);
+      return (await Promise.all([ofJobs, judgeComposeServices(context, composeServices, isComplete)])).flat();
+    };
+    return (this.#isOnCourse(timeline) && (await this.#guard(() => judge(true)))) || (await judge(false));
   }
 
   /** Faults are undone on a disposable cluster too, because a region must be up for its writes to be checked. */

@@ -12,6 +12,7 @@ import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import { CONTAINER_DRIVERS, isSameJob } from "../schema/job.ts";
 import { type AllocationRecord, type ExpectationResult, type FaultRecord, unchecked } from "../schema/result.ts";
+import { endsOf } from "../schema/selector.ts";
 import type { Allocation } from "../target/inventory.ts";
 import { regionOf, type TargetProcess } from "../target/target.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
@@ -78,10 +79,18 @@ export function judgeHits(
   const leaky = applied.find(([, { leaks }]) => leaks !== undefined);
   if (leaky !== undefined) return [unchecked(name, formatStep(leaky[1]))];
   const tested = running.filter((it) => isUnderTest(context, it));
-  const places = tested.length === 0 ? "" : ` The tasks ran on ${abbreviate(tested.map(({ node }) => node))}.`;
+  const services = context.target.composeServices?.filter(({ region }) => region !== undefined) ?? [];
+  const places = [
+    tested.length > 0 && ` The tasks ran on ${abbreviate(tested.map(({ node }) => node))}.`,
+    services.length > 0 &&
+      ` The Compose services are ${abbreviate(services.map((it) => `${it.name} in ${it.region}`))}.`,
+  ]
+    .filter(Boolean)
+    .join("");
   const missed = applied.flatMap(([step, { hasHit }]) => (hasHit === false ? `"${nameOf(step)}"` : []));
   const misses = missed.length === 0 ? observed : `${abbreviate(missed)} hit nothing under test`;
-  const remedy = `Use a fault such as \`crash job:${tested[0]?.job ?? "NAME"}\`, or -aim with a seed. To test that the service is independent of the target, set -min-hits 0`;
+  const example = services[0]?.name ?? `job:${tested[0]?.job ?? "NAME"}`;
+  const remedy = `Use a fault such as \`crash ${example}\`, or -aim with a seed. To test that the service is independent of the target, set -min-hits 0`;
   return [unchecked(name, `${misses}.${places} ${remedy}`)];
 }
 
@@ -91,9 +100,12 @@ export function isUnderTest({ plan }: RunContext, allocation: Pick<AllocationRec
 }
 
 /** The target's processes and, for a link, those of the other end if the operation names it. */
-function processesAt({ target: { parts } }: RunContext, operation: Operation): readonly TargetProcess[] {
+function processesAt(
+  { target: { parts, composeServices } }: RunContext,
+  operation: Operation,
+): readonly TargetProcess[] {
   const { rules } = OPERATIONS[operation.kind];
-  if (rules === undefined) return processesTargeted(parts, operation);
+  if (rules === undefined) return processesTargeted(parts, operation, composeServices);
   const ends = rules(operation).flatMap(({ from, to }) => [from, to]);
   return parts.filter(({ id, region }) => ends.includes(id) || ends.includes(region));
 }
@@ -118,8 +130,9 @@ function reachOf(context: RunContext, operation: Operation): Reach {
 }
 
 /** A singleton's tasks run only while their node agent renews the lease at a server of its region. */
-function reachOfLeases({ target: { parts } }: RunContext, operation: Operation): Reach {
-  const targeted = OPERATIONS[operation.kind].scope === "requests" ? [] : processesTargeted(parts, operation);
+function reachOfLeases({ target: { parts, composeServices } }: RunContext, operation: Operation): Reach {
+  const targeted =
+    OPERATIONS[operation.kind].scope === "requests" ? [] : processesTargeted(parts, operation, composeServices);
   const servesOrIs = (agent: TargetProcess): boolean =>
     targeted.some((it) => it === agent || (it.role === "server" && it.region === agent.region));
   const nodes = parts.filter((it) => it.role === "client" && servesOrIs(it)).map(({ id }) => id);
@@ -129,10 +142,11 @@ function reachOfLeases({ target: { parts } }: RunContext, operation: Operation):
 /** A probe that the user has placed behind the fault tests what a client there sees. */
 function probesHit(context: RunContext, operation: Operation): string[] {
   if (OPERATIONS[operation.kind].scope !== "links" || !reachesTasks(operation)) return [];
-  const nodes = agentsAt(context, operation);
+  // A region without a node stands for itself.
+  const places = [...agentsAt(context, operation), ...endsOf(operation)];
   const firstNodeOf = (name?: string) => context.target.parts.find((it) => it.region === name && it.role === "client");
   return context.plan.probes.flatMap(({ name, command, region, from = command && region }) =>
-    nodes.includes(firstNodeOf(from)?.id ?? from ?? "") ? `probe ${name}` : [],
+    places.includes(firstNodeOf(from)?.id ?? from ?? "") ? `probe ${name}` : [],
   );
 }
 
@@ -143,9 +157,12 @@ function probesHit(context: RunContext, operation: Operation): string[] {
 function controlPlanesHit(context: RunContext, operation: Operation, tested: readonly Allocation[]): string[] {
   if (OPERATIONS[operation.kind].scope === "region") return [];
   const hasJobs = context.plan.jobs.length > 0;
-  const isForTasks = reachesTasks(operation) && agentsAt(context, operation).length > 0;
+  const hasServices = Boolean(context.target.composeServices?.length);
+  const isRegional = endsOf(operation).some((it) => context.regions.includes(it));
+  const isForTasks =
+    reachesTasks(operation) && (agentsAt(context, operation).length > 0 || (hasServices && isRegional));
   const isHit = ({ id, region, role }: TargetProcess): boolean => {
-    if (!hasJobs) return !isForTasks || testsApi(context);
+    if (!hasJobs) return !isForTasks || (!hasServices && testsApi(context));
     if (role === "client") return !isForTasks && tested.some(({ node }) => node === id);
     return jobsIn(context, region).some((job) => !isForTasks || needsServers(job));
   };

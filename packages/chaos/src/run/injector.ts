@@ -23,6 +23,11 @@ interface Injection {
 /** Of the processes that a selector stands for. */
 const ROLES = { node: "client", servers: "server", region: undefined } as const;
 
+/** `db-1` for a Compose service, whose full name differs in each run. */
+function withoutProject(container: string, network: string | undefined): string {
+  return container.replace(`${network}-compose-`, "");
+}
+
 /** Carries out steps, and knows which of the cluster's faults are this run's. */
 export class Injector {
   /** The kinds of all faults that were seen in the cluster, including earlier ones and those of functions. */
@@ -158,7 +163,7 @@ export class Injector {
       if (fault !== undefined) {
         injection.ids.push(fault.id);
         injection.undo = () => this.#undoAll(injection);
-        const alsoHit = fault.containers?.map((it) => `container ${it}`);
+        const alsoHit = fault.containers?.map((it) => `container ${withoutProject(it, target.networkName)}`);
         addHits(injection.record, { alsoHit });
       }
     }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
 import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { type ExpectationResult, unchecked } from "../schema/result.ts";
+import type { ComposeServices } from "./compose-services.ts";
 import type { Problem, RunContext } from "./context.ts";
 import { liveJobProblem } from "./jobs.ts";
 import { singletonProblem } from "./singleton.ts";
@@ -35,26 +36,42 @@ export function judgeJobs(context: RunContext, startedWith?: readonly Problem[])
       const excused = all.filter((it) => !regions.includes(it)).map((it) => `not checked in ${it}: ${excuseFor(it)}`);
       // With a region out, a singleton may rightly run nowhere.
       if (isSingleton(job) && excused.length > 0) return unchecked(name, excused.join("; "));
-      const outcome = await watch(context, job, regions, limitMs);
+      const outcome = await watch(context, () => problemsIn(context, job, regions), limitMs, regions.length === 0);
       if (outcome.status === "held" && excused.length > 0) return unchecked(name, excused.join("; "));
       return { name, ...outcome };
     }),
   );
 }
 
+/** The same for Compose services. `isComplete` says whether the test ran to its end. */
+export async function judgeComposeServices(
+  context: RunContext,
+  services: ComposeServices,
+  isComplete: boolean,
+): Promise<ExpectationResult[]> {
+  const { maxJobRecoveryMs: limitMs = JOB_RECOVERY_MS } = context.plan.expect;
+  if (services.isEmpty || limitMs === Infinity) return [];
+  const name = `Compose services: all run, and pass their health checks, within ${formatDuration(limitMs)} of the end`;
+  return [
+    isComplete
+      ? { name, ...(await watch(context, () => services.problems(), limitMs)) }
+      : unchecked(name, "not reached"),
+  ];
+}
+
 async function watch(
   context: RunContext,
-  job: JobSpec,
-  regions: readonly string[],
+  findProblems: () => Promise<string[]>,
   limitMs: number,
+  isEmpty = false,
 ): Promise<Omit<ExpectationResult, "name">> {
   const { plan, signal, now, log } = context;
   const atMs = now();
-  const stableMs = plan.steps.length === 0 || regions.length === 0 ? 0 : Math.min(STABLE_MS, limitMs);
+  const stableMs = plan.steps.length === 0 || isEmpty ? 0 : Math.min(STABLE_MS, limitMs);
   let wholeSinceMs: number | undefined;
   for (let polls = 1; ; polls++) {
     const polledMs = now();
-    const problems = await problemsIn(context, job, regions);
+    const problems = await findProblems();
     wholeSinceMs = problems.length > 0 ? undefined : (wholeSinceMs ?? polledMs);
     if (wholeSinceMs !== undefined && now() - wholeSinceMs >= stableMs)
       return { status: "held", observed: `after ${seconds(wholeSinceMs - atMs)}`, violations: [] };

@@ -15,6 +15,10 @@ export function notesOnPlan({ plan, target }: RunContext): string[] {
     plan.probes.length + plan.workloads.length === 0 &&
       !plan.checks.some(({ command }) => command) &&
       "The run has no probe, so it says nothing about any service.",
+    ...(target.composeServices ?? []).map(
+      ({ name, region }) =>
+        region === undefined && `The Compose service ${name} has no region, so no fault applied to it.`,
+    ),
     plan.steps.length === 0 && "The run has no fault.",
   ].filter((it) => it !== false);
 }

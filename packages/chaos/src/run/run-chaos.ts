@@ -11,6 +11,7 @@ import { nameOf } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type ChaosTarget, CLUSTER_IN_USE, layoutOf } from "../target/target.ts";
+import { checkComposeClients } from "./compose-services.ts";
 import { Experiment, type ExperimentOptions } from "./experiment.ts";
 
 /** Options of `runChaos`. */
@@ -55,6 +56,7 @@ export async function checkPlan(target: ChaosTarget, plan: Plan): Promise<Plan> 
   for (const step of fitted.steps) {
     await inContext(step, `step "${nameOf(step)}"`, () => step.do && target.check(withStandIns(step.do, layout)));
   }
+  await checkComposeClients(target, fitted);
   return fitted;
 }
 

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
+import { ComposeServices } from "./compose-services.ts";
 import type { Problem, RunContext } from "./context.ts";
 import { JOB_RECOVERY_MS } from "./job-recovery.ts";
 import { jobProblem } from "./jobs.ts";
@@ -18,11 +19,13 @@ const PATIENCE_MS: Readonly<Record<Problem["severity"], number>> = { fatal: 3_00
 export class SteadyState {
   /** The minor problems that the test began with. */
   startedWith: readonly Problem[] = [];
+  readonly composeServices: ComposeServices;
   readonly #context: RunContext;
   #hasGivenUp = false;
 
   constructor(context: RunContext) {
     this.#context = context;
+    this.composeServices = new ComposeServices(context.target);
   }
 
   /** Rejects with the reasons if jobs, probes and workloads do not come up. */
@@ -37,7 +40,8 @@ export class SteadyState {
         : [];
       const isFormed = isUp([...ofJobs, ...ofRestarts]);
       const ofClients = await allOf([...probers.map(probeProblem), ...warmUps.map((it) => it.findProblem(isFormed))]);
-      return [...ofJobs, ...ofRestarts, ...ofClients];
+      const ofCompose = (await this.composeServices.record()).map((text): Problem => ({ severity: "minor", text }));
+      return [...ofJobs, ...ofRestarts, ...ofClients, ...ofCompose];
     });
     const worst = worstOf(left);
     if (worst === "fatal") throw new Error(`the test cannot start:${listed(left)}`);
@@ -53,6 +57,7 @@ export class SteadyState {
     const acceptsMinor = this.startedWith.length > 0;
     const left = await this.#wait(JOB_RECOVERY_MS, acceptsMinor ? { minor: 0 } : {}, async () => [
       ...(await this.#jobProblems()),
+      ...(await this.composeServices.problems()).map((text): Problem => ({ severity: "pending", text })),
       ...(await allOf(this.#context.probers.map(probeProblem))),
     ]);
     this.#hasGivenUp = left.some(({ severity }) => severity !== "minor" || !acceptsMinor);

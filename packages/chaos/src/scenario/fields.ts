@@ -39,6 +39,9 @@ export const FIELDS = {
     docker_jobs: ["dockerJobs", types.SWITCH],
     disk_size: ["diskSizeMb", types.MEGABYTES],
     image: ["image", types.TEXT],
+    compose: ["compose", types.PATHS],
+    compose_regions: ["composeRegions", types.REGION_BY_SERVICE],
+    compose_profiles: ["composeProfiles", types.TEXTS],
   },
   job: {
     file: ["file", types.TEXT],

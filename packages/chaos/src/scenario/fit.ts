@@ -1,18 +1,24 @@
 // Checks a plan against a cluster, before anything is done to it.
 import {
+  checkServices,
   driversOf,
+  NEEDS_DOCKER_JOBS,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type ProcessState,
   processesTargeted,
   regionsOf,
+  rejectOutsider,
+  serviceNames,
+  servicesNamed,
   splitByState,
 } from "@steppe/cluster";
 import { inContext, requireKnown } from "../errors.ts";
 import { CONTAINER_DRIVERS, mayDeclare, servicesOf } from "../schema/job.ts";
 import type { ClusterShape, Located, Probe, Workload } from "../schema/scenario.ts";
-import { parseSelector, selectorsOf, withEnds } from "../schema/selector.ts";
+import { endsOf, parseSelector, selectorsOf, withEnds } from "../schema/selector.ts";
+import { serviceNameIn } from "../target/compose.ts";
 import { expectedLayout, type Layout, regionNames } from "../target/target.ts";
 import { FIELDS } from "./fields.ts";
 import { randomSteps } from "./generate.ts";
@@ -29,7 +35,8 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
       inContext({}, `job ${job.ID}`, () => requireKnown("region", region, regions));
   }
   for (const [subject, it] of itemsOf(plan)) inContext(it, subject, () => checkPlace(it, layout));
-  const steps = plan.seed === undefined ? plan.steps : randomSteps({ ...plan, seed: plan.seed }, layout);
+  const written = plan.steps.map((it) => withServiceSelectors(it, layout));
+  const steps = plan.seed === undefined ? written : randomSteps({ ...plan, seed: plan.seed }, layout);
   rehearse(steps, layout);
   checkDrivers(plan, layout.shape);
   // A replay needs the same port only if the scenario asked for it.
@@ -39,15 +46,18 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
 
 /** For a cluster that is yet to start, and so will have only the plan's own jobs and services. */
 export function checkForNewCluster(plan: Plan): void {
-  const { jobs, steps, checks } = fitPlan(plan, expectedLayout(plan.cluster));
+  const layout = newLayout(plan);
+  checkServices(layout.services, regionNames(layout.processes));
+  const { jobs, steps, checks } = fitPlan(plan, layout);
   const ids = jobs.map(({ ID }) => ID);
   for (const check of checks) inContext(check, "check", () => requireKnown("job", check.job, ids));
   const requireService = (name: string): void => {
-    if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, jobs.flatMap(servicesOf));
+    const known = [...jobs.flatMap(servicesOf), ...serviceNames(layout.services)];
+    if (!jobs.some((job) => mayDeclare(job, name))) requireKnown("service", name, known);
   };
   for (const [subject, it] of itemsOf(plan)) {
-    const [name] = it.service?.split(/[/?|]/, 1) ?? [];
-    if (name !== undefined) inContext(it, subject, () => requireService(name));
+    const { service } = it;
+    if (service !== undefined) inContext(it, subject, () => requireService(serviceNameIn(service)));
   }
   for (const step of steps) {
     inContext(step, `step "${nameOf(step)}"`, () => {
@@ -59,22 +69,56 @@ export function checkForNewCluster(plan: Plan): void {
   }
 }
 
-/** The plan for a cluster that is yet to start: it gets a network if a fault needs one, unless the plan says otherwise. */
-export function withNetwork(plan: Plan): Plan {
+/** What the plan's own cluster will have. */
+export function newLayout({ cluster, project }: Plan): Layout {
+  return expectedLayout(cluster, project?.services);
+}
+
+/** The plan for a cluster that is yet to start, which gets what its faults, jobs and services need, unless the plan says otherwise. */
+export function withRequirements(plan: Plan): Plan {
+  const { cluster, project, jobs } = plan;
   const kinds = [...plan.steps.map((it) => it.do?.kind), ...(plan.kinds ?? [])];
-  const isNeeded = OPERATION_KINDS.some((kind) => OPERATIONS[kind].needsNetwork && kinds.includes(kind));
-  if (!isNeeded && plan.cluster.latency === undefined) return plan;
-  return { ...plan, cluster: { ...plan.cluster, network: plan.cluster.network ?? true } };
+  const needsNetwork =
+    cluster.latency !== undefined || OPERATION_KINDS.some((it) => OPERATIONS[it].needsNetwork && kinds.includes(it));
+  const hasDockerJobs = jobs.some((job) => driversOf(job).includes("docker"));
+  // Processes with a network of their own cannot run containers.
+  const docker = cluster.docker ?? (project !== undefined || (hasDockerJobs && (cluster.network ?? needsNetwork)));
+  // Compose services need of a region only its name, so one server on its embedded log will do.
+  const isBare = project !== undefined && jobs.length === 0 && (cluster.servers ?? cluster.workers) === undefined;
+  const needed: ClusterShape = {
+    ...(needsNetwork && { network: true }),
+    ...(docker && { docker }),
+    ...(docker && hasDockerJobs && { dockerJobs: true }),
+    ...(project && { regions: project.regions }),
+    ...(isBare && { natsNodes: 0, clients: 0 }),
+  };
+  const given = Object.entries(cluster).filter(([, value]) => value !== undefined);
+  return { ...plan, cluster: { ...needed, ...Object.fromEntries(given) } };
+}
+
+/** `crash db` is short for `crash service:db`. */
+function withServiceSelectors(step: PlannedStep, { services }: Layout): PlannedStep {
+  const names = serviceNames(services);
+  const [operation] = step.do ? withEnds(step.do, (it) => [names.includes(it) ? `service:${it}` : it]) : [];
+  return operation === undefined ? step : { ...step, do: operation };
 }
 
 /** The operation with a node or region in place of each job or service, so that it can be checked before these run. */
-export function withStandIns(operation: Operation, { processes }: Layout): Operation {
+export function withStandIns(operation: Operation, { processes, services }: Layout): Operation {
+  const isTarget = (name: string): boolean => endsOf(operation).lastIndexOf(name) === 0;
   const [checkable = operation] = withEnds(operation, (name) => {
     const selector = parseSelector(name);
     if (selector === undefined) return [name];
     requireKnown("region", selector.region, regionNames(processes));
-    const node = processes.find(({ role, region }) => role === "client" && region === (selector.region ?? region));
+    const ofCompose = selector.type === "service" ? servicesNamed(services, selector.name) : [];
+    const nodes =
+      ofCompose.length > 0
+        ? ofCompose.map((it) => ({ id: it.machine ?? rejectOutsider(it), region: it.region ?? "" }))
+        : processes.filter(({ role }) => role === "client");
+    const node = nodes.find(({ region }) => region === (selector.region ?? region));
+    if (node === undefined && ofCompose.length > 0) throw new Error(`${selector.name} is not in ${selector.region}`);
     if (node === undefined) throw new Error(`${name} cannot match anything, because there is no node`);
+    if (ofCompose.length > 0 && selector.extent === "node" && isTarget(name)) return [node.id];
     if (OPERATIONS[operation.kind].scope !== "processes" || selector.extent === "region") return [node.region];
     return [selector.extent === "node" ? node.id : `${node.region}/server-1`];
   });
@@ -82,9 +126,9 @@ export function withStandIns(operation: Operation, { processes }: Layout): Opera
 }
 
 /** The options by which an item of a scenario names a place or a service. */
-type Placed = Located & Pick<Probe, "region" | "from" | "image" | "service"> & Pick<Workload, "regions">;
+export type Placed = Located & Pick<Probe, "region" | "from" | "image" | "service"> & Pick<Workload, "regions">;
 
-function itemsOf({ probes, workloads, steps, checks }: Plan): [subject: string, item: Placed][] {
+export function itemsOf({ probes, workloads, steps, checks }: Plan): [subject: string, item: Placed][] {
   return [
     ...probes.map((it): [string, Placed] => [`probe "${it.name}"`, it]),
     ...workloads.map((it): [string, Placed] => [`workload "${it.name}"`, it]),
@@ -100,13 +144,15 @@ function checkPlace({ region, regions = [], from, image }: Placed, { processes, 
   if (image !== undefined && !shape.docker) throw new Error("image requires a cluster in containers (-docker)");
 }
 
-function checkDrivers({ jobs }: Plan, { network, docker }: ClusterShape): void {
-  for (const job of network && !docker ? jobs : []) {
+function checkDrivers({ jobs }: Plan, { network, docker, dockerJobs }: ClusterShape): void {
+  for (const job of jobs) {
     const driver = driversOf(job).find((it) => CONTAINER_DRIVERS.includes(it));
-    if (driver === undefined) continue;
-    throw new Error(
-      `job ${job.ID} uses the ${driver} driver, which a cluster of processes cannot run with its own network, as partition, degrade and latency require: use -docker -docker-jobs`,
-    );
+    if (driver !== undefined && network && !docker) {
+      throw new Error(
+        `job ${job.ID} uses the ${driver} driver, which a cluster of processes cannot run with its own network, as partition, degrade and latency require: use -docker -docker-jobs`,
+      );
+    }
+    if (driver === "docker" && docker && !dockerJobs) throw new Error(`job ${job.ID}: ${NEEDS_DOCKER_JOBS}`);
   }
 }
 
@@ -117,8 +163,18 @@ export function shapeDifferences(wanted: ClusterShape, actual: ClusterShape): st
     // Containers always have their own network.
     const isAny =
       want === undefined || (property === "httpPort" && want === 0) || (property === "network" && actual.docker);
-    return isAny || String(want) === String(have) ? [] : `${name} is ${have === false ? "not set" : have}, not ${want}`;
+    const [wish, fact] = [textOf(want), textOf(have)];
+    return isAny || wish === fact ? [] : `${name} is ${have === false ? "not set" : fact}, not ${wish}`;
   });
+}
+
+function textOf(value: unknown): string {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return String(value);
+  return String(
+    Object.entries(value)
+      .map((pair) => pair.join("="))
+      .sort(),
+  );
 }
 
 /** Follows the processes' states through the steps, to reject for example a `wipe` of what is still running. */
@@ -152,7 +208,10 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
           `${operation.kind} requires a cluster with its own network: start it with -network or -docker, or with the library's network option`,
         );
       }
-      const named = processesTargeted(layout.processes, operation).map(({ id }) => ({ id, state: stateOf(id) }));
+      const named = processesTargeted(layout.processes, operation, layout.services).map(({ id }) => ({
+        id,
+        state: stateOf(id),
+      }));
       const [hit, [other]] = splitByState(named, operation);
       if (other !== undefined && isPredictable)
         throw new Error(`${other.id} will be ${other.state} at that point, and must be ${states.join(" or ")}`);

@@ -108,7 +108,8 @@ function regionsToHit(options: RandomOptions, layout: Layout): string[] {
   const regions = all.filter(
     (it) => !options.aim || candidates.includes(it) || instancesIn(it, options, layout).length > 0,
   );
-  if (regions.length === 0) throw new Error("aim requires a service or system job, at whose tasks to aim the faults");
+  if (regions.length === 0)
+    throw new Error("aim requires a service or system job, or a Compose service, at which to aim the faults");
   return regions;
 }
 
@@ -156,11 +157,17 @@ export function kindsOf({ kinds, aim }: Pick<RandomOptions, "kinds" | "aim">, { 
   return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault && (!aim || OPERATIONS[kind].reachesTasks));
 }
 
-/** A selector for each allocation that the jobs keep running in the region. A singleton may be elsewhere. */
-function instancesIn(region: string, { jobs = [] }: RandomOptions, { processes }: Layout): string[] {
-  return jobs
-    .filter((job) => !isSingleton(job) && regionsOf(job, regionNames(processes)).includes(region))
-    .flatMap((job) => Array.from({ length: countIn(job, region) }, (_, n) => `job:${job.ID}@${region}#${n + 1}`));
+/** A selector for each allocation that the jobs keep running in the region, and each Compose container. A singleton may be elsewhere. */
+function instancesIn(region: string, { jobs = [] }: RandomOptions, { processes, services }: Layout): string[] {
+  const numbered = (name: string, length: number): string[] => Array.from({ length }, (_, n) => `${name}#${n + 1}`);
+  return [
+    ...jobs
+      .filter((job) => !isSingleton(job) && regionsOf(job, regionNames(processes)).includes(region))
+      .flatMap((job) => numbered(`job:${job.ID}@${region}`, countIn(job, region))),
+    ...services
+      .filter((it) => it.region === region && !it.completes)
+      .flatMap((it) => numbered(`service:${it.name}`, it.replicas)),
+  ];
 }
 
 function drawOperation(

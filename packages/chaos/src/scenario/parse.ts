@@ -2,7 +2,7 @@ import { dirname, parse, resolve } from "node:path";
 import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Fields, readFields } from "../schema/field-types.ts";
-import type { Check, JobSource, Probe, Scenario, Step, Workload } from "../schema/scenario.ts";
+import type { Check, ClusterShape, JobSource, Probe, Scenario, Step, Workload } from "../schema/scenario.ts";
 import { FIELDS } from "./fields.ts";
 
 const BLOCKS = ["cluster", "job", "probe", "workload", "step", "check", "expect"] as const;
@@ -24,10 +24,11 @@ export function parseScenario(text: string, filename: string): Scenario {
   const path = (name: string): string => resolve(dirname(filename), name);
   const withDir = <T extends { dir?: string }>(it: T): T => ({ ...it, dir: path(it.dir ?? ".") });
   const ofCommand = <T extends Probe | Step | Check>(it: T): T => (it.command === undefined ? it : withDir(it));
+  const cluster: ClusterShape = readSingle(body, "cluster");
   return {
     name: parse(filename).name,
     ...readOptions(body, FIELDS.scenario, BLOCKS),
-    cluster: readSingle(body, "cluster"),
+    cluster: { ...cluster, ...(cluster.compose !== undefined && { compose: [cluster.compose].flat().map(path) }) },
     expect: readSingle(body, "expect"),
     jobs: readBlocks<JobSource>(body, "job").map((job) => ({
       ...job,

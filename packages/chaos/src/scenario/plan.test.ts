@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ClusterShape, Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
-import { checkForNewCluster, fitPlan, shapeDifferences, withNetwork } from "./fit.ts";
+import { checkForNewCluster, fitPlan, shapeDifferences, withRequirements } from "./fit.ts";
 import { formatScenario } from "./format.ts";
 import { parseScenario } from "./parse.ts";
 import { type Plan, planScenario } from "./plan.ts";
@@ -129,7 +129,7 @@ test.each<[Scenario, boolean | undefined]>([
   [{ steps: ["cut eu"] }, undefined],
   [{ seed: 1 }, undefined],
 ])("a new cluster for %j gets a network, also in the replay: %s", async (scenario, network) => {
-  const plan = withNetwork(await planScenario(scenario));
+  const plan = withRequirements(await planScenario(scenario));
   const { cluster } = await replayed(fitPlan(plan, expectedLayout(plan.cluster)));
   expect([cluster.network, cluster.latency]).toEqual([network, scenario.cluster?.latency]);
 });

@@ -1,5 +1,12 @@
 // A scenario with its files read, its defaults filled in, and everything checked that needs no cluster.
-import { formatDuration, type JobSpec, namespaceOf } from "@steppe/cluster";
+import {
+  type ComposeProject,
+  composeFiles,
+  formatDuration,
+  type JobSpec,
+  namespaceOf,
+  readCompose,
+} from "@steppe/cluster";
 import { inContext, requireKnown, requireOne } from "../errors.ts";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { checkFields } from "../schema/field-types.ts";
@@ -15,6 +22,8 @@ import { planWorkload } from "./workloads.ts";
 export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim"> {
   readonly name: string;
   readonly cluster: ClusterShape;
+  /** Of the scenario's own `compose`. A running cluster may have services although the scenario names none. */
+  readonly project?: Pick<ComposeProject, "services" | "regions"> | undefined;
   readonly durationMs: number;
   readonly readyTimeoutMs: number;
   readonly jobs: readonly JobSpec[];
@@ -30,12 +39,14 @@ const DURATION_MS = 30_000;
 export const TAIL_MS = 10_000;
 /** Enough to pull a small image. */
 const READY_TIMEOUT_MS = 120_000;
-const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "client"];
+export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "client"];
 
 export async function planScenario(scenario: Scenario): Promise<Plan> {
   checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "workloads", "steps", "checks", "expect"]);
-  const { name = "chaos run", cluster = {}, expect = {}, readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
-  checkFields(FIELDS.cluster, cluster);
+  const { name = "chaos run", cluster: shape = {}, expect = {}, readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
+  checkFields(FIELDS.cluster, shape);
+  const project = await readCompose(shape);
+  const cluster = { ...shape, ...(project && { compose: composeFiles(shape) }) };
   if (cluster.latency !== undefined && cluster.network === false) throw new Error("latency requires network");
   checkFields(FIELDS.expect, expect);
   checkCombination(scenario);
@@ -52,7 +63,20 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   const read = await readJobs((scenario.jobs ?? []).map((it) => (typeof it === "string" ? { file: it } : it)));
   // A later job replaces an earlier one, as it would in the cluster.
   const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
-  return { ...scenario, name, cluster, durationMs, readyTimeoutMs, jobs, probes, workloads, steps, checks, expect };
+  return {
+    ...scenario,
+    name,
+    cluster,
+    project,
+    durationMs,
+    readyTimeoutMs,
+    jobs,
+    probes,
+    workloads,
+    steps,
+    checks,
+    expect,
+  };
 }
 
 function checkCommands(item: Located & { readonly dir?: string | undefined }): void {
@@ -80,6 +104,7 @@ function checkCombination(scenario: Scenario): void {
   if (
     expect.maxJobRecoveryMs !== undefined &&
     expect.maxJobRecoveryMs !== Infinity &&
+    scenario.cluster?.compose === undefined &&
     jobs.length + probes.length === 0
   )
     throw new Error("a limit on the recovery of jobs requires a job or a probe");

@@ -27,6 +27,16 @@ export const TEXTS: FieldType = {
   expected: "a list of strings",
   accepts: (it) => Array.isArray(it) && it.every(TEXT.accepts),
 };
+export const PATHS: FieldType = {
+  expected: "a path, or a list of paths",
+  accepts: (it) => TEXT.accepts(it) || TEXTS.accepts(it),
+};
+/** A flag gives it as a list of `db=eu`. */
+export const REGION_BY_SERVICE: FieldType = {
+  expected: "a region for each service, such as db=eu",
+  accepts: (it) => isObject(it) && Object.values(it).every((value) => typeof value === "string"),
+  read: (it) => (Array.isArray(it) ? Object.fromEntries(it.map((pair) => String(pair).split("=", 2))) : it),
+};
 export const SWITCH: FieldType = { expected: "true or false", accepts: (it) => typeof it === "boolean" };
 export const OBJECT: FieldType = { expected: "an object", accepts: isObject };
 export const COUNT: FieldType = {

@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import type { Operation } from "@steppe/cluster";
+import type { ComposeOptions, Operation } from "@steppe/cluster";
 
 /** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
 export interface Scenario {
@@ -21,7 +21,7 @@ export interface Scenario {
   readonly kinds?: readonly string[];
   /** With `seed`: allows faults in several regions at once. */
   readonly overlap?: boolean;
-  /** With `seed`: aims every fault at the tasks of `jobs`. */
+  /** With `seed`: aims every fault at the tasks of `jobs`, and at Compose services. */
   readonly aim?: boolean;
   /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
   readonly durationMs?: number;
@@ -34,7 +34,7 @@ export interface Scenario {
 }
 
 /** The cluster that a scenario requires, in the terms of `ClusterOptions` and `ContainerOptions`. */
-export interface ClusterShape {
+export interface ClusterShape extends ComposeOptions {
   readonly regions?: readonly string[];
   readonly servers?: number;
   readonly workers?: number;

@@ -2,10 +2,9 @@
 // against a removal, or for a shorter fault: the first would keep steps that do nothing, and the second would end with a
 // fault that is only just long enough, and that seldom reproduces.
 import { shrink } from "@steppe/checkers";
-import { fitPlan } from "../scenario/fit.ts";
+import { fitPlan, newLayout } from "../scenario/fit.ts";
 import type { Plan } from "../scenario/plan.ts";
 import { LEAD_IN_MS, type PlannedStep } from "../scenario/steps.ts";
-import { expectedLayout } from "../target/target.ts";
 import { withSteps } from "./trials.ts";
 
 export interface Trials {
@@ -67,7 +66,7 @@ function movedForward(plan: Plan, steps: readonly PlannedStep[]): Plan {
 /** A `wipe` without its `crash`, for example, is not. */
 function isValid(plan: Plan): boolean {
   try {
-    return Boolean(fitPlan(plan, expectedLayout(plan.cluster)));
+    return Boolean(fitPlan(plan, newLayout(plan)));
   } catch {
     return false;
   }

@@ -2,11 +2,10 @@
 //
 // After the scenario's own steps comes a sweep for each kind of fault, which hits every region of the jobs once. Most
 // violations need only one fault in the right place, which random faults would take many trials to try.
-import { fitPlan, withNetwork } from "../scenario/fit.ts";
+import { fitPlan, newLayout, withRequirements } from "../scenario/fit.ts";
 import { kindsOf, longestLeaseMs, randomSteps, sweepSteps } from "../scenario/generate.ts";
 import { type Plan, TAIL_MS } from "../scenario/plan.ts";
 import { isFaultStep, type PlannedStep } from "../scenario/steps.ts";
-import { expectedLayout } from "../target/target.ts";
 
 /** In the order of their sweeps. */
 export const SEARCH_KINDS: readonly string[] = ["partition", "crash", "freeze"];
@@ -18,12 +17,13 @@ const OVERLAP_EVERY = 3;
 
 /** Returns the plan of each trial, counted from 0. Throws if the scenario cannot be searched. */
 export function planTrials(scenario: Plan, seed: number, given: readonly string[] = SEARCH_KINDS): (n: number) => Plan {
-  if (scenario.jobs.length === 0) throw new Error("a search requires a job, at whose tasks to aim the faults");
+  if (scenario.jobs.length === 0 && scenario.project === undefined)
+    throw new Error("a search requires a job or a Compose file, at whose services to aim the faults");
   if (scenario.workloads.length + scenario.probes.length + scenario.checks.length === 0)
     throw new Error("nothing to test: specify a workload or a probe");
-  const { cluster } = withNetwork({ ...scenario, kinds: given });
+  const { cluster } = withRequirements({ ...scenario, kinds: given });
   const base = { ...scenario, cluster };
-  const layout = expectedLayout(cluster);
+  const layout = newLayout(base);
   const kinds = kindsOf({ kinds: given }, layout).sort((a, b) => given.indexOf(a) - given.indexOf(b));
   const hasFaults = scenario.steps.some(isFaultStep);
   // Steps and checks in between are timed for the scenario's own faults.

@@ -7,6 +7,8 @@ import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import {
   type ClusterStatus,
+  type ComposeContainer,
+  type ComposeService,
   type ContainerSettings,
   createSerial,
   type Fault,
@@ -28,6 +30,7 @@ export class RemoteTarget implements ChaosTarget {
   containers: ContainerSettings | undefined;
   network: NetworkSettings | undefined;
   networkName: string | undefined;
+  composeServices: readonly ComposeService[] | undefined;
   parts: readonly TargetProcess[] = [];
   faults: readonly Fault[] = [];
   leaks: readonly string[] | undefined;
@@ -86,6 +89,10 @@ export class RemoteTarget implements ChaosTarget {
     return this.#call("GET", `/v1/allocations?region=${encodeURIComponent(region)}`);
   }
 
+  async composeContainers(): Promise<ComposeContainer[]> {
+    return this.composeServices?.length ? await this.#call("GET", "/v1/compose-containers") : [];
+  }
+
   /** A probe may name any address, but the daemon opens tunnels only to tasks. */
   async connect(host: string, port: number): Promise<Duplex> {
     if ((this.network ?? this.containers) === undefined) return await connectDirectly(host, port);
@@ -109,10 +116,8 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #readStatus(): Promise<void> {
-    const { regions, faults, leaks, containers, network, networkName } = await this.#call<ClusterStatus>(
-      "GET",
-      "/v1/cluster?leaders=false",
-    );
+    const { regions, faults, leaks, containers, network, networkName, composeServices } =
+      await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
     // A daemon that old would also apply an operation that it is only asked to check.
     if (faults === undefined)
       throw new Error(
@@ -124,6 +129,7 @@ export class RemoteTarget implements ChaosTarget {
     this.containers = containers;
     this.network = network;
     this.networkName = networkName;
+    this.composeServices = composeServices;
   }
 
   /** The daemon writes for as long as this request is open. */

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type JobSpec, joinAddress } from "@steppe/cluster";
 import { agentOf, callServer, onAnyServer, readRegion } from "@steppe/cluster/jobs";
 import { namespacesOf } from "../schema/job.ts";
+import { composeInstances, composeServicesNamed, serviceNameIn } from "./compose.ts";
 import { type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
 
 export interface Instance {
@@ -47,7 +48,7 @@ export class Services {
   readonly #target: ChaosTarget;
   readonly #jobs: readonly JobSpec[];
   readonly #signal: AbortSignal;
-  /** By lookup, and then by region. */
+  /** By lookup, and then by region. Compose has one list for all regions. */
   readonly #lists = new Map<string, Promise<Map<string, readonly Listed[]>>>();
   /** One for each lookup and region. */
   readonly #refreshes: (() => Promise<unknown>)[] = [];
@@ -76,21 +77,41 @@ export class Services {
   }
 
   async #follow(lookup: Lookup): Promise<Map<string, readonly Listed[]>> {
-    const lists = new Map<string, readonly Listed[]>(regionNames(this.#target.parts).map((it) => [it, []]));
-    const refresh = (region: string): Promise<unknown> =>
-      onAnyServer(this.#target, region, (server) => this.#list(server, lookup)).then(
-        (instances) => lists.set(region, instances),
+    const services = composeServicesNamed(this.#target, serviceNameIn(lookup.service));
+    const sources = services.length > 0 ? ["compose"] : regionNames(this.#target.parts);
+    const lists = new Map<string, readonly Listed[]>(sources.map((it) => [it, []]));
+    const read = (source: string): Promise<Listed[]> =>
+      services.length > 0
+        ? this.#listContainers(lookup)
+        : onAnyServer(this.#target, source, (server) => this.#list(server, lookup));
+    const refresh = (source: string): Promise<unknown> =>
+      read(source).then(
+        (instances) => lists.set(source, instances),
         () => undefined,
       );
-    const poll = async (region: string): Promise<void> => {
-      for (;;) await sleep(POLL_MS, undefined, { signal: this.#signal }).then(() => refresh(region));
+    const poll = async (source: string): Promise<void> => {
+      for (;;) await sleep(POLL_MS, undefined, { signal: this.#signal }).then(() => refresh(source));
     };
-    await Promise.all([...lists.keys()].map(refresh));
-    for (const region of lists.keys()) {
-      this.#refreshes.push(() => refresh(region));
-      poll(region).catch(() => undefined);
+    await Promise.all(sources.map(refresh));
+    // A Compose service with one container keeps its address.
+    const isFixed = services.length > 0 && services.every((it) => it.replicas === 1) && !lookup.service.includes("|");
+    for (const source of sources) {
+      this.#refreshes.push(() => refresh(source));
+      if (!isFixed) poll(source).catch(() => undefined);
     }
     return lists;
+  }
+
+  async #listContainers({ service }: Lookup): Promise<Listed[]> {
+    const instances = await composeInstances(this.#target, serviceNameIn(service), service.includes("|"));
+    const order = regionNames(this.#target.parts);
+    return instances
+      .flatMap(({ address: host, port, region }) =>
+        host === undefined || port === undefined
+          ? []
+          : { address: joinAddress(host, port), host, port, region, node: undefined },
+      )
+      .sort((a, b) => order.indexOf(a.region) - order.indexOf(b.region));
   }
 
   async #list(server: TargetProcess, { service, namespace: given, isForContainers }: Lookup): Promise<Listed[]> {

@@ -3,6 +3,8 @@ import type { Duplex } from "node:stream";
 import type {
   ClusterOptions,
   ClusterProcess,
+  ComposeContainer,
+  ComposeService,
   ContainerSettings,
   Fault,
   NetworkSettings,
@@ -24,6 +26,7 @@ export interface ChaosTarget {
   readonly containers: ContainerSettings | undefined;
   readonly network?: NetworkSettings | undefined;
   readonly networkName?: string | undefined;
+  readonly composeServices?: readonly ComposeService[] | undefined;
   /** Like `faults`, current as of the last `refresh` or `apply`. */
   readonly parts: readonly TargetProcess[];
   readonly faults: readonly Fault[];
@@ -36,6 +39,7 @@ export interface ChaosTarget {
   check(operation: Operation): void | Promise<void>;
   apply(operation: Operation): Promise<Fault | undefined>;
   liveAllocations(region: string): Promise<readonly string[]>;
+  composeContainers?(): Promise<readonly ComposeContainer[]>;
   connect(host: string, port: number): Promise<Duplex>;
   /** @internal Rejects for any other address. Default: `connect`. */
   connectToTask?(host: string, port: number): Promise<Duplex>;
@@ -49,6 +53,7 @@ export const CLUSTER_IN_USE =
 export interface Layout {
   readonly shape: ClusterShape;
   readonly processes: readonly Pick<ClusterProcess, "id" | "region" | "role" | "state">[];
+  readonly services: readonly ComposeService[];
 }
 
 export function regionNames(processes: Layout["processes"]): string[] {
@@ -60,7 +65,7 @@ export function regionOf(name: string): string {
   return name.split("/", 1)[0] ?? name;
 }
 
-export function layoutOf({ parts: processes, token, containers, network }: ChaosTarget): Layout {
+export function layoutOf({ parts: processes, token, containers, network, composeServices = [] }: ChaosTarget): Layout {
   const regions = regionNames(processes);
   // Where regions differ, the largest counts, so that a replay has every process that a step may name.
   const most = (role: Role): number =>
@@ -70,12 +75,16 @@ export function layoutOf({ parts: processes, token, containers, network }: Chaos
   const settings = { httpPort: http && Number(new URL(http).port), acl: Boolean(token), docker: Boolean(containers) };
   const links = { network: Boolean(network) && !containers, latency: network?.latency };
   const enabled = Object.entries({ ...settings, ...links, ...containers }).filter(([, value]) => value);
-  return { processes, shape: { regions, ...counts, ...Object.fromEntries(enabled) } };
+  return { processes, services: composeServices, shape: { regions, ...counts, ...Object.fromEntries(enabled) } };
 }
 
 /** The cluster that `steppe cluster up` would start, so that a scenario can be checked without waiting for it. */
-export function expectedLayout(shape: ClusterShape): Layout {
+export function expectedLayout(shape: ClusterShape, services: readonly ComposeService[] = []): Layout {
   const { regions } = planTopology(shape as ClusterOptions, { docker: shape.docker });
   const planned = regions.flatMap(({ processes }) => processes);
-  return { shape, processes: planned.map(({ id, region, role }) => ({ id, region, role, state: "running" })) };
+  return {
+    shape,
+    services,
+    processes: planned.map(({ id, region, role }) => ({ id, region, role, state: "running" })),
+  };
 }

@@ -1,8 +1,9 @@
 import { type JobSpec, joinAddress } from "@steppe/cluster";
-import { callServer, onAnyServer, runningServers } from "@steppe/cluster/jobs";
+import { callServer, runningServers } from "@steppe/cluster/jobs";
 import { messageOf } from "../errors.ts";
 import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
 import { namespacesOf } from "../schema/job.ts";
+import { composeServicesNamed, NO_REGION } from "../target/compose.ts";
 import type { TargetProcess } from "../target/target.ts";
 import { attemptWithin } from "./attempt.ts";
 import type { ClientContext } from "./context.ts";
@@ -37,7 +38,9 @@ function createClient(probe: PlannedProbe, context: ClientContext, jobs: readonl
   const { service = "", timeoutMs, minInstances = 1, protocol = "http", from } = probe;
   const { target } = context;
   const { name, path } = splitService(service);
-  const regions = probe.region === undefined ? context.regions : [probe.region];
+  const ofCompose = composeServicesNamed(target, name).map(({ region }) => region ?? NO_REGION);
+  const homes = ofCompose.length > 0 ? [...new Set(ofCompose)] : context.regions;
+  const regions = probe.region === undefined ? homes : [probe.region];
   const namespaces = namespacesOf(jobs, name, probe.namespace);
   const lastKnown = new Map<string, readonly Instance[]>();
   let [atStart, fewest] = [0, Infinity];
@@ -64,6 +67,12 @@ function createClient(probe: PlannedProbe, context: ClientContext, jobs: readonl
     lastKnown.set(server.region, instances);
     return instances;
   };
+  const listContainers = async (region: string): Promise<Instance[]> => {
+    const all = await context.services.instances({ service: name, namespace: undefined, isForContainers: true });
+    return all.filter((it) => it.region === region);
+  };
+  const lookUp = (region: string): Promise<Instance[]>[] =>
+    ofCompose.length > 0 ? [listContainers(region)] : runningServers(target, region).map(list);
   /** Sends to all instances at once, so that one that hangs delays nothing. Resolves with the reasons of all failures. */
   const askRegion = async (region: string, signal: AbortSignal, onResponse: (instance: string) => void) => {
     const reasons = new Set<string>();
@@ -75,8 +84,8 @@ function createClient(probe: PlannedProbe, context: ClientContext, jobs: readonl
         if (!requests.has(addressOf(it))) requests.set(addressOf(it), request(it, signal).then(onResponse, fail));
       }
     };
-    const lookups = runningServers(target, region).map(async (server) => {
-      const instances = await list(server);
+    const lookups = lookUp(region).map(async (lookup) => {
+      const instances = await lookup;
       if (instances.length === 0) fail(`${region} lists no instance`);
       ask(instances);
     });
@@ -109,7 +118,7 @@ function createClient(probe: PlannedProbe, context: ClientContext, jobs: readonl
     instances: () => ({ atStart, fewest: Math.min(fewest, atStart) }),
     async attemptAll(signal): Promise<undefined> {
       const inRegion = async (region: string): Promise<string[]> => {
-        const instances = await onAnyServer(target, region, list).catch(() => []);
+        const instances = await Promise.any(lookUp(region)).catch(() => []);
         return await Promise.all(instances.map((instance) => request(instance, signal)));
       };
       countAtStart((await Promise.all(regions.map(inRegion))).flat());

@@ -16,9 +16,11 @@ const NOBODY_THERE = ["ECONNREFUSED", "ENOENT", "ENOTFOUND"];
 export function agentTransport(address: string, options: RequestOptions, advice: string): Transport {
   const send = nodeTransport(options);
   return async (request) => {
-    const response = await send(request).catch((cause: NodeJS.ErrnoException) => {
+    const response = await send(request).catch(async (cause: NodeJS.ErrnoException) => {
       if (cause === request.upload?.errored) throw cause;
-      const next = NOBODY_THERE.includes(cause.code ?? "") ? `\nNo agent listens there. ${advice}` : "";
+      const next = NOBODY_THERE.includes(cause.code ?? "")
+        ? `\n${(await localAdvice(options)) ?? `No agent listens there. ${advice}`}`
+        : "";
       // The error for a name with several addresses, such as `localhost`, has only a code.
       throw new Error(`cannot reach the agent at ${address}: ${cause.message || cause.code}${next}`, { cause });
     });
@@ -31,6 +33,12 @@ export function agentTransport(address: string, options: RequestOptions, advice:
     if (nextToken(response) !== "") process.stderr.write(`Next page token: ${nextToken(response)}\n`);
     return response;
   };
+}
+
+/** Loaded on demand, so that other commands start without the cluster's code. Its failure must not hide the error. */
+async function localAdvice({ host, port }: RequestOptions): Promise<string | undefined> {
+  if (host !== "127.0.0.1" && host !== "localhost") return undefined;
+  return await import("./local-cluster.ts").then((it) => it.adviceForPort(Number(port))).catch(() => undefined);
 }
 
 /** A command makes many requests, and `status` makes them over two connections. */

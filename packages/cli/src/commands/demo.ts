@@ -1,3 +1,4 @@
+import { constants } from "node:os";
 import { command } from "../command.ts";
 import { demonstrateFailover } from "./demo/failover.ts";
 
@@ -10,7 +11,12 @@ export const demo = command({
   maxNames: 0,
   async run() {
     // Processes of its own end with this one only when it ends by itself.
-    for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+    for (const signal of ["SIGINT", "SIGTERM"] as const) {
+      process.once(signal, () => {
+        process.stderr.write("Interrupted: removing the cluster\n");
+        process.exit(128 + constants.signals[signal]);
+      });
+    }
     const begun = performance.now();
     await demonstrateFailover((line) => {
       process.stdout.write(`${((performance.now() - begun) / 1000).toFixed(2).padStart(7)} s  ${line}\n`);

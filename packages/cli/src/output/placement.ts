@@ -1,6 +1,8 @@
 import type { AllocMetric, Evaluation, NodeScoreMeta } from "@steppe/api-client";
 import { type Column, tableOf } from "./print.ts";
 
+const DOCKER_JOBS = "In a local cluster that was started with -docker, the docker driver requires -docker-jobs";
+
 /** Why a group's instances found no node, a line for each reason. */
 function placementFailures(metric: AllocMetric): string[] {
   const entries = (map: Readonly<Record<string, number>> | null | undefined) => Object.entries(map ?? {});
@@ -14,6 +16,7 @@ function placementFailures(metric: AllocMetric): string[] {
     ...entries(metric.ConstraintFiltered).map(
       ([name, count]) => `Constraint "${name}": ${nodes(count)} excluded by filter`,
     ),
+    ...(metric.ConstraintFiltered?.["missing drivers"] ? [DOCKER_JOBS] : []),
     ...(metric.NodesExhausted > 0 ? [`Resources exhausted on ${nodes(metric.NodesExhausted)}`] : []),
     ...entries(metric.ClassExhausted).map(([name, count]) => `Class "${name}" exhausted on ${nodes(count)}`),
     ...entries(metric.DimensionExhausted).map(([name, count]) => `Dimension "${name}" exhausted on ${nodes(count)}`),

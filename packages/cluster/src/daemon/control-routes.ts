@@ -79,6 +79,12 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     returns: { [JSON_TYPE]: listOf(STRING) },
     handle: ({ controls, query }) => controls.cluster.liveAllocations(query.region ?? ""),
   }),
+  "GET /v1/compose-containers": route({
+    id: "listComposeContainers",
+    summary: "List the containers of the Compose services, including any that are down.",
+    returns: { [JSON_TYPE]: listOf(ref("ComposeContainer")) },
+    handle: ({ controls }) => controls.cluster.composeContainers(),
+  }),
   "GET /v1/command": route({
     id: "getCommand",
     summary: "Get the start of a command line that runs a program on the network of a cluster of processes.",

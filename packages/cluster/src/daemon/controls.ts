@@ -1,6 +1,7 @@
 // The data of the control API: what the command line, the web UI and other languages see of a running cluster.
 import type { BaseCluster, ContainerSettings, NetworkSettings } from "../base-cluster.ts";
 import type { Fault } from "../faults/active-faults.ts";
+import type { ComposeService } from "../faults/compose-services.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
 import { createSerial } from "../serial.ts";
@@ -41,6 +42,7 @@ export interface ClusterStatus {
   readonly network: NetworkSettings | undefined;
   /** The Docker network of a cluster in containers. */
   readonly networkName?: string | undefined;
+  readonly composeServices?: readonly ComposeService[] | undefined;
   readonly leaks: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -92,7 +94,7 @@ export class Controls {
       const limit = Number.isFinite(rate) ? rate : undefined;
       return { from, to, cut: quality === "cut", latencyMs, jitterMs, loss, rate: limit, reachesTasks };
     });
-    const { faults, operations, containers, network, leaks, warnings } = this.cluster;
+    const { faults, operations, containers, network, composeServices, leaks, warnings } = this.cluster;
     const { networkName } = this.cluster as Pick<ClusterStatus, "networkName">;
     return {
       regions: await Promise.all(regions),
@@ -102,6 +104,7 @@ export class Controls {
       containers,
       network,
       networkName,
+      composeServices,
       leaks,
       warnings,
     };

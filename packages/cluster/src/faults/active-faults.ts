@@ -1,5 +1,6 @@
 import { isIn, type Rule } from "../links/rules.ts";
 import { type ClusterProcess, onEach } from "../process.ts";
+import { isServiceMachine } from "./compose-services.ts";
 import { type Context, type FaultList, type Scope, type Targets, withContainers } from "./declaration.ts";
 import type { JoinedContainer, Outage } from "./joined.ts";
 import { isFault, OPERATIONS, type Operation } from "./operations.ts";
@@ -75,10 +76,13 @@ export class ActiveFaults implements FaultList<Operation> {
   ): Promise<Fault | undefined> {
     // A fault that has ended must not come back when its processes go down again.
     this.list();
+    const { apply, outage, scope, leavesState } = OPERATIONS[operation.kind];
+    const containers = this.#containersHit(operation, skipped);
+    if ("target" in operation && leavesState === "running") this.#bringBack(operation);
+    else if ("target" in operation && isServiceMachine(operation.target) && outage && containers.length === 0)
+      throw new Error(`cannot ${formatOperation(operation)}: it has no running container`);
     const id = isFault(operation.kind) ? ++this.#lastId : 0;
-    const parts = processes.map((it) => it.id);
-    const applied = withContainers({ id, operation, parts }, this.#containersHit(operation, skipped));
-    const { apply, outage, scope } = OPERATIONS[operation.kind];
+    const applied = withContainers({ id, operation, parts: processes.map((it) => it.id) }, containers);
     if (outage !== undefined && applied.containers !== undefined) await this.#takeDown(applied, applied.containers);
     // Any operation on processes may end a fault, and with it the outage of its containers.
     else if (scope === "processes" || scope === "faults")
@@ -114,6 +118,24 @@ export class ActiveFaults implements FaultList<Operation> {
         ? isIn(operation.target, machine) && !skipped.some(({ id }) => id === machine)
         : isOnNetwork && ends.some((end) => isIn(end, machine));
     return (this.context.joined()?.known ?? []).flatMap((it) => (isHit(it) ? it.name : [])).sort();
+  }
+
+  /** Takes the target's Compose services out of their outages. They have no process whose state would end those. */
+  #bringBack({ kind, target }: Operation & { readonly target: string }): void {
+    const { states } = OPERATIONS[kind];
+    const known = this.context.joined()?.known ?? [];
+    const names = known.flatMap(({ name, machine }) =>
+      isServiceMachine(machine) && isIn(target, machine) ? name : [],
+    );
+    const ends = ({ operation, containers = [] }: Fault): boolean => {
+      const { outage } = OPERATIONS[operation.kind];
+      return outage !== undefined && (states?.includes(outage) ?? true) && containers.some((it) => names.includes(it));
+    };
+    if (isServiceMachine(target) && !this.#faults.some(ends))
+      throw new Error(`cannot ${kind} ${target}: it is not ${states ? "frozen" : "crashed or frozen"}`);
+    this.#faults = this.#faults.map((it) =>
+      ends(it) ? withContainers(it, it.containers?.filter((name) => !names.includes(name)) ?? []) : it,
+    );
   }
 
   /** The containers go down together with the processes. */

@@ -8,7 +8,7 @@ import type { Parameter } from "./parameters.ts";
 /** An operation on a region or process. */
 export interface Targeted<Kind extends string> {
   readonly kind: Kind;
-  /** A region (`eu`) or a process (`eu/server-1`). */
+  /** A region (`eu`), a process (`eu/server-1`), or for some kinds a Compose service (`db`). */
   readonly target: string;
 }
 
@@ -82,6 +82,8 @@ export interface Declaration<Op> {
   readonly leavesState?: ProcessState;
   /** It also hits the tasks of a node agent that runs on this machine. */
   readonly reachesTasks?: boolean;
+  /** It may name a Compose service in place of a region or process. */
+  readonly takesServices?: boolean;
   /** What it does to the joined containers of its target, until it ends. */
   readonly outage?: Outage;
   /** Its processes keep running, but cannot store a write. */

@@ -1,34 +1,59 @@
 // Which processes an operation acts on. An operation that would act on none is rejected.
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { isIn } from "../links/rules.ts";
 import type { ClusterProcess } from "../process.ts";
-import { OPERATIONS, type Operation } from "./operations.ts";
+import { type ComposeService, isServiceMachine, machineNamed, serviceNames } from "./compose-services.ts";
+import { OPERATION_KINDS, OPERATIONS, type Operation } from "./operations.ts";
 
 type Named = Pick<ClusterProcess, "id" | "region" | "role">;
 
 /** One process by its ID, or all processes of a region. Throws if there is no such process or region. */
-export function processesNamed<P extends Named>(all: readonly P[], name: string): readonly P[] {
+export function processesNamed<P extends Named>(
+  all: readonly P[],
+  name: string,
+  services: readonly string[] = [],
+): readonly P[] {
   const [region = ""] = name.split("/", 1);
   const inRegion = all.filter((it) => it.region === region);
   const named = inRegion.filter(({ id }) => name === region || name === id);
   if (named.length > 0) return named;
   const [noun, typed, known] =
     inRegion.length === 0
-      ? ["region", region, all.map((it) => it.region)]
+      ? [services.length > 0 ? "region or service" : "region", region, [...all.map((it) => it.region), ...services]]
       : ["part", name, inRegion.map(({ id }) => id)];
   throw new Error(
     `unknown ${noun} ${typed}: expected one of ${[...new Set(known)].join(", ")}${didYouMean(typed, known)}`,
   );
 }
 
-/** Selects by name and role, which never change. Throws if that leaves no process. */
-export function processesTargeted<P extends Named>(all: readonly P[], operation: Operation): readonly P[] {
+/** The operation with `eu/service:db` in place of `db`. */
+export function withMachines(operation: Operation, services: readonly ComposeService[]): Operation {
+  if (!("target" in operation)) return operation;
+  const from = "from" in operation && operation.from !== undefined && { from: machineNamed(services, operation.from) };
+  return { ...operation, target: machineNamed(services, operation.target), ...from };
+}
+
+/** Selects by name and role, which never change. Throws if that leaves no process, unless the target is a Compose service. */
+export function processesTargeted<P extends Named>(
+  all: readonly P[],
+  written: Operation,
+  services: readonly ComposeService[] = [],
+): readonly P[] {
+  const operation = withMachines(written, services);
   if (!("target" in operation)) return [];
   const { kind, target } = operation;
-  const { roles, scope } = OPERATIONS[kind];
+  const { roles, scope, takesServices } = OPERATIONS[kind];
+  const named = (name: string): readonly P[] => {
+    if (name === "*" && scope === "links") return all;
+    if (!services.some((it) => isMachineOf(it, name))) return processesNamed(all, name, serviceNames(services));
+    if (takesServices) return [];
+    const kinds = OPERATION_KINDS.filter((it) => OPERATIONS[it].takesServices);
+    throw new Error(`${kind} does not apply to a Compose service: use ${anyOf(kinds)}`);
+  };
   if (scope === "region" && target.includes("/"))
     throw new Error(`${kind} applies to a whole region, not to ${target}`);
-  const named = (name: string): readonly P[] => (name === "*" && scope === "links" ? all : processesNamed(all, name));
   if ("from" in operation) named(operation.from);
+  if (isServiceMachine(target)) return named(target);
   const targeted = named(target).filter(({ role }) => roles?.includes(role) ?? true);
   if (targeted.length === 0) throw new Error(`${kind} does not apply to ${target}, only to a ${anyOf(roles ?? [])}`);
   return targeted;
@@ -54,6 +79,12 @@ export function processesInState(targeted: readonly ClusterProcess[], operation:
   const states = anyOf(OPERATIONS[operation.kind].states ?? []);
   const actual = blocking.map(({ id, state }) => `${id} is ${state}`).join(", ");
   throw new Error(`cannot ${operation.kind} ${operation.target}: it must be ${states}, but ${actual}`);
+}
+
+function isMachineOf({ machine, replicas }: ComposeService, name: string): boolean {
+  if (machine === undefined || !isIn(machine, name)) return false;
+  const number = name.slice(machine.length + 1);
+  return name === machine || (/^[1-9]\d*$/.test(number) && Number(number) <= replicas);
 }
 
 function anyOf(words: readonly string[]): string {

@@ -103,6 +103,17 @@ export async function inspect(container: string): Promise<ContainerInspection> {
   }
 }
 
+/** The engine's own records, without those of containers that have been removed. */
+export async function inspectAll<T>(ids: readonly string[]): Promise<T[]> {
+  if (ids.length === 0) return [];
+  try {
+    return JSON.parse(await docker("container", "inspect", ...ids));
+  } catch (error) {
+    if (!/no such container/i.test(String(error))) throw error;
+    return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll<T>([id])))).flat();
+  }
+}
+
 export function isUp({ status }: Pick<ContainerInspection, "status">): boolean {
   return status === "running" || status === "paused";
 }

@@ -3,7 +3,7 @@
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { createServer, type Server } from "node:net";
+import { connect, createServer, type Server } from "node:net";
 import { networkInterfaces } from "node:os";
 import { joinAddress } from "../address.ts";
 
@@ -51,6 +51,24 @@ export async function checkPortIsFree(port: number, host = "127.0.0.1"): Promise
     throw new Error(`cannot listen on port ${port} (${code}): choose another with -http-port`);
   });
   await once(server.close(), "close");
+}
+
+/** By connecting, which also works for a port that only root may listen on. */
+export async function isPortFree(port: number): Promise<boolean> {
+  const socket = connect(port, "127.0.0.1");
+  return await once(socket, "connect").then(
+    () => !socket.destroy(),
+    () => true,
+  );
+}
+
+/** For another program to listen on. */
+export async function freePort(): Promise<number> {
+  const server = createServer();
+  const { port, release } = await reservePort(server, "127.0.0.1", 0);
+  await once(server.close(), "close");
+  release();
+  return port;
 }
 
 export function portInUse(port: number): Error {

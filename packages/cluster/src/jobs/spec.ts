@@ -32,6 +32,10 @@ export function namespaceOf(job: JobSpec): string {
   return job.Namespace || "default";
 }
 
+/** The scheduler would only say that no node has the driver. */
+export const NEEDS_DOCKER_JOBS =
+  "the docker driver requires a cluster in containers to be started with -docker-jobs (dockerJobs in the library)";
+
 export function driversOf({ TaskGroups }: JobSpec): string[] {
   return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
 }

@@ -1,6 +1,7 @@
 // How a cluster starts, is taken over, suspends and closes. The two backends differ only in the abstract members.
 
 import { randomUUID } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../host/ports.ts";
@@ -57,7 +58,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   /** Reserves the addresses and storage of a process, or finds those that it had. Does not start it. */
   protected abstract createProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess>;
   /** Ends all processes, and deletes whatever the cluster has outside its directory. */
-  protected abstract removeAll(): Promise<void>;
+  protected abstract removeAll(keepsLogs: boolean): Promise<void>;
   /** Kills all processes from an exit handler. Without it, the watchdog cleans up after this process has exited. */
   protected killAllSync?(): void;
   /** Finds out what was changed from outside. */
@@ -147,8 +148,12 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     await this.close();
   }
 
-  /** Starts a new cluster. If that fails, only its logs remain. */
-  protected async launch(warnings: readonly string[], prepare: () => Promise<Topology>): Promise<this> {
+  /** Starts a new cluster, and runs `beside` while its regions start. If that fails, only its logs remain. */
+  protected async launch(
+    warnings: readonly string[],
+    prepare: () => Promise<Topology>,
+    beside?: (signal: AbortSignal) => Promise<void>,
+  ): Promise<this> {
     const { acl, signal } = this.options;
     this.warn(...warnings);
     if (acl) this.token = randomUUID();
@@ -156,7 +161,8 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
       await this.#home.guard(this.killAllSync?.bind(this));
       // The watchdog of a test that was killed a moment ago leaves the directory to this one.
       await killRecordedProcesses(this.folder);
-      await this.startRegions(await prepare(), signal);
+      const topology = await prepare();
+      await together(signal, [(it) => this.startRegions(topology, it), async (it) => await beside?.(it)]);
       return this;
     } catch (error) {
       await this.#erase(!signal?.aborted).catch(({ message }: Error) => {
@@ -289,13 +295,25 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     await onEach(this.#managed, (it) => it.close());
     if (keepLogs) await this.#home.logs.saveTasks(this.processes);
     try {
-      await this.removeAll().finally(() => this.closeProxies());
+      await this.removeAll(keepLogs).finally(() => this.closeProxies());
     } catch (cause) {
       this.#home.leave();
       throw new Error(`${(cause as Error).message}\nTo try again: steppe cluster down -dir ${this.folder}`, { cause });
     }
     this.#home.erase(keepLogs);
   }
+}
+
+/** The first failure cancels the others, and is reported once they have ended. */
+async function together(
+  signal: AbortSignal | undefined,
+  tasks: readonly ((signal: AbortSignal) => Promise<void>)[],
+): Promise<void> {
+  const failed = new AbortController();
+  const either = AbortSignal.any([failed.signal, ...(signal ? [signal] : [])]);
+  setMaxListeners(Infinity, either);
+  await Promise.all(tasks.map((task) => task(either).catch((error: unknown) => failed.abort(error))));
+  failed.signal.throwIfAborted();
 }
 
 function withRoles(processes: readonly ManagedProcess[], ...roles: readonly Role[]): ManagedProcess[] {

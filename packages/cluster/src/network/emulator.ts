@@ -19,6 +19,8 @@ import { type Endpoint, probe } from "./probe.ts";
 export interface Member extends Station {
   /** The path of its network namespace. */
   readonly namespace: string;
+  /** Two members that both have networks reach each other only if they share one. */
+  readonly networks?: readonly string[] | undefined;
 }
 
 export interface EmulatorOptions extends Pick<Network, "latency" | "gateway"> {
@@ -29,6 +31,8 @@ export interface EmulatorOptions extends Pick<Network, "latency" | "gateway"> {
 
 /** The value of `arp_ignore` for which no request is answered. */
 const IGNORE_ALL = 8;
+/** No interface has this MAC address. */
+const NOWHERE = "02:00:00:00:00:00";
 
 export class Emulator {
   /** Resolves when frames are forwarded without the delay of its start. */
@@ -51,10 +55,13 @@ export class Emulator {
     // The thread goes first, since it drops the packets of a station that it does not know.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);
-    const isActive = rules.length > 0 || network.latency !== undefined;
+    const isActive = rules.length > 0 || network.latency !== undefined || members.some(({ networks }) => networks);
     for (const member of members) {
       const others = members.filter((other) => other !== member);
-      const macOf = (to: Station): string => (isImpaired(model, member, to) ? network.mac : to.mac);
+      const macOf = (to: Member): string => {
+        if (areSeparated(member, to)) return NOWHERE;
+        return isImpaired(model, member, to) ? network.mac : to.mac;
+      };
       this.#steer(member, isActive ? new Map(others.map((to) => [to.address, macOf(to)])) : undefined);
     }
   }
@@ -92,6 +99,10 @@ export function findInterface(
 ): (NetworkInterfaceInfo & { readonly name: string }) | undefined {
   const all = Object.entries(networkInterfaces()).flatMap(([name, infos = []]) => infos.map((it) => ({ ...it, name })));
   return all.find(matches);
+}
+
+function areSeparated({ networks: one }: Member, { networks: other }: Member): boolean {
+  return one !== undefined && other !== undefined && !one.some((name) => other.includes(name));
 }
 
 function isImpaired(model: LinkModel, sender: Station, receiver: Station): boolean {

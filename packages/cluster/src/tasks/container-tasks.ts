@@ -12,10 +12,13 @@ const SUPERVISOR =
 
 /** `kill`, `freeze` and `thaw` act on docker tasks only: processes share the fate of the node's container. */
 export class ContainerNodeTasks extends TaskContainers {
+  /** The docker tasks that run under a lease. */
+  readonly singletons: TaskContainers;
   readonly #container: string;
 
   constructor(containerName: string) {
-    super(`${AGENT_LABEL}=${containerName}`);
+    super([`${AGENT_LABEL}=${containerName}`]);
+    this.singletons = new TaskContainers([`${AGENT_LABEL}=${containerName}`, "steppe.singleton=true"]);
     this.#container = containerName;
   }
 

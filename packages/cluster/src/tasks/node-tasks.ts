@@ -104,7 +104,7 @@ export class NodeTasks {
 
   #containers(): TaskContainers | undefined {
     const { label, flags } = this.#engine();
-    return label === undefined ? undefined : new TaskContainers(label, flags);
+    return label === undefined ? undefined : new TaskContainers([label], flags);
   }
 
   #engine(): Partial<EngineRecord> {

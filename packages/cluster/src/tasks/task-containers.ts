@@ -13,10 +13,10 @@ export class TaskContainers {
   readonly #engine: readonly string[];
   readonly #list: readonly string[];
 
-  /** `label`: `name=value`. `engine`: the flags of `docker` that select another engine than the user's. */
-  constructor(label: string, engine: readonly string[] = []) {
+  /** `labels`: each `name=value`. `engine`: the flags of `docker` that select another engine than the user's. */
+  constructor(labels: readonly string[], engine: readonly string[] = []) {
     this.#engine = engine;
-    this.#list = [...engine, "ps", "--all", "--filter", `label=${label}`];
+    this.#list = [...engine, "ps", "--all", ...labels.map((it) => `--filter=label=${it}`)];
   }
 
   async list(): Promise<LiveTask[]> {

@@ -13,6 +13,9 @@ export interface Peers {
   readonly controls: string | undefined;
 }
 
+/** A variable and no option, since an agent of an earlier release would reject that. */
+export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
+
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
   const { processes, schedules, token, controls } = peers;
   const addresses = (of: Role, within?: string): string[] =>

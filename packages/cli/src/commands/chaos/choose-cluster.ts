@@ -10,7 +10,7 @@ import {
   type RunOptions,
   runPlan,
   shapeDifferences,
-  withNetwork,
+  withRequirements,
 } from "@steppe/chaos";
 import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
 import { UsageError } from "../../command-line.ts";
@@ -29,14 +29,18 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
   const folder = resolve(flags.dir ?? defaultFolder());
   const running = await findRunning(folder, flags);
   if (running === undefined) return onNewCluster(plan, flags, flags.dir && folder, log);
-  const given = givenUpFlags(flags).join(", ");
-  if (given !== "") {
+  const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
+  const needsAnother = differences.length > 0 && flags.dir === undefined;
+  // A Compose file says what to test, so like a scenario file it may need another cluster, or fit this one.
+  const given = givenUpFlags(flags)
+    .filter((it) => !it.startsWith("-compose"))
+    .join(", ");
+  if (given !== "" && !(needsAnother && plan.project)) {
     throw new UsageError(
       `${given} cannot be applied to the cluster already running in ${folder}: omit these flags, or use another -dir to start a new cluster`,
     );
   }
-  const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
-  if (differences.length > 0 && flags.dir === undefined) {
+  if (needsAnother) {
     log(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
     return onNewCluster(plan, flags, undefined, log);
   }
@@ -76,7 +80,7 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
 
 /** Without a folder it gets a temporary one, so that runs do not collide with each other or with a stopped cluster. */
 function onNewCluster(written: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
-  const plan = withNetwork(written);
+  const plan = withRequirements(written);
   const { image, docker } = plan.cluster;
   const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
   // The interface belongs to the machine, so scenarios do not record it.

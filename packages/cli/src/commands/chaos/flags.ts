@@ -63,7 +63,7 @@ export const FLAGS = {
     fault: flag.texts(
       "'crash eu'",
       `Fault to inject, written as for "steppe cluster". Its target may also be the nodes of a job or service: job:NAME or
-      service:NAME, with @REGION for one region and #N for one instance. Can be repeated. Faults are spread over the run
+      service:NAME, with @REGION for one region and #N for one instance, or a Compose service. Can be repeated. Faults are spread over the run
       and last until it ends, unless you time them: 'crash eu -at 5s -for 10s'.`,
     ),
     seed: flag.text("N", "Inject random faults, one at a time. The same seed gives the same faults."),
@@ -101,7 +101,10 @@ export function withFlags(file: Scenario, flags: ChaosFlags & { readonly fault: 
 export function upFlagsOf(shape: ClusterShape): UpFlags {
   const args = Object.entries(FIELDS.cluster).flatMap(([name, [property]]) => {
     const value = shape[property as keyof ClusterShape];
-    return value !== undefined && flagOf(name) in UP_FLAGS ? `-${flagOf(name)}=${value}` : [];
+    if (value === undefined || !(flagOf(name) in UP_FLAGS)) return [];
+    const isMap = typeof value === "object" && !Array.isArray(value);
+    const items = isMap ? Object.entries(value).map((pair) => pair.join("=")) : [value].flat();
+    return items.map((it) => `-${flagOf(name)}=${it}`);
   });
   return readArguments(args, UP_FLAGS)[0];
 }

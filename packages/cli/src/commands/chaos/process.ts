@@ -21,3 +21,10 @@ export function interruption(): AbortSignal {
   }
   return controller.signal;
 }
+
+/** The cluster's warnings are lines of the run's progress, without Node's PID and its advice on tracing. */
+export function logWarnings(): void {
+  process.removeAllListeners("warning").on("warning", ({ name, message }) => {
+    if (name !== "ExperimentalWarning") log(`Warning: ${message}`);
+  });
+}

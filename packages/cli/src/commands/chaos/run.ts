@@ -13,14 +13,15 @@ import { command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
 import { chooseCluster } from "./choose-cluster.ts";
 import { FLAGS, withFlags } from "./flags.ts";
-import { EXIT_CODES, interruption, log } from "./process.ts";
+import { EXIT_CODES, interruption, log, logWarnings } from "./process.ts";
 
 export const run = command({
   usage: "chaos run [options] [SCENARIO]",
-  description: `Test that a service survives faults: run its jobs, wait until the probes pass, then inject faults while probing.
+  description: `Test that a service survives faults: run its jobs or Compose file, wait until the probes pass, then inject faults.
   SCENARIO is a scenario file. Flags override its options, and add to its jobs, probes and faults. Its workload
   blocks check the data of the service. It uses the running cluster, or else starts a temporary one with the cluster options.
 
+    steppe chaos run -compose compose.yaml -probe http://127.0.0.1:8080/ -fault 'partition eu'
     steppe chaos run -job shop.nomad.hcl -probe service:shop/health -fault 'crash eu' -max-outage 5s
     steppe chaos run -job shop.nomad.hcl -probe service:shop/ -seed 7 -duration 5m
     steppe chaos run scenario.hcl
@@ -28,7 +29,7 @@ export const run = command({
   Exit codes: 0 passed; 3 an expectation was violated; 1 the test could not run; 130 interrupted.`,
   flags: FLAGS,
   async run({ flags, names: [file, extra], args }) {
-    if (args.length === 0) throw new UsageError("expected a scenario file, or -job, -probe and -fault");
+    if (args.length === 0) throw new UsageError("expected a scenario file, or -job or -compose with -probe and -fault");
     if (file !== undefined && !existsSync(file) && flags.fault.some((it) => !it.includes(" "))) {
       throw new UsageError("the value of -fault must be quoted: -fault 'crash eu'");
     }
@@ -37,6 +38,7 @@ export const run = command({
     const runOnCluster = await chooseCluster(plan, flags, log);
     const report = flags.report ?? (await temporaryReportFolder());
     await prepareReport(report, plan);
+    logWarnings();
     const signal = interruption();
     const result = await runOnCluster({ report, signal, onProgress: log }).catch(async (error: unknown) => {
       const unstarted = signal.aborted

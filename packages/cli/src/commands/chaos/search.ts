@@ -15,7 +15,7 @@ import { UsageError } from "../../command-line.ts";
 import { flag, section } from "../../flag.ts";
 import { chooseTrialCluster } from "./choose-cluster.ts";
 import { durationOf, SHARED_FLAGS, withFlags } from "./flags.ts";
-import { EXIT_CODES, interruption, log } from "./process.ts";
+import { EXIT_CODES, interruption, log, logWarnings } from "./process.ts";
 
 const FOR_MS = 600_000;
 const REPLAYS = 3;
@@ -59,6 +59,7 @@ export const search = command({
     const run = await chooseTrialCluster(planOf(0), flags);
     const report = flags.report ?? (await temporaryReportFolder());
     await clearReport(report, true);
+    logWarnings();
     const signal = interruption();
     log(`Searching with seed ${seed}`);
     const result = await new Search({

@@ -2,7 +2,9 @@
 
 import {
   type ClusterEvent,
+  type ClusterStatus,
   callControls,
+  type Fault,
   formatOperation,
   OPERATION_KINDS,
   OPERATIONS,
@@ -21,7 +23,8 @@ import { print } from "./print.ts";
 /** A region of containers may take minutes to start on a small machine. */
 const TIMEOUT_MS = 600_000;
 
-const ABOUT_NAME = "NAME is a region (eu) or one of its processes (eu/server-1, eu/worker-1, eu/client-1, eu/nats-1).";
+const ABOUT_NAME =
+  "NAME is a region (eu), one of its processes (eu/server-1, eu/client-1, eu/nats-1), or a Compose service (db).";
 
 export const OPERATIONS_HELP: string = [
   `  ${ABOUT_NAME}`,
@@ -63,11 +66,20 @@ async function runOperation(verb: string, args: readonly string[]): Promise<numb
     timeoutMs: TIMEOUT_MS,
   });
   const { lines, fault } = body;
-  return print(
-    flags,
-    body,
-    fault === undefined ? lines : [...lines, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`],
-  );
+  if (fault === undefined) return print(flags, body, lines);
+  const advice =
+    flags.json || OPERATIONS[operation.kind].scope !== "processes" ? [] : await otherAddress(folder, fault);
+  return print(flags, body, [...lines, ...advice, `Undo this fault with \`steppe cluster undo ${fault.id}\`.`]);
+}
+
+/** If the fault has taken down the server that commands talk to: by default, the cluster's first. */
+async function otherAddress(folder: string, { parts }: Fault): Promise<string[]> {
+  const { regions } = await callControls<ClusterStatus>(folder, "GET", "/v1/cluster?leaders=false");
+  const servers = regions.flatMap((it) => it.parts).filter(({ role }) => role === "server");
+  const used = servers.find(({ http }) => http === process.env.NOMAD_ADDR) ?? servers[0];
+  const other = servers.find(({ state }) => state === "running");
+  if (used === undefined || other === undefined || !parts.includes(used.id) || used.state === "running") return [];
+  return [`${used.http} does not respond now. To use ${other.id}: export NOMAD_ADDR=${other.http}`];
 }
 
 function readVerb(verb: string, words: readonly string[]): Operation {

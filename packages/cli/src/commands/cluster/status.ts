@@ -1,4 +1,11 @@
-import { type ClusterStatus, callControls, findControls, formatOperation, readState } from "@steppe/cluster";
+import {
+  type ClusterStatus,
+  type ComposeService,
+  callControls,
+  findControls,
+  formatOperation,
+  readState,
+} from "@steppe/cluster";
 import { clusterCommand, JSON_FLAGS } from "./arguments.ts";
 import { print } from "./print.ts";
 
@@ -10,7 +17,6 @@ export interface Status extends ClusterStatus {
 }
 
 const BROKEN = 3;
-const HEAD = ["Part", "State", "HTTP API", "PID"];
 
 export const status = clusterCommand({
   usage: "cluster status [options]",
@@ -33,13 +39,14 @@ export async function statusOf(folder: string): Promise<Status> {
   return { ...body, faults, warnings, controlUrl, token: readState(folder)?.token };
 }
 
-export function describeStatus({ regions, links, faults, network, token }: Status): string[] {
+export function describeStatus({ regions, links, faults, network, token, composeServices = [] }: Status): string[] {
   const faultLines = faults.map(
     ({ id, operation, containers }) =>
       `${id}  ${formatOperation(operation)}${containers ? `  (joined containers: ${containers.join(", ")})` : ""}`,
   );
   return [
     ...partsTable(regions),
+    ...(composeServices.length > 0 ? ["", ...servicesTable(composeServices)] : []),
     ...section("Latency between regions", network?.latency === undefined ? [] : [network.latency]),
     ...section("Links", links.map(describeLink)),
     ...section("Active faults (undo one with `steppe cluster undo ID`)", faultLines),
@@ -56,8 +63,21 @@ function partsTable(regions: Status["regions"]): string[] {
       String(pid ?? "-"),
     ]),
   );
-  const widths = HEAD.map((_, column) => Math.max(...[HEAD, ...rows].map((row) => row[column]?.length ?? 0)));
-  return [HEAD, ...rows].map((row) =>
+  return table(["Part", "State", "HTTP API", "PID"], rows);
+}
+
+function servicesTable(services: readonly ComposeService[]): string[] {
+  const rows = services.map(({ name, region = "none (outside all faults)", published }) => [
+    name,
+    region,
+    published.map(({ actual }) => actual).join(", ") || "-",
+  ]);
+  return table(["Compose service", "Region", "Published ports"], rows);
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  const widths = head.map((_, column) => Math.max(...[head, ...rows].map((row) => row[column]?.length ?? 0)));
+  return [head, ...rows].map((row) =>
     row
       .map((cell, i) => cell.padEnd(widths[i] ?? 0))
       .join("  ")

@@ -4,13 +4,16 @@ import {
   type AnyCluster,
   Cluster,
   type ClusterOptions,
+  type ComposeOptions,
   ContainerCluster,
   checkNetwork,
   checkNetworkInterface,
+  composeFiles,
   DEFAULT_REGIONS,
   type Regions,
+  readCompose,
 } from "@steppe/cluster";
-import { type Flag, type Flags, UsageError } from "../../command-line.ts";
+import { assignmentOf, type Flag, type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 
 const HTTP_PORT = 4646;
@@ -43,6 +46,13 @@ export const UP_FLAGS = {
   docker: flag.toggle("Run each process in a Docker container, with mutual TLS between them."),
   "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
   "disk-size": flag.text("256MB", "With -docker: limit each process's disk to this size. Required by fill-disk."),
+  compose: flag.texts(
+    "FILE",
+    `Compose file, or its directory. Its services run under the faults, each in the region of its steppe.region label.
+    Implies -docker. Can be repeated.`,
+  ),
+  "compose-regions": flag.list("app=us,db=eu", "With -compose: regions of services, in place of their labels."),
+  "compose-profiles": flag.list("NAME", "With -compose: the profiles to enable."),
 };
 
 /** A stopped cluster keeps these. A chaos scenario has no place for the last, so `chaos` does not take it. */
@@ -64,14 +74,35 @@ export function httpPortFlag(fallback: number): Flag<number | undefined> {
   );
 }
 
-export function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyCluster> {
-  const options = { ...checkUpFlags(flags), ...more };
-  if (!flags.docker) return Cluster.start(options);
-  return ContainerCluster.start({ ...options, dockerJobs: flags["docker-jobs"], diskSizeMb: diskSizeMb(flags) });
+export async function start(flags: UpFlags, more: ClusterOptions = {}): Promise<AnyCluster> {
+  if (!usesDocker(flags)) return await Cluster.start({ ...checkUpFlags(flags), ...more });
+  const compose = composeOptionsOf(flags);
+  const regions = flags.regions.length > 0 ? flags.regions : ((await readCompose(compose))?.regions ?? []);
+  const options = { ...checkUpFlags({ ...flags, regions }), ...compose, ...more };
+  return await ContainerCluster.start({ ...options, dockerJobs: flags["docker-jobs"], diskSizeMb: diskSizeMb(flags) });
+}
+
+function usesDocker({ docker, compose }: UpFlags): boolean {
+  return docker ?? compose.length > 0;
+}
+
+function composeOptionsOf(flags: UpFlags): ComposeOptions {
+  const { compose, "compose-regions": regions, "compose-profiles": profiles } = flags;
+  return {
+    compose,
+    composeRegions:
+      regions.length > 0 ? Object.fromEntries(regions.map((it) => assignmentOf("compose-regions", it))) : undefined,
+    composeProfiles: profiles.length > 0 ? profiles : undefined,
+  };
 }
 
 /** Throws unless the flags describe a cluster. */
-export function checkUpFlags(flags: UpFlags): ClusterOptions {
+export function checkUpFlags(given: UpFlags): ClusterOptions {
+  const flags = { ...given, docker: usesDocker(given) };
+  if (flags.compose.length > 0 && !flags.docker) throw new UsageError("-compose cannot be used with -docker=false");
+  const { composeRegions, composeProfiles } = composeOptionsOf(flags);
+  if (flags.compose.length === 0 && (composeRegions ?? composeProfiles))
+    throw new UsageError(`-compose-${composeRegions ? "regions" : "profiles"} requires -compose`);
   if (flags["docker-jobs"] && !flags.docker) {
     throw new UsageError(
       "-docker-jobs requires -docker: without it, node agents already use this machine's Docker engine",
@@ -119,11 +150,11 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     clients: String(region?.clients.length),
     "nats-nodes": String(region?.nats.length),
     "http-port": String(HTTP_PORT),
-    ...(!flags.docker && { "network-interface": "127.0.0.1" }),
+    ...(!usesDocker(flags) && { "network-interface": "127.0.0.1" }),
     network: String(flags.latency !== undefined),
     acl: "false",
     relay: "false",
-    docker: "false",
+    docker: String(usesDocker(flags)),
     "docker-jobs": "false",
     ...givenSettings(flags),
   };
@@ -144,7 +175,7 @@ export function conflicts(flags: UpFlags, settings: Settings): string[] {
 
 function givenSettings(flags: UpFlags): Settings {
   const size = diskSizeMb(flags);
-  const texts = Object.entries({ ...flags, "disk-size": size && `${size}MB` }).map(
+  const texts = Object.entries({ ...flags, "disk-size": size && `${size}MB`, compose: composeFiles(flags) }).map(
     ([name, value]) => [name, String(value ?? "")] as const,
   );
   return Object.fromEntries(texts.filter(([name, text]) => Object.hasOwn(SETTING_FLAGS, name) && text !== ""));

@@ -65,7 +65,9 @@ export const up = clusterCommand({
     const noun = taskAddresses.length === 1 ? "address" : "addresses";
     const hint = now.network && !now.containers ? " To reach one: steppe cluster exec curl ADDRESS:PORT" : "";
     const tasks = taskAddresses.length === 0 ? [] : [`Tasks get the ${noun} ${taskAddresses.join(", ")}.${hint}`];
-    return print(flags, { ...now, taskAddresses }, [...describeStatus(now), "", ...tasks, ready]);
+    const dockerJobs =
+      now.containers && !now.containers.dockerJobs ? ["Jobs with the docker driver require -docker-jobs."] : [];
+    return print(flags, { ...now, taskAddresses }, [...describeStatus(now), "", ...tasks, ...dockerJobs, ready]);
   },
 });
 

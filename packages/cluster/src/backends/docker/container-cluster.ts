@@ -1,11 +1,12 @@
 // The host uses only the docker CLI and ports published on its loopback interface, and no container calls the host:
 //
 //   client -> API proxy -> published port -> process      process -> router -> process      host -> router -> task
-import { readFileSync, realpathSync } from "node:fs";
+import { realpathSync } from "node:fs";
+import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
+import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
-import { deployPath } from "../../host/command.ts";
 import { docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
 import { checkPortIsFree } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
@@ -15,6 +16,8 @@ import { isOfThisMachine } from "../../tasks/task-addresses.ts";
 import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
 import type { RestoreOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
+import { type ComposeProject, readCompose } from "./compose/read-project.ts";
+import { RunningProject } from "./compose/running-project.ts";
 import { configFiles } from "./config-files.ts";
 import { ContainerBackend, ContainerProcess, type SavedContainer } from "./container.ts";
 import { ContainerLinks } from "./container-links.ts";
@@ -26,6 +29,8 @@ import { Project, removeContainers } from "./project.ts";
 import { fixedAddress, isContainerAddress } from "./subnet.ts";
 
 const RPC_PORT = 4647;
+/** The dot keeps it apart from regions' names. */
+const COMPOSE_LOGS = "compose.logs";
 
 /**
  * What `ContainerCluster.restore` needs to restore a cluster. It is plain JSON: store it, and pass it back unchanged.
@@ -37,6 +42,8 @@ export interface ContainerClusterState {
   readonly token: string | undefined;
   /** @internal By ID. */
   readonly parts: Readonly<Record<string, SavedContainer>>;
+  /** @internal */
+  readonly composeServices?: readonly ComposeService[] | undefined;
 }
 
 /**
@@ -49,38 +56,49 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   readonly #project: Project;
   readonly #plan: Plan;
   readonly #saved: ReadonlyMap<string, SavedContainer>;
+  readonly #compose: RunningProject | undefined;
   #subnet = "";
 
-  private constructor(plan: Plan, options: ContainerOptions, saved: ContainerClusterState["parts"] = {}) {
-    const { dockerJobs, diskSizeMb, image, acl, network, latency } = plan;
+  private constructor(
+    { plan, parts, composeServices }: Omit<ContainerClusterState, "token">,
+    options: ContainerOptions,
+  ) {
+    const { dockerJobs, diskSizeMb, image, compose, composeRegions, composeProfiles, acl, network, latency } = plan;
     const projectIn = (folder: string): Project => new Project(realpathSync(folder));
     super({ ...options, acl, network, latency }, (folder) => new ContainerLinks(projectIn(folder)), {
       dockerJobs,
       diskSizeMb,
       image,
+      ...(compose && { compose, composeRegions, composeProfiles }),
     });
     this.#project = projectIn(this.folder);
     this.joined = new JoinedContainers(this.#project.name, this.folder, (text) => this.warn(text));
     this.#plan = plan;
     this.links.onWarning = (text) => this.warn(text);
-    this.#saved = new Map(Object.entries(saved));
+    this.#saved = new Map(Object.entries(parts));
+    this.#compose = composeServices && new RunningProject(this.#project, composeServices);
   }
 
   /**
    * Builds any missing images and starts all regions. Resolves when each has a leader, its nodes are ready, and it
-   * knows the other regions.
+   * knows the other regions; with `compose`, also when the services run and pass their health checks.
    */
   static async start(options: ContainerOptions = {}): Promise<ContainerCluster> {
-    const { plan, warnings } = planContainers(options, process.env);
+    const project = await readCompose(options);
+    const { plan, warnings } = planContainers(options, process.env, project);
     rejectSuspended(options.folder);
-    const cluster = new ContainerCluster(plan, options);
-    return await cluster.launch(warnings, async () => {
-      // An earlier cluster's directory may have been deleted while it ran.
-      await cluster.#project.remove(cluster.joined);
-      for (const { httpPort } of plan.parts) await checkPortIsFree(httpPort, plan.publish);
-      await cluster.#prepareEngine();
-      return { regions: regionsOf(plan), warnings: [] };
-    });
+    const cluster = new ContainerCluster({ plan, parts: {}, composeServices: project?.services }, options);
+    return await cluster.launch(
+      warnings,
+      async () => {
+        // An earlier cluster's directory may have been deleted while it ran.
+        await cluster.#project.remove(cluster.joined);
+        for (const { httpPort } of plan.parts) await checkPortIsFree(httpPort, plan.publish);
+        await cluster.#prepareEngine();
+        return { regions: regionsOf(plan), warnings: [] };
+      },
+      project && ((signal) => cluster.#createServices(project, signal)),
+    );
   }
 
   /** Restores a cluster from its directory and the result of `state()`. If this fails, the data is kept. */
@@ -89,12 +107,12 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     state: ContainerClusterState,
     options: RestoreOptions = {},
   ): Promise<ContainerCluster> {
-    const cluster = new ContainerCluster(state.plan, { ...options, folder }, state.parts);
+    const cluster = new ContainerCluster(state, { ...options, folder });
     cluster.token = state.token;
     if (options.env !== undefined)
       cluster.warn("env is ignored: containers keep the environment of their first start.");
     return await cluster.reopen(options.adopt, async () => {
-      await cluster.#prepareEngine();
+      await cluster.#prepareEngine(options.adopt);
       if (!(await cluster.links.router.client.call("hasData"))) {
         cluster.warn(
           "The cluster's data is lost: its volumes were removed, or were in memory when the Docker engine stopped.",
@@ -107,6 +125,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       }
       await cluster.joined.reopen();
       if (!options.adopt) await cluster.joined.release();
+      if (!options.adopt) await cluster.#compose?.start(options);
       return regionsOf(state.plan);
     });
   }
@@ -122,30 +141,51 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   /** Returns what `ContainerCluster.restore` needs. */
   state(): ContainerClusterState {
     const parts = Object.fromEntries(this.processes.map(({ id, saved }) => [id, saved]));
-    return { plan: this.#plan, token: this.token, parts };
+    return { plan: this.#plan, token: this.token, parts, composeServices: this.#compose?.services };
   }
 
-  /** Opens a TCP connection. An address on the cluster's network, or a process's name, is reached through a tunnel. */
+  override get composeServices(): readonly ComposeService[] {
+    return this.#compose?.services ?? [];
+  }
+
+  override async composeContainers(): Promise<ComposeContainer[]> {
+    return (await this.#compose?.containers()) ?? [];
+  }
+
+  override async saveLogs(folder: string): Promise<void> {
+    await Promise.all([super.saveLogs(folder), this.#compose?.saveLogs(join(folder, COMPOSE_LOGS))]);
+  }
+
+  /**
+   * Opens a TCP connection. An address on the cluster's network, or the name of a process or Compose service, is reached
+   * through a tunnel. A port that a Compose file publishes leads to its service, even if that had to take another.
+   */
   override async connect(host: string, port: number): Promise<Duplex> {
-    const address = this.#addressOf(host);
+    const address = await this.#addressOf(host);
     return isContainerAddress(this.#subnet, address)
       ? this.links.router.client.connect(address, port)
-      : super.connect(host, port);
+      : super.connect(host, this.#publishedAt(host, port) ?? port);
   }
 
   protected override async isTaskAddress(host: string, port: number): Promise<boolean> {
-    const address = this.#addressOf(host);
+    const address = await this.#addressOf(host);
     if (isContainerAddress(this.#subnet, address)) {
       const role = this.processes.find((it) => it.address === address)?.role;
       const isOwnPort = role === "nats" || (role !== undefined && port === RPC_PORT);
       return !isOwnPort && address !== fixedAddress(this.#subnet, 0);
     }
+    if (this.#publishedAt(host, port) !== undefined) return true;
     const nodes = this.processes.flatMap(({ role, allocDir }) => (role === "client" && allocDir.container) || []);
     return this.#plan.dockerJobs === true && isOfThisMachine(host) && (await publishesPort(nodes, port));
   }
 
-  #addressOf(host: string): string {
-    return this.processes.find(({ name }) => name === host)?.address ?? host;
+  async #addressOf(host: string): Promise<string> {
+    return this.processes.find(({ name }) => name === host)?.address ?? (await this.#compose?.addressOf(host)) ?? host;
+  }
+
+  #publishedAt(host: string, port: number): number | undefined {
+    const ports = isOfThisMachine(host) ? this.composeServices.flatMap(({ published }) => published) : [];
+    return ports.find(({ wanted }) => wanted === port)?.actual;
   }
 
   /**
@@ -190,9 +230,12 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return new ContainerProcess(plan, backend, { api, saved, onChange: () => this.changed() });
   }
 
-  protected override removeAll(): Promise<void> {
+  protected override async removeAll(keepsLogs: boolean): Promise<void> {
+    const { logFolder } = this;
+    if (keepsLogs && logFolder !== undefined)
+      await this.#compose?.saveLogs(join(logFolder, COMPOSE_LOGS)).catch((error: Error) => process.emitWarning(error));
     // A test may have deleted its temporary directory already, and with it the record of the project.
-    return hasManifest(this.folder) ? removeContainers(this.folder, this.joined) : this.#project.remove(this.joined);
+    await (hasManifest(this.folder) ? removeContainers(this.folder, this.joined) : this.#project.remove(this.joined));
   }
 
   protected override async refreshAll(): Promise<void> {
@@ -203,6 +246,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   protected override async suspendBackend(): Promise<void> {
     await this.joined.release();
+    await this.#compose?.stop();
     await this.links.removeEmulator();
     if (!isUp(await inspect(this.links.router.container))) return;
     if (this.#plan.diskSizeMb !== undefined) await this.links.router.client.call("saveDisks");
@@ -218,8 +262,17 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return { project: this.#project, plan: this.#plan, subnet: this.#subnet };
   }
 
+  async #createServices(project: ComposeProject, signal: AbortSignal): Promise<void> {
+    const address = (n: number): string => fixedAddress(this.#subnet, this.#plan.parts.length + 1 + n);
+    await this.#compose?.create(project, address, { signal, onProgress: this.options.onProgress });
+    for (const { name, published } of this.composeServices) {
+      for (const { wanted, actual } of published.filter((it) => it.wanted !== it.actual))
+        this.warn(`Port ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`);
+    }
+  }
+
   /** Creates whatever the containers need and the engine does not have yet. */
-  async #prepareEngine(): Promise<void> {
+  async #prepareEngine(isAdopted = false): Promise<void> {
     const { signal } = this.options;
     for (const image of imagesOf(this.#plan)) await ensureImage(image, this.options);
     this.progress("Preparing the network, volumes and certificates", signal);
@@ -227,7 +280,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     this.#subnet = await this.#project.createNetwork();
     await this.links.start(this.#engine);
     signal?.throwIfAborted();
-    const script = readFileSync(deployPath("certificates.sh"), "utf8");
-    if (this.#plan.tls) await this.links.router.client.call("issueCertificates", script, this.#plan.parts);
+    // A router that is taken over may be of an earlier release, and its containers have their certificates.
+    if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }
 }

@@ -109,6 +109,7 @@ export class ContainerBackend implements Backend {
     const hasRun = now.status !== "removed" && now.status !== "created";
     if (hasRun && now.startedAt !== this.seen.startedAt) await this.#follow(now);
     if (!isUp(now)) await this.log?.drain();
+    await this.#fenceSingletons(this.seen.status, now.status);
     this.seen = now;
     this.#isStarting &&= isUp(now);
     // A router that is down forwards nothing anyway, and learns of every process when it is back.
@@ -131,6 +132,16 @@ export class ContainerBackend implements Backend {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.log?.stop();
+  }
+
+  /** A singleton's watchdog is in the node's container, so its docker tasks share that one's fate, as processes do. */
+  async #fenceSingletons(before: string, status: string): Promise<void> {
+    const singletons =
+      this.setup.engine.plan.dockerJobs && isUp({ status: before }) ? this.tasks?.singletons : undefined;
+    if (status === before) return;
+    if (status === "paused") await singletons?.freeze();
+    else if (status === "running") await singletons?.thaw();
+    else await singletons?.kill();
   }
 
   /** After a suspend, a container of this name may belong to the restored cluster. */
@@ -165,7 +176,7 @@ export class ContainerBackend implements Backend {
 
 /**
  * A process of a `ContainerCluster`, with all members of `ClusterProcess`. Its `pid` is on the Docker host, which may be a
- * virtual machine. `kill()` and `pause()` also hit the tasks inside its container, but not those of the docker driver.
+ * virtual machine. `kill()` and `pause()` also hit the tasks inside its container, and of docker tasks only a singleton's.
  */
 export class ContainerProcess extends ManagedProcess<ContainerBackend> implements ClusterProcess {
   /** The name of its Docker container. */

@@ -1,5 +1,6 @@
 // The arguments of `docker create`. Only volumes are mounted, because the engine may not see the host's files.
 import { dockerJobsArguments, engineSocket } from "../../tasks/container-tasks.ts";
+import { LOCAL_CLUSTER_ENV } from "../../topology/agent-config.ts";
 import { ENGINE_SOCKET, type Settings } from "./emulator/protocol.ts";
 import { defaultImages } from "./images.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses, linkHost, type Plan, withRole } from "./plan.ts";
@@ -114,7 +115,11 @@ function agentArguments({ role, env }: ContainerPlan, { project, plan }: Engine,
   ];
   return [
     ...(role === "client" && plan.dockerJobs ? dockerJobsArguments() : []),
-    ...variables({ ...env, NODE_OPTIONS: `--require=${ETC}/clock.cjs ${env.NODE_OPTIONS ?? ""}`.trim() }),
+    ...variables({
+      ...LOCAL_CLUSTER_ENV,
+      ...env,
+      NODE_OPTIONS: `--require=${ETC}/clock.cjs ${env.NODE_OPTIONS ?? ""}`.trim(),
+    }),
     ...(image === undefined ? ownCode : [image]),
     role === "worker" ? "worker" : "agent",
     `-config=${ETC}/common.hcl`,

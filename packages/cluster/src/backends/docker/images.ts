@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline";
-import { deployPath } from "./../../host/command.ts";
+import { deployPath } from "../../host/command.ts";
 import { docker, LONG, streamDocker } from "../../host/docker.ts";
 import type { ClusterOptions } from "../../topology/options.ts";
 import { type Plan, withRole } from "./plan.ts";

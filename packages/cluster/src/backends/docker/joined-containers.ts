@@ -10,7 +10,7 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Joined, JoinedContainer, Outage } from "../../faults/joined.ts";
 import { hasManifest, readManifest, reserveEntry } from "../../folder/manifest.ts";
-import { docker, dockerLines, pauseContainer } from "../../host/docker.ts";
+import { docker, dockerLines, inspectAll, pauseContainer } from "../../host/docker.ts";
 import { readJson, replaceFile } from "../../host/files.ts";
 import { PortForwards } from "../../jobs/port-forwards.ts";
 import { onEach } from "../../process.ts";
@@ -117,7 +117,7 @@ export class JoinedContainers implements Joined {
         // The user may have started the container meanwhile.
         if (status === "paused") await this.#killAndStart(container);
         else if (status !== "running") await docker("start", id);
-        const [restarted] = await inspectAll([id]);
+        const [restarted] = await inspectAll<Inspection>([id]);
         await this.#keepPorts(container, ports, restarted?.NetworkSettings.Ports ?? {});
         [status, ports] = [restarted?.State.Status ?? "removed", restarted?.NetworkSettings.Ports ?? {}];
       }
@@ -136,7 +136,7 @@ export class JoinedContainers implements Joined {
       }
     } catch (cause) {
       // The container may have exited, or been removed, at any moment.
-      const [now] = await inspectAll([id]);
+      const [now] = await inspectAll<Inspection>([id]);
       if (now === undefined || (outage !== undefined && !isLive(now.State.Status))) return;
       // The user learns of it now, and not again from each later operation.
       if (outage === undefined) held.delete(id);
@@ -209,7 +209,7 @@ export class JoinedContainers implements Joined {
     const ids = await dockerLines("ps", "--all", "--quiet", "--no-trunc", filter);
     const held = this.#held;
     for (const id of held.keys()) if (!ids.includes(id)) held.delete(id);
-    const all = (await inspectAll(ids)).sort((a, b) => Date.parse(a.Created) - Date.parse(b.Created));
+    const all = (await inspectAll<Inspection>(ids)).sort((a, b) => Date.parse(a.Created) - Date.parse(b.Created));
     const containers = all.filter(
       ({ Id, State, Config }) => !(INSTRUMENT_LABEL in Config.Labels) && (isLive(State.Status) || held.has(Id)),
     );
@@ -225,17 +225,6 @@ export class JoinedContainers implements Joined {
     const saved: Saved = { held: [...this.#held], moved: [...this.#moved] };
     // A test may have deleted its temporary directory already.
     if (hasManifest(this.#folder)) replaceFile(reserveEntry(this.#folder, FILE), JSON.stringify(saved));
-  }
-}
-
-/** Without those that have been removed. */
-async function inspectAll(ids: readonly string[]): Promise<Inspection[]> {
-  if (ids.length === 0) return [];
-  try {
-    return JSON.parse(await docker("container", "inspect", ...ids));
-  } catch (error) {
-    if (!/no such container/i.test(String(error))) throw error;
-    return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll([id])))).flat();
   }
 }
 

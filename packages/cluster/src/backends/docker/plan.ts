@@ -1,15 +1,19 @@
 // The topology with what containers add to it. A plan is a stored format, from which a cluster is restored.
 
+import type { ContainerSettings } from "../../base-cluster.ts";
+import type { ComposeOptions } from "../../faults/compose-services.ts";
 import type { Role } from "../../process.ts";
 import { type AgentConfig, type ClusterOptions, checkOptions } from "../../topology/options.ts";
 import { type ProcessPlan, planTopology, type RegionPlan, regionOf } from "../../topology/topology.ts";
+import { hasSeparation } from "./compose/model.ts";
+import { type ComposeProject, checkServices, composeFiles } from "./compose/read-project.ts";
 import { CONTROL_PORT, type Forward } from "./router/protocol.ts";
 
 /**
  * Options of `ContainerCluster.start`. By default a region has one worker, or two workers and two node agents if it has
  * three servers and three NATS nodes.
  */
-export interface ContainerOptions extends ClusterOptions {
+export interface ContainerOptions extends ClusterOptions, ComposeOptions {
   /**
    * Allows jobs to use the docker driver. Anyone who can register a job then controls the Docker engine. Default:
    * false.
@@ -23,7 +27,7 @@ export interface ContainerOptions extends ClusterOptions {
   readonly tls?: boolean | undefined;
 }
 
-export interface Plan extends Pick<ContainerOptions, "dockerJobs" | "diskSizeMb" | "image" | "network" | "latency"> {
+export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network" | "latency"> {
   readonly tls: boolean;
   readonly acl: boolean;
   /** Address of the host that the servers' HTTP APIs listen on. */
@@ -52,26 +56,42 @@ const PORTS: Readonly<Record<Role, readonly number[]>> = {
   client: [],
 };
 const DISK_SIZE_MB_MIN = 16;
+const COMPOSE_KEYS = ["compose", "composeRegions", "composeProfiles"];
 
 /** Throws for options that cannot work. */
-export function planContainers(options: ContainerOptions, env: NodeJS.ProcessEnv): { plan: Plan; warnings: string[] } {
+export function planContainers(
+  options: ContainerOptions,
+  env: NodeJS.ProcessEnv,
+  project?: ComposeProject,
+): { plan: Plan; warnings: string[] } {
   if (options.networkInterface !== undefined) {
     throw new Error(
       "networkInterface does not apply to containers, whose tasks get the address of their node's container",
     );
   }
-  const unknown = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls"]);
-  const { regions, warnings } = planTopology(options, { docker: true });
+  const unknown = checkOptions(options, ["dockerJobs", "diskSizeMb", "image", "tls", ...COMPOSE_KEYS]);
+  const { regions, warnings } = planTopology(
+    { ...options, regions: options.regions ?? project?.regions },
+    { docker: true },
+  );
   checkRegions(regions);
+  checkServices(
+    project?.services ?? [],
+    regions.map(({ name }) => name),
+  );
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
-  const { dockerJobs, diskSizeMb, network, latency, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
+  // The emulator keeps a project's networks apart.
+  const network = (project !== undefined && hasSeparation(project.model)) || options.network;
+  const { composeRegions, composeProfiles } = options;
+  const compose = project && { compose: composeFiles(options), composeRegions, composeProfiles };
+  const { dockerJobs, diskSizeMb, latency, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
   const configFolder = env.STEPPE_CONFIG || undefined;
   return {
-    plan: { dockerJobs, diskSizeMb, image, network, latency, tls, acl, publish, configFolder, parts },
-    warnings: [...unknown, ...warnings],
+    plan: { dockerJobs, diskSizeMb, image, network, latency, tls, acl, publish, configFolder, parts, ...compose },
+    warnings: [...unknown, ...warnings, ...(project?.warnings ?? [])],
   };
 }
 

@@ -16,18 +16,28 @@ const ENGINE_FILE = "docker-engine";
 const LEGACY_PROJECT_FILE = "compose.json";
 const ATTEMPTS = 5;
 
-type Kind = "container" | "volume" | "network";
+type Kind = "container" | "volume" | "network" | "image";
+
+const LIST_FLAGS: Readonly<Record<Kind, readonly string[]>> = {
+  container: ["--all", "--format={{.Names}}"],
+  volume: ["--format={{.Name}}"],
+  network: ["--format={{.Name}}"],
+  image: ["--format={{.Repository}}:{{.Tag}}"],
+};
 
 export class Project {
   /** Also the name of its network. */
   readonly name: string;
   readonly label: string;
+  /** The project name of the cluster's copy of the user's Compose project. */
+  readonly composeName: string;
   readonly #folder: string;
 
   constructor(folder: string) {
     this.name = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
     this.#folder = folder;
-    this.label = `com.docker.compose.project=${this.name}`;
+    this.label = labelOf(this.name);
+    this.composeName = `${this.name}-compose`;
   }
 
   /** The name of a service's container. */
@@ -97,14 +107,30 @@ export class Project {
     joined: JoinedContainers = new JoinedContainers(this.name, this.#folder, process.emitWarning),
   ): Promise<void> {
     await this.#rejectOtherEngine();
+    await this.#removeCompose();
     // A stopped container could never start again without its network.
     await joined.release();
     await joined.close();
-    await this.#removeAll("container", "--force", "--volumes");
+    await this.#removeAll("container", ["--force", "--volumes"]);
     removeTaskContainers(this.name);
     await this.#removeAll("volume");
     await this.#disconnectOthers();
     await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
+  }
+
+  composeContainers(): Promise<string[]> {
+    return this.#list("container", this.composeName);
+  }
+
+  removeComposeContainers(): Promise<void> {
+    return this.#removeAll("container", ["--force", "--volumes"], this.composeName);
+  }
+
+  async #removeCompose(): Promise<void> {
+    await this.removeComposeContainers();
+    await this.#removeAll("volume", [], this.composeName);
+    // The layers stay, as the next build's cache.
+    await this.#removeAll("image", ["--no-prune"], this.composeName);
   }
 
   /** In another engine there is nothing to find, which would look like a cluster that was removed. */
@@ -119,10 +145,10 @@ export class Project {
   }
 
   /** Lists them again after each round, since the `docker create` of a process that died may still be under way. */
-  async #removeAll(kind: Kind, ...flags: readonly string[]): Promise<void> {
+  async #removeAll(kind: Kind, flags: readonly string[] = [], project = this.name): Promise<void> {
     let reason = "";
     for (let attempt = 0; ; attempt++) {
-      const names = await this.#list(kind);
+      const names = await this.#list(kind, project);
       if (names.length === 0) return;
       if (attempt === ATTEMPTS) throw new Error(`could not remove the ${kind}s ${names.join(", ")}: ${reason}`);
       await docker(kind, "rm", ...flags, ...names).catch(async (error: Error) => {
@@ -151,11 +177,10 @@ export class Project {
     );
   }
 
-  async #list(kind: Kind): Promise<string[]> {
-    const flags = kind === "container" ? ["--all", "--format={{.Names}}"] : ["--format={{.Name}}"];
-    const names = await dockerLines(kind, "ls", `--filter=label=${this.label}`, ...flags);
+  async #list(kind: Kind, project = this.name): Promise<string[]> {
+    const names = await dockerLines(kind, "ls", `--filter=label=${labelOf(project)}`, ...LIST_FLAGS[kind]);
     // The label alone is no proof: any container inherits it from an image that Compose built for this project.
-    return names.filter((name) => name.startsWith(this.name));
+    return names.filter((name) => name.startsWith(project));
   }
 
   async #subnet(): Promise<string> {
@@ -164,6 +189,10 @@ export class Project {
     if (subnet === undefined) throw new Error(`the Docker network ${this.name} has no IPv4 subnet`);
     return subnet;
   }
+}
+
+function labelOf(project: string): string {
+  return `com.docker.compose.project=${project}`;
 }
 
 /** Removes what the cluster in that directory has in the engine. Does nothing for a cluster of processes. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { steppeCommand } from "../../host/command.ts";
-import { isBlock, mergeConfigs } from "../../topology/agent-config.ts";
+import { isBlock, LOCAL_CLUSTER_ENV, mergeConfigs } from "../../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 import { CLIENT_CONFIG, listenConfig } from "./hub/namespaced.ts";
@@ -35,7 +35,11 @@ export function agentProgram(setup: AgentSetup): Program {
       await writeFile(file, `${JSON.stringify(config, null, 2)}\n`, { mode: 0o600 });
       return [...(await steppeCommand()), command, "-config", file];
     },
-    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(cacheFolder(), "compile"), ...setup.env },
+    env: {
+      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(cacheFolder(), "compile"),
+      ...LOCAL_CLUSTER_ENV,
+      ...setup.env,
+    },
     rpc: address,
     ports: listener
       ? [{ listener, portIn: ({ msg, port }) => (msg === "gRPC listens" ? Number(port) : undefined) }]

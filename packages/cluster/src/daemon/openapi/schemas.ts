@@ -1,6 +1,7 @@
 // The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
 import type { ContainerSettings, NetworkSettings } from "../../base-cluster.ts";
 import type { Fault } from "../../faults/active-faults.ts";
+import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { OPERATION_KINDS, OPERATIONS, type OperationKind } from "../../faults/operations.ts";
 import { VALUE_TYPES } from "../../faults/parameters.ts";
 import type { AllocationChanges } from "../../ledger/allocations.ts";
@@ -71,6 +72,7 @@ const STATUS: Readonly<Record<string, Schema>> = {
     containers: optional(ref("ContainerSettings")),
     network: optional(ref("NetworkSettings")),
     networkName: optional(described("The Docker network of a cluster in containers.", STRING)),
+    composeServices: optional(listOf(ref("ComposeService"))),
     leaks: described("The ways round partition and degrade that exist now.", listOf(STRING)),
     warnings: listOf(STRING),
   }),
@@ -88,6 +90,28 @@ const STATUS: Readonly<Record<string, Schema>> = {
     directHttp: described("The same API without the proxy, so that API faults do not affect it.", STRING),
     rpc: described("The host and port at which other processes reach it.", STRING),
     logFile: STRING,
+  }),
+  ComposeService: objectOf<ComposeService>({
+    name: STRING,
+    region: optional(described("Absent if it is outside all faults.", STRING)),
+    machine: optional(described("Its name in faults, such as eu/service:db.", STRING)),
+    instanceOf: optional(described("Its steppe.service label.", STRING)),
+    replicas: INTEGER,
+    completes: described("Another service waits for it to complete.", BOOLEAN),
+    port: optional(described("The port that probes and workloads connect to.", INTEGER)),
+    published: described(
+      "Its fixed TCP ports on this machine. The actual one differs if the wanted one was in use.",
+      listOf(object({ wanted: INTEGER, actual: INTEGER })),
+    ),
+  }),
+  ComposeContainer: objectOf<ComposeContainer>({
+    name: STRING,
+    service: STRING,
+    machine: optional(described("Its name in faults, such as eu/service:db/1.", STRING)),
+    state: described("running, paused, restarting, created, completed (with exit code 0) or exited.", STRING),
+    health: optional(described("starting, healthy or unhealthy.", STRING)),
+    address: optional(described("The last that it had on the cluster's network.", STRING)),
+    port: optional(INTEGER),
   }),
   Link: objectOf<ClusterStatus["links"][number]>({
     from: described("A region, a process, or * for all others.", STRING),
@@ -110,6 +134,9 @@ const STATUS: Readonly<Record<string, Schema>> = {
     dockerJobs: optional(BOOLEAN),
     diskSizeMb: optional(INTEGER),
     image: optional(STRING),
+    compose: optional(listOf(STRING)),
+    composeRegions: optional({ type: "object", additionalProperties: STRING }),
+    composeProfiles: optional(listOf(STRING)),
   }),
   NetworkSettings: objectOf<NetworkSettings>({
     latency: optional(described("The standing latencies, as given to `up -latency`.", STRING)),

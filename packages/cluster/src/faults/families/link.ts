@@ -64,6 +64,7 @@ export const LINK_FAULTS: Family<LinkFault> = {
     describe: describePartition,
     rules: (operation) => partitionRules(operation).map(forAllPackets),
     needsNetwork: true,
+    takesServices: true,
     mistake: sameProcess,
   },
   degrade: {
@@ -81,6 +82,7 @@ export const LINK_FAULTS: Family<LinkFault> = {
     rules: ({ target, from, latencyMs = 0, jitterMs = 0, loss = 0, rate = Number.POSITIVE_INFINITY }) =>
       bothWays(target, from, { latencyMs, jitterMs, loss, rate }).map(forAllPackets),
     needsNetwork: true,
+    takesServices: true,
     mistake: (it) =>
       it.latencyMs || it.jitterMs || it.loss || it.rate
         ? sameProcess(it)

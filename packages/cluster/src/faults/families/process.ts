@@ -88,6 +88,8 @@ export function faultOnProcesses<Op>({ name, lastsWhile, revert }: Effect, injec
         faults.remove(id);
       },
       remainder({ process, joined }, fault) {
+        // A fault that names a Compose service has only containers.
+        if (fault.parts.length === 0) return fault.containers && fault;
         const parts = fault.parts.filter((id) => lastsWhile?.includes(process(id).state) ?? true);
         if (parts.length === 0) return undefined;
         // A container comes back with the process whose machine it shares.

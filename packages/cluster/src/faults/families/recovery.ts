@@ -21,6 +21,7 @@ export const RECOVERIES: Family<Recovery> = {
     summary: "Stop the target if it is running, then start it with its existing data.",
     describe: ({ target }) => `Restarted ${target}.`,
     leavesState: "running",
+    takesServices: true,
   },
   resume: {
     ...actionOnProcesses((processes) => onEach(processes, (it) => it.resume())),
@@ -29,6 +30,7 @@ export const RECOVERIES: Family<Recovery> = {
     describe: ({ target }) => `Resumed ${target}.`,
     states: STALLED,
     leavesState: "running",
+    takesServices: true,
   },
   heal: {
     group: "Recovery",

@@ -6,7 +6,7 @@ import { json } from "node:stream/consumers";
 import type { Member } from "../../../network/emulator.ts";
 import type { Endpoint } from "../../../network/probe.ts";
 import { AGENT_LABEL } from "../../../tasks/container-tasks.ts";
-import { ENGINE_SOCKET, joinedMachine, type Settings } from "./protocol.ts";
+import { COMPOSE_LABELS, ENGINE_SOCKET, joinedMachine, type Settings } from "./protocol.ts";
 
 interface Container {
   readonly Name: string;
@@ -37,7 +37,8 @@ export class Containers {
       const { IPAddress: address, MacAddress: mac = "" } = this.#endpointOf(container) ?? {};
       if (!address) return [];
       const { id, controlPorts } = this.#known.get(nameOf(container)) ?? { id: this.#machineOf(container) };
-      return { id, controlPorts, address, mac, namespace: namespaceOf(container) };
+      const networks = container.Config.Labels?.[COMPOSE_LABELS.networks]?.split(",");
+      return { id, controlPorts, address, mac, networks, namespace: namespaceOf(container) };
     });
   }
 

@@ -30,6 +30,8 @@ export interface Commands {
  * of the region's processes, it is on that process's machine.
  */
 export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region", process: "steppe.process" } as const;
+/** Steppe sets these on the containers of a Compose project: the service's machine, and its networks if they keep some apart. */
+export const COMPOSE_LABELS = { machine: "steppe.compose.machine", networks: "steppe.compose.networks" } as const;
 /** Marks a container that measures the system under test. Network faults apply to it, but `crash` and `freeze` spare it. */
 export const INSTRUMENT_LABEL = "steppe.instrument";
 
@@ -40,5 +42,8 @@ export function joinedMachine(
   name: string,
 ): string | undefined {
   const region = labels[JOINED_LABELS.cluster] === network ? labels[JOINED_LABELS.region] : undefined;
-  return region ? (labels[JOINED_LABELS.process] ?? `${region}/container:${name}`) : undefined;
+  if (!region) return undefined;
+  const service = labels[COMPOSE_LABELS.machine];
+  if (service !== undefined) return `${service}/${labels["com.docker.compose.container-number"]}`;
+  return labels[JOINED_LABELS.process] ?? `${region}/container:${name}`;
 }

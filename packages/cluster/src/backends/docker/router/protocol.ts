@@ -32,8 +32,8 @@ export interface Commands {
   setUp(id: string, isUp: boolean): void;
   setRules(rules: readonly Rule[]): void;
   writeFiles(name: string, files: Readonly<Record<string, string>>): void;
-  /** Runs the text of `deploy/certificates.sh` and gives each container its certificate, unless all have one. */
-  issueCertificates(script: string, containers: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): void;
+  /** Gives each container a certificate of a new authority, unless all have one. */
+  certify(containers: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): Promise<void>;
   /** Whether any process has something on its disk. */
   hasData(): boolean;
   wipe(name: string): void;

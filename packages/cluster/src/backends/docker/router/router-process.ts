@@ -1,16 +1,14 @@
 // The program of the router container.
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../host/files.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import { LinkProxy, type ProxyListener } from "../../../links/proxy.ts";
 import { GOOD, type Rule } from "../../../links/rules.ts";
 import { isContainerAddress } from "../subnet.ts";
+import { certify } from "./certify.ts";
 import { Disks } from "./disks.ts";
 import { CODE, CONFIGS, CONTROL_PORT, type Commands, type Route, SECRET_VARIABLE } from "./protocol.ts";
-
-const CERTIFICATES = "/certificates";
 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
@@ -42,15 +40,7 @@ const commands: Commands = {
   writeFiles(name, files) {
     for (const [file, text] of Object.entries(files)) replaceFile(join(CONFIGS, name, file), text);
   },
-  issueCertificates(script, containers) {
-    if (containers.every(({ name }) => existsSync(join(CONFIGS, name, "cert.pem")))) return;
-    const all = (key: "region" | "role"): string => [...new Set(containers.map((it) => it[key]))].join(" ");
-    const env = { ...process.env, REGIONS: all("region"), ROLES: all("role") };
-    execFileSync("sh", ["-s", CERTIFICATES], { env, input: script });
-    for (const { name, region, role } of containers) {
-      execFileSync("cp", ["-a", `${CERTIFICATES}/${region}-${role}/.`, join(CONFIGS, name)]);
-    }
-  },
+  certify,
   hasData: () => disks.hasData(),
   wipe: (name) => disks.wipe(name),
   setDiskFull: (name, isFull) => disks.setFull(name, isFull),

@@ -1,0 +1,64 @@
+// What a run requires of Compose services: that its clients can reach them, and that they come back after the faults.
+import { containerProblem } from "@steppe/cluster";
+import { inContext } from "../errors.ts";
+import { itemsOf } from "../scenario/fit.ts";
+import { COMMAND_OPTIONS, type Plan } from "../scenario/plan.ts";
+import { composeInstances, serviceNameIn } from "../target/compose.ts";
+import type { ChaosTarget } from "../target/target.ts";
+
+/** Rejects if a client has no port to connect to, or would reach another program at a service's port. */
+export async function checkComposeClients(target: ChaosTarget, plan: Plan): Promise<void> {
+  const moved = (target.composeServices ?? []).flatMap(({ name, published }) =>
+    published.flatMap((it) => (it.wanted === it.actual ? [] : { name, port: it.wanted })),
+  );
+  for (const [subject, item] of target.composeServices?.length ? itemsOf(plan) : []) {
+    await inContext(item, subject, async () => {
+      const instances = item.service === undefined ? [] : await composeInstances(target, serviceNameIn(item.service));
+      const portless = instances.find(({ port }) => port === undefined)?.service;
+      if (portless !== undefined)
+        throw new Error(`the port of the Compose service ${portless} is not known: give it the label steppe.port`);
+      const isOnHost = (item.from ?? item.image) === undefined && !("model" in item);
+      const commands = Object.entries(item).filter(([key]) => isOnHost && COMMAND_OPTIONS.includes(key));
+      const taken = moved.find(({ port }) => commands.some(([, it]) => new RegExp(`\\b${port}\\b`).test(String(it))));
+      if (taken !== undefined)
+        throw new Error(
+          `its command names port ${taken.port}, where another program listens in place of the Compose service ${taken.name}: stop that program, or probe a URL`,
+        );
+    });
+  }
+}
+
+/** The containers that were up when the test began. One that has completed, such as a migration, is not among them. */
+export class ComposeServices {
+  readonly #target: ChaosTarget;
+  #expected: readonly string[] = [];
+
+  constructor(target: ChaosTarget) {
+    this.#target = target;
+  }
+
+  /** Resolves with those that are neither up nor completed, in words. */
+  async record(): Promise<string[]> {
+    const all = (await this.#target.composeContainers?.()) ?? [];
+    this.#expected = all.flatMap((it) => (containerProblem(it) === undefined ? it.name : []));
+    return all.flatMap((it) => (it.state !== "completed" && describe(it.service, containerProblem(it))) || []);
+  }
+
+  get isEmpty(): boolean {
+    return this.#expected.length === 0;
+  }
+
+  async problems(): Promise<string[]> {
+    const all = this.isEmpty ? [] : ((await this.#target.composeContainers?.()) ?? []);
+    return this.#expected.flatMap((name) => {
+      const container = all.find((it) => it.name === name);
+      return container === undefined
+        ? `container ${name} was removed`
+        : (describe(container.service, containerProblem(container)) ?? []);
+    });
+  }
+}
+
+function describe(service: string, problem: string | undefined): string | undefined {
+  return problem && `service ${service} ${problem}`;
+}

@@ -1,0 +1,91 @@
+// The services of a Compose project, as faults, probes and status see them. Pure.
+
+/** The options that put a Compose project under a cluster's faults. */
+export interface ComposeOptions {
+  /**
+   * Compose files, or the directory in which `docker compose` finds them. The cluster starts their services, each in the
+   * region of its `steppe.region` label, and removes them when it closes. Requires Compose 2 or later.
+   */
+  readonly compose?: string | readonly string[] | undefined;
+  /** Regions by service, in place of the labels. An empty one puts the service outside all faults. */
+  readonly composeRegions?: Readonly<Record<string, string>> | undefined;
+  /** The Compose profiles to enable. Default: `COMPOSE_PROFILES`. */
+  readonly composeProfiles?: readonly string[] | undefined;
+}
+
+/** A service of the cluster's Compose project. */
+export interface ComposeService {
+  readonly name: string;
+  /** Undefined if it is outside all faults. */
+  readonly region: string | undefined;
+  /** Its name in faults, such as `eu/service:db`. A service that shares another's network has that one's. */
+  readonly machine: string | undefined;
+  /** Its `steppe.service` label: a second name, which it shares with the other instances of one store. */
+  readonly instanceOf: string | undefined;
+  readonly replicas: number;
+  /** Another service waits for it to complete, as for a migration. */
+  readonly completes: boolean;
+  /** The port that probes and workloads connect to. Undefined if only its image can tell. */
+  readonly port: number | undefined;
+  /** The fixed TCP ports that it publishes. `actual` differs from `wanted` if that was in use. */
+  readonly published: readonly { readonly wanted: number; readonly actual: number }[];
+}
+
+/** A container of the cluster's Compose project. */
+export interface ComposeContainer {
+  readonly name: string;
+  readonly service: string;
+  /** Its name in faults, such as `eu/service:db/1`. Undefined if it is outside all faults. */
+  readonly machine: string | undefined;
+  /** Docker's `running`, `paused`, `restarting` or `created`; else `completed` for exit code 0, or `exited`. */
+  readonly state: string;
+  /** `starting`, `healthy` or `unhealthy`. Undefined without a health check. */
+  readonly health: string | undefined;
+  /** The last that it had on the cluster's network. */
+  readonly address: string | undefined;
+  /** That of its service, or else the lowest that its image exposes. */
+  readonly port: number | undefined;
+}
+
+const PREFIX = "service:";
+
+export function serviceMachine(region: string, service: string): string {
+  return `${region}/${PREFIX}${service}`;
+}
+
+export function isServiceMachine(name: string): boolean {
+  return name.includes(`/${PREFIX}`);
+}
+
+/** The service of this name, and those that are its instances. */
+export function servicesNamed(services: readonly ComposeService[], name: string): ComposeService[] {
+  return services.filter((it) => it.name === name || it.instanceOf === name);
+}
+
+export function serviceNames(services: readonly ComposeService[]): string[] {
+  return [...new Set(services.flatMap(({ name, instanceOf }) => [name, instanceOf ?? name]))];
+}
+
+/** `eu/service:db` for `db` or `service:db`. Any other name is returned as it is. */
+export function machineNamed(services: readonly ComposeService[], name: string): string {
+  const matches = servicesNamed(services, name.startsWith(PREFIX) ? name.slice(PREFIX.length) : name);
+  const [service] = matches;
+  if (service === undefined) return name;
+  if (matches.length > 1)
+    throw new Error(`${name} stands for several services: name one of ${matches.map((it) => it.name).join(", ")}`);
+  return service.machine ?? rejectOutsider(service);
+}
+
+export function rejectOutsider({ name }: ComposeService): never {
+  throw new Error(`the service ${name} has no region, so it is outside all faults: ${howToPlace(name, "eu")}`);
+}
+
+export function howToPlace(service: string, region: string): string {
+  return `give it the label steppe.region: ${region}, or pass -compose-regions ${service}=${region}`;
+}
+
+/** Undefined if it runs, and passes any health check. */
+export function containerProblem({ state, health = "healthy" }: ComposeContainer): string | undefined {
+  if (state !== "running") return state === "exited" || state === "completed" ? "has exited" : `is ${state}`;
+  return health === "healthy" ? undefined : `is ${health}`;
+}

@@ -1,0 +1,84 @@
+// What the gate leaves out of `-compose`: a search, a cluster in the background, and a project that does not come up.
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ChaosResult } from "@steppe/chaos";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { chaos, newFolder } from "../chaos/databases/example.ts";
+import { readPage } from "../manual/page.ts";
+import { steppeIn } from "../support/chaos-command.ts";
+import { everything, prepareCompose, REDIS_IMAGE, SHOP, SHOP_URL } from "./compose-projects.ts";
+import { ROOT } from "./engine.ts";
+
+beforeAll(prepareCompose);
+
+function projectOf(services: object): string {
+  const file = join(newFolder(), "compose.yaml");
+  writeFileSync(file, JSON.stringify({ services, volumes: { data: {} } }));
+  return file;
+}
+
+test("a search gives each trial a fresh volume, and shrinks to the crash of one region", async () => {
+  const before = everything();
+  // It serves only at its first start on a volume.
+  const command = ["sh", "-c", "mkdir /data/used && echo >/data/index.html && exec httpd -f -p 80 -h /data"];
+  const app = { image: REDIS_IMAGE, command, ports: ["8080:80"], volumes: ["data:/data"] };
+  const flags = ["-compose-regions", "app=eu", "-probe", SHOP_URL, "-kinds", "crash", "-max-job-recovery", "2s"];
+  const limits = ["-seed", "1", "-replays", "1", "-shrink-for", "0s"];
+  const result = await chaos(3, ["search", "-compose", projectOf({ app }), ...flags, ...limits]);
+  expect(JSON.stringify(result)).not.toContain('"verdict":"error"');
+  expect(JSON.stringify(result)).toMatch(/crash (eu|service:app)/);
+  expect(everything()).toEqual(before);
+});
+
+test("cluster up -compose: the commands and a chaos run name its services, and down removes them", async () => {
+  const [cwd, before] = [newFolder(), everything()];
+  const cluster = (...args: string[]) => steppeIn(cwd, ["cluster", ...args]);
+  onTestFinished(async () => void (await cluster("down")));
+  const up = await cluster("up", "-compose", SHOP, "-nats-nodes", "0", "-http-port", "0");
+  expect(up.stdout, up.stderr).toMatch(/^app +us +8080\ndb +eu +-$/m);
+
+  expect((await cluster("crash", "db")).stdout).toMatch(/db-1 is down/);
+  expect((await fetch(SHOP_URL)).status).toBe(503);
+  expect((await cluster("restart", "db")).stdout).toMatch(/db-1 is running again/);
+
+  const run = [
+    "run",
+    "-probe",
+    "service:app/",
+    "-probe",
+    "tcp://db",
+    "-probe",
+    "tcp://db:6379",
+    "-fault",
+    "freeze app",
+    "-duration",
+    "7s",
+  ];
+  const { expectations } = await chaos<ChaosResult>(3, run, cwd);
+  expect(expectations.slice(0, 3).map(({ status }) => status)).toEqual(["violated", "held", "held"]);
+
+  expect(await cluster("down")).toMatchObject({ code: 0 });
+  expect(everything()).toEqual(before);
+});
+
+test("a service that exits at its start is reported with its output, and nothing is left", async () => {
+  const before = everything();
+  const app = {
+    image: REDIS_IMAGE,
+    command: ["sh", "-c", "echo no licence >&2; exit 7"],
+    labels: { "steppe.region": "us" },
+  };
+  const { error } = await chaos<ChaosResult>(1, ["run", "-compose", projectOf({ app }), "-probe", "true"]);
+  expect(error).toContain("app-1 has exited with code 7. Its last output:\n  no licence");
+  expect(everything()).toEqual(before);
+});
+
+test("the README's three uses work as pasted, in a row", async () => {
+  const [, commands = ""] = /With Docker, in the same clone:\n\n```sh\n([^`]+)```/.exec(readPage("README.md")) ?? [];
+  const [before, env] = [everything(), { ...process.env, XDG_CACHE_HOME: newFolder() }];
+  const script = commands.replace(/^bin\/steppe chaos .*/m, '$& || echo "exit $?"');
+  const output = execFileSync("sh", ["-ec", script], { cwd: ROOT, env, encoding: "utf8", stdio: "pipe" });
+  expect(output).toMatch(/Ready after.*"Name":"eu-client-1".*^VIOLATED.*^exit 3$.*Stopped the cluster/ms);
+  expect(everything()).toEqual(before);
+});
