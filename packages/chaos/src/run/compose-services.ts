@@ -1,9 +1,9 @@
 // What a run requires of Compose services: that its clients can reach them, and that they come back after the faults.
-import { containerProblem } from "@steppe/cluster";
+import { type ComposeContainer, containerProblem } from "@steppe/cluster";
 import { inContext } from "../errors.ts";
 import { itemsOf } from "../scenario/fit.ts";
 import { COMMAND_OPTIONS, type Plan } from "../scenario/plan.ts";
-import { composeInstances, serviceNameIn } from "../target/compose.ts";
+import { composeInstances, composeServicesNamed, serviceNameIn } from "../target/compose.ts";
 import type { ChaosTarget } from "../target/target.ts";
 
 /** Rejects if a client has no port to connect to, or would reach another program at a service's port. */
@@ -52,10 +52,15 @@ export class ComposeServices {
     const all = this.isEmpty ? [] : ((await this.#target.composeContainers?.()) ?? []);
     return this.#expected.flatMap((name) => {
       const container = all.find((it) => it.name === name);
-      return container === undefined
-        ? `container ${name} was removed`
-        : (describe(container.service, containerProblem(container)) ?? []);
+      if (container === undefined) return `container ${name} was removed`;
+      return this.#isFinishedTask(container) ? [] : (describe(container.service, containerProblem(container)) ?? []);
     });
+  }
+
+  /** A task that seeds a database may outlast the start. A server has a port or a health check. */
+  #isFinishedTask({ service, state, health }: ComposeContainer): boolean {
+    const [{ port } = {}] = composeServicesNamed(this.#target, service);
+    return state === "completed" && (port ?? health) === undefined;
   }
 }
 
