@@ -122,6 +122,7 @@ test("every route of the document responds as it says", async () => {
     ["POST", "/v1/operations?observe=false", "slow us/client-1 us/server-1 -latency 1ms -rate 1000000"],
     ["GET", "/v1/cluster"],
     ["GET", "/v1/allocations?region=us"],
+    ["GET", "/v1/compose-containers"],
     ["GET", "/v1/command"],
     ["POST", "/v1/operations", "kill us"],
     ["GET", "/v1/cluster?leaders=false"],
