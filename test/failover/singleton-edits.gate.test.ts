@@ -139,11 +139,8 @@ test("a job that was scaled to 0 stays paused when its holder is lost", async ()
   id = "paused";
   await deploy();
   await api("us", "PUT", `job/${id}/scale`, { Target: { Group: "group" }, Count: 0 });
-  // The renewal after the task's end tells the voters.
   await eventually(async () => expect(await cluster.liveAllocations("us")).toEqual([]));
-  await untilStatus("eu", {
-    Voters: expect.arrayContaining([expect.objectContaining({ Obstacle: "its count is 0" })]),
-  });
+  await untilStatus("eu", { Status: "held", Reason: 'region "us" has scaled it to 0' });
   await cluster.crash("us");
   await untilStatus("eu", { Status: "free", Reason: 'region "us" has scaled it to 0' });
   await untilRanIn("us");

@@ -46,7 +46,10 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
   if (!isElsewhere && lease !== undefined && lease.Status !== "ended") {
     const { Status, Reason, Since } = lease;
     const granted = grants(lease.Ballot);
-    if (Status === "stopping" || granted >= majority) return { Status, Holder, Epoch, Reason, Since };
+    // Only once the voters know of a pause does it outlast the holder.
+    const knowPause = votes.filter(({ Vote }) => Vote?.Ballot?.Paused && sameLease(Vote.Ballot, lease.Ballot));
+    const why = Status === "held" && knowPause.length >= majority ? pausedBy(Holder) : Reason;
+    if (Status === "stopping" || granted >= majority) return { Status, Holder, Epoch, Reason: why, Since };
     return {
       Status: "unconfirmed",
       Holder,
@@ -64,8 +67,12 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
     (ballot?.Epoch ?? 0) > Epoch;
   const [Status, Reason] = isAcquiring ? ["free", ACQUIRING] : withoutHolder(voters, votes, responding);
   const isPaused = isPausedBy(ballot, claimant, Math.max(...votes.map(({ Rollout }) => Rollout)));
-  const why = isPaused && Status === "free" ? `region "${ballot?.Holder}" has scaled it to 0` : Reason;
+  const why = isPaused && Status === "free" ? pausedBy(ballot?.Holder) : Reason;
   return { Status, Holder, Epoch, Reason: why, Since: isElsewhere ? 0 : (lease?.Since ?? 0) };
+}
+
+function pausedBy(region: string | undefined): string {
+  return `region "${region}" has scaled it to 0`;
 }
 
 function withoutHolder(
