@@ -1,5 +1,5 @@
 // `steppe chaos run -compose` on the examples.
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ChaosResult } from "@steppe/chaos";
 import { eventually } from "@steppe/runtime/internal";
@@ -12,39 +12,39 @@ import { steppeIn } from "../support/chaos-command.ts";
 import { composeIn, everything, prepareCompose, REDIS_IMAGE, SHOP, SHOP_URL } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
 
-const ON_SHOP = ["run", "-compose", join(SHOP, "compose.yaml"), "-probe", SHOP_URL];
-const hitsOf = ({ faults }: ChaosResult) => faults.map(({ text, alsoHit }) => `${text}: ${alsoHit}`);
-
 beforeAll(prepareCompose);
 
-test("the shop fails when its database is cut off, although the user's own project answers on its port", async () => {
-  composeIn(SHOP, "up", "--detach");
+test("docs/start/test-compose.md, while the user's own project answers on the shop's port, and is not touched", async () => {
+  const { DOCKER_HOST, NODE_IMAGE } = process.env;
+  const terminal = await Terminal.open({ DOCKER_HOST, NODE_IMAGE, REDIS_IMAGE });
+  const shop = join(terminal.cwd, "compose");
+  cpSync(SHOP, shop, { recursive: true });
+  composeIn(shop, "up", "--detach");
   onTestFinished(() => void composeIn(SHOP, "down", "--timeout=0", "--rmi=local"));
   await eventually(async () => expect((await fetch(SHOP_URL)).status).toBe(200));
   const starts = () => docker("inspect", "--format={{.State.StartedAt}}", "compose-app-1", "compose-db-1");
   const before = [everything(), starts()];
 
-  const cwd = newFolder();
-  const result = await chaos<ChaosResult>(3, [...ON_SHOP, "-fault", "partition eu", "-duration", "8s"], cwd);
+  await terminal.run("cd compose");
+  await follow(readPage("docs/start/test-compose.md"), terminal);
 
-  expect(hitsOf(result)).toEqual(["partition eu: container db-1"]);
-  expect(result.expectations.filter(({ status }) => status !== "held")).toMatchObject([
-    { name: `${SHOP_URL}: no outage longer than 5s`, violations: [{ text: expect.stringContaining("status 503") }] },
-  ]);
-  expect(readFileSync(join(cwd, "out/logs/compose.logs/app-1.log"), "utf8")).toContain("the shop listens");
+  expect(readFileSync(join(shop, "out/logs/compose.logs/app-1.log"), "utf8")).toContain("the shop listens");
   expect([everything(), starts()]).toEqual(before);
 });
 
 test("the shop passes a fault that spares both services", async () => {
-  const result = await chaos<ChaosResult>(0, [...ON_SHOP, "-fault", "cut eu", "-duration", "7s"]);
-  expect(hitsOf(result)).toEqual(["cut eu: the control plane of eu"]);
-});
-
-test("docs/start/test-compose.md", async () => {
-  const { DOCKER_HOST, NODE_IMAGE } = process.env;
-  const terminal = await Terminal.open({ DOCKER_HOST, NODE_IMAGE, REDIS_IMAGE });
-  await terminal.run("cd node_modules/steppe/examples/compose");
-  await follow(readPage("docs/start/test-compose.md"), terminal);
+  const probes = ["-probe", SHOP_URL, "-probe", "service:app/", "-probe", "tcp://db"];
+  const { faults } = await chaos<ChaosResult>(0, [
+    "run",
+    "-compose",
+    SHOP,
+    ...probes,
+    "-fault",
+    "cut eu",
+    "-duration",
+    "7s",
+  ]);
+  expect(faults).toMatchObject([{ text: "cut eu", alsoHit: ["the control plane of eu"] }]);
 });
 
 test("Ctrl-C while Compose starts the services leaves nothing", async () => {

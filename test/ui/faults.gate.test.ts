@@ -38,7 +38,7 @@ test("the form offers what this cluster can do, each with its parameters", async
 
 test("without a network, the page says that cut spares tasks, and how to get partition", async () => {
   await page.getByText("which affect tasks too, start the cluster with steppe cluster up -network").waitFor();
-  await page.getByRole("region", { name: "Region eu" }).getByText("runs cut, which does not affect tasks").waitFor();
+  await page.getByRole("region", { name: "Region eu" }).getByRole("button", { name: "Cut", exact: true }).waitFor();
   await field("Operation").selectOption("cut");
   await form().getByText("cut does not affect tasks. To test a service, use partition.").waitFor();
 });
