@@ -16,13 +16,7 @@ export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
 export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
-export {
-  containerProblem,
-  isServiceMachine,
-  rejectOutsider,
-  serviceNames,
-  servicesNamed,
-} from "./faults/compose-services.ts";
+export { containerProblem, rejectOutsider, serviceNames, servicesNamed } from "./faults/compose-services.ts";
 export { isFault, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";

@@ -22,6 +22,7 @@ export interface ComposeInstance extends ComposeContainer {
 /** In the order of their names. Those that a fault has taken down are among them, unless only `passing` ones count. */
 export async function composeInstances(target: ChaosTarget, name: string, passing = false): Promise<ComposeInstance[]> {
   const services = composeServicesNamed(target, name).map((it) => it.name);
+  if (services.length === 0) return [];
   return ((await target.composeContainers?.()) ?? [])
     .filter((it) => services.includes(it.service) && !(passing && containerProblem(it)))
     .map((it) => ({ ...it, region: it.machine === undefined ? NO_REGION : regionOf(it.machine) }));

@@ -80,10 +80,10 @@ const jumpClock: Episode = ([{ name }], { atMs }, random) => [
 const drain = between("drain", "undrain");
 const brief = (episode: Episode): Episode => lasting(2000, episode);
 
-/** With what is expected of each when nothing else happens. */
 const deafNodes: Episode = ([region], when) =>
   nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", ...when }));
 
+/** With what is expected of each when nothing else happens. */
 export const EPISODES = {
   crash: [powerLoss, "fails over"],
   "crash beside live tasks": [crash, "fails over"],

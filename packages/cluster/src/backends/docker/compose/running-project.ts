@@ -83,7 +83,7 @@ export class RunningProject {
   }
 
   async stop(): Promise<void> {
-    const ids = await this.#ids();
+    const ids = await this.#project.composeContainers();
     if (ids.length > 0) await dockerWith(LONG, "stop", ...ids);
   }
 
@@ -163,11 +163,8 @@ export class RunningProject {
 
   async #inspect(): Promise<Inspection[]> {
     const { compare } = new Intl.Collator("en", { numeric: true });
-    return (await inspectAll<Inspection>(await this.#ids())).sort((a, b) => compare(a.Name, b.Name));
-  }
-
-  #ids(): Promise<string[]> {
-    return this.#project.composeContainers();
+    const ids = await this.#project.composeContainers();
+    return (await inspectAll<Inspection>(ids)).sort((a, b) => compare(a.Name, b.Name));
   }
 }
 
