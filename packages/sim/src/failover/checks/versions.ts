@@ -1,5 +1,5 @@
 // A revision goes further only once it has proved itself, and then it does.
-import { type Facts, sum } from "../facts.ts";
+import { type Facts, type Instance, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 
 /** A rollout waits so long for a region that it does not hear. */
@@ -74,8 +74,13 @@ export function* multiply(history: History): Iterable<string> {
       history.now.filter((it) => it.name === name || wasDown(it)),
       mostOf,
     );
-    // Extra instances of another revision are updated like any others.
-    const had = Math.max(...history.of(name).map((it) => it.placed.filter((one) => one.revision !== revision).length));
+    // Extra instances of another revision are updated like any others, even within the sample in which they were placed.
+    const had = Math.max(
+      ...history.of(name).map(({ instances }, n, all) => {
+        const isNew = ({ id }: Instance) => !all[n - 1]?.instances.some((one) => one.id === id);
+        return instances.filter((one) => one.revision !== revision && (one.isPlaced || isNew(one))).length;
+      }),
+    );
     if (count > Math.max(allowed, had))
       yield `${name} has ${count} instances of revision ${revision}, which is healthy nowhere`;
   }
