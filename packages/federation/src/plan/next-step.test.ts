@@ -35,6 +35,7 @@ const situation = (given: Partial<Situation>): Situation => ({
   isCovered: false,
   needsProof: true,
   awaitsLease: false,
+  lacksNodes: false,
   before: [],
   after: [],
   ...given,
@@ -67,6 +68,13 @@ test("a hold outlasts the leader whatever its description says, and ends when th
     description: DEPLOYMENT_DESCRIPTIONS.pendingForPeer,
     holds: [],
   });
+});
+
+test("a region in which no node responds begins its turn only with a proved version", () => {
+  const description = expect.stringContaining("no node of this region responds");
+  expect(nextStep(situation({ lacksNodes: true }))).toMatchObject({ status: "pending", description });
+  const before = [heard("us", "blocked")];
+  expect(nextStep(situation({ lacksNodes: true, before }))).toMatchObject({ status: "running" });
 });
 
 test("a deployment that has placed nothing goes back to waiting, unless an operator has started it", () => {

@@ -66,6 +66,8 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   /** The job's instances move between regions, and it has any. */
   readonly needsProof: boolean;
   readonly awaitsLease: boolean;
+  /** It has instances to run, and no node responds. Its scheduler may not have given up on those nodes yet. */
+  readonly lacksNodes: boolean;
   /** In the order of their turns. */
   readonly before: readonly OtherRegion[];
   readonly after: readonly OtherRegion[];
@@ -107,7 +109,11 @@ export function nextStep(situation: Situation): RolloutStep {
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
     // A region that was skipped, or has a new leader, must first learn what the later ones have made of the version.
     const waits = step.kind === "wait" || situation.awaitsLease || others.some((it) => it.isAwaited);
-    return waits ? stay("pending", [pendingForPeer]) : step;
+    if (waits) return stay("pending", [pendingForPeer]);
+    // A placement on a dead node proves nothing, and would count as a turn that the region has begun.
+    return situation.lacksNodes && !isProved
+      ? stay("pending", [pendingForPeer, "no node of this region responds"])
+      : step;
   }
   if (step.kind === "wait") return deployment.Status === "blocked" ? stay("blocked", [blocked, ...rejections]) : step;
   if (step.status === "unblocking" && situation.needsProof && !isProved) {

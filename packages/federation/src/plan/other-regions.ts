@@ -43,6 +43,7 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
     isCovered: covered.has(view.region),
     needsProof,
     awaitsLease: isWanted && isUnheld,
+    lacksNodes: job.failover !== undefined && job.here.report.NoNodes && !rollout.progress.Idle,
     before,
     after,
   };
