@@ -19,6 +19,8 @@ export interface Asked {
   readonly isPurged?: boolean;
   /** The revision that a revert has left. */
   readonly revertedFrom?: number | undefined;
+  /** That revert was `auto_revert`'s. */
+  readonly isRolledBack?: boolean;
 }
 
 /** What a command makes of a region that it reaches. */
@@ -113,7 +115,13 @@ export class Model {
     const { write, spec } = this.askedOf(region);
     this.commands += 1;
     const revertedFrom = spec.revision === revisionOf(job) ? -1 : spec.revision;
-    this.#asked.set(region, { write, spec: specOf(job), scaled: job.TaskGroups[0]?.Count, revertedFrom });
+    this.#asked.set(region, {
+      write,
+      spec: specOf(job),
+      scaled: job.TaskGroups[0]?.Count,
+      revertedFrom,
+      isRolledBack: true,
+    });
   }
 
   #applyLocally({ effect, origin: { name } }: Write): void {

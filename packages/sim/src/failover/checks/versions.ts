@@ -16,8 +16,9 @@ export function* spread(history: History): Iterable<string> {
     const lately = history.of(name, NOTICE_MS);
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const reverters = others.filter((it) => history.of(it.name, NOTICE_MS).every(hasReverted(revision)));
-    const isHeld =
-      rollout !== "at once" && reverters.some((it) => lately.every(({ hears }) => hears.includes(it.name)));
+    // A rollback follows a failure in its own region, which says nothing against a proved revision.
+    const vetoers = reverters.filter((it) => !(it.asked.isRolledBack && isProved(history, revision)));
+    const isHeld = rollout !== "at once" && vetoers.some((it) => lately.every(({ hears }) => hears.includes(it.name)));
     const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
     const origin = history.model.writes.get(asked.write)?.origin.name;
     const isDelivered = origin !== name && lately.some((it) => it.asked.write < asked.write);
@@ -99,7 +100,10 @@ export function* rollout(history: History): Iterable<string> {
     it.asked.revertedFrom !== undefined ||
     it.instances.some((one) => one.isPlaced && (one.isCanary || one.missedDeadline));
   if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
-  if (stableForMs > 2 * NOTICE_MS && standsStill(now)) yield "no region takes its turn, although all hear each other";
+  const hasJustEndedTurn = ({ name }: Facts) =>
+    history.of(name, NOTICE_MS).some(({ deployment }) => deployment?.Status === "running");
+  if (stableForMs > 2 * NOTICE_MS && standsStill(now) && !now.some(hasJustEndedTurn))
+    yield "no region takes its turn, although all hear each other";
   if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
