@@ -1,5 +1,5 @@
 // Which versions of a multiregion job are proved: their instances have been healthy in some region.
-import type { Deployment, Job } from "@steppe/proto";
+import type { Deployment, DeploymentState, Job } from "@steppe/proto";
 import { groupOf } from "./tables/allocations.ts";
 import type { JobView } from "./view.ts";
 
@@ -19,6 +19,11 @@ export function provesVersion({ Status, TaskGroups }: Deployment, version: Job):
   const isUnused = (name: string) => !isStandby && groupOf(version, name)?.Count === 0;
   const tried = groups.filter(([name, { PlacedAllocs }]) => PlacedAllocs > 0 || !isUnused(name));
   // The deployment of a batch job has no groups.
-  const isHealthy = groups.length === 0 || (tried.length > 0 && tried.every(([, it]) => it.HealthyAllocs > 0));
+  const isHealthy = groups.length === 0 || (tried.length > 0 && tried.every(([, it]) => hasBeenHealthy(it)));
   return isHealthy && COMPLETE.includes(Status);
+}
+
+/** A canary proves nothing until it is promoted, even if a drain ends its deployment first. */
+function hasBeenHealthy({ HealthyAllocs, PlacedCanaries, Promoted }: DeploymentState): boolean {
+  return HealthyAllocs > 0 && (Promoted || PlacedCanaries.length === 0);
 }

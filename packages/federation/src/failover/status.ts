@@ -71,7 +71,9 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
   }
   for (const [region, { Jobs }] of reports) {
     for (const { Namespace, JobID: ID, Covers, Groups, Stopped } of Jobs) {
-      if (Stopped || (region !== name && !Covers.includes(name))) continue;
+      // A stopped job keeps its allocations until its evaluation has been processed.
+      const isGone = Stopped && (region !== name || Groups.every(({ Placed }) => Placed === 0));
+      if (isGone || (region !== name && !Covers.includes(name))) continue;
       const job = jobs.get(jobKey(Namespace, ID)) ?? RegionJobStatus.create({ Namespace, ID });
       jobs.set(jobKey(Namespace, ID), job);
       if (region === name) job.Placed = Groups.reduce((sum, { Placed }) => sum + Placed, 0);
