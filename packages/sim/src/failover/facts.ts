@@ -48,6 +48,7 @@ export interface Facts {
   readonly isIntact: boolean;
   /** An instance that it places becomes healthy: it has a good revision to start, no flaw, and no dead node gets any. */
   readonly isAble: boolean;
+  readonly hasSeveralClocks: boolean;
   readonly isDraining: boolean;
   /** An operator has declared it lost, and a region's log still says so. */
   readonly isFailed: boolean;
@@ -153,6 +154,7 @@ export function factsOf(
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
+      hasSeveralClocks: region.servers.length > 1,
       isDraining: draining.has(name),
       isFailed:
         isRemoved || (failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed)),

@@ -10,7 +10,12 @@ export function* takeover(history: History): Iterable<string> {
     const isDown = (it: Facts) => history.isLost(it, failed) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
-      if (!isOrdered && !history.hasLasted(other, afterMs, isDown))
+      // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
+      const isEarlyByClocks =
+        history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
+        history.hasLasted(other, 0, isDown) &&
+        history.hasLasted(other, afterMs, ({ reaches }) => !reaches.includes(name));
+      if (!isOrdered && !isEarlyByClocks && !history.hasLasted(other, afterMs, isDown))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
     if (placed.length <= before.placed.length) continue;
@@ -54,7 +59,11 @@ export function* failback(history: History): Iterable<string> {
 export function* alone(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, own, placed } = region;
-    const hasChanged = placed.length < before.placed.length || placed.length > Math.max(own, before.placed.length);
+    // An instance that fails is still wanted, and its replacement is no new one.
+    const [had = 0, has = 0] = [before, region].map(
+      (it) => it.placed.length + it.instances.filter((one) => one.hasFailed).length,
+    );
+    const hasChanged = (has < had && placed.length < before.placed.length) || placed.length > Math.max(own, had);
     if (!hasChanged || history.of(name, NOTICE_MS).some(({ reaches }) => reaches.length >= history.majority)) continue;
     const isBusy = (it: Facts) =>
       !it.isIntact || !it.isAble || it.job?.Version !== region.job?.Version || outdated(it) > 0;

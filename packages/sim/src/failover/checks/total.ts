@@ -1,6 +1,6 @@
 // The job keeps its total of healthy instances while there is a way to.
 import { type Facts, hasCanary, sum } from "../facts.ts";
-import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
 export function* stop(history: History): Iterable<string> {
@@ -47,7 +47,7 @@ export function* total(history: History): Iterable<string> {
   if (history.stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
   for (const members of history.majorities()) {
     const reached = history.now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
-    const ownOf = ({ name }: Facts) => Math.min(...members.map(({ known }) => known.get(name)?.own ?? 0));
+    const ownOf = ({ name }: Facts) => Math.min(...members.map((it) => surelyKnown(history, it, name)));
     const kept = (it: Facts) => (reached.includes(it) ? Math.min(ownOf(it), capacityOf(it)) : 0);
     const isDown = (it: Facts) => !reached.includes(it) || it.room === 0 || it.isDraining;
     const hasGoodVersion =
@@ -62,6 +62,17 @@ export function* total(history: History): Iterable<string> {
     const healthy = sum(reached, (it) => it.healthy + onTrial(it));
     if (healthy < expected) yield `${reached.map((it) => it.name)} run ${healthy} healthy, and could run ${expected}`;
   }
+}
+
+/** A region's count, as the member must know it. A scaling just before the last contact may not have been reported. */
+function surelyKnown(history: History, member: Facts, name: string): number {
+  const { own = 0, write } = member.known.get(name) ?? {};
+  const all = member.hears.includes(name) ? [] : history.of(member.name);
+  const lastContact = all.filter(({ hears }) => hears.includes(name)).slice(-NOTICE_MS / SAMPLE_MS);
+  return Math.min(
+    own,
+    ...lastContact.flatMap(({ known }) => (known.get(name)?.write === write ? (known.get(name)?.own ?? 0) : [])),
+  );
 }
 
 /** The instances that an update adds to the job start as their regions get their turns, unless a region is down. */

@@ -29,13 +29,23 @@ export function* spread(history: History): Iterable<string> {
     if (asked.revertedFrom !== undefined) continue;
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
+    // Neither can the others wait for an origin that began when it had lost the majority already.
+    const beganAlone = (it: Facts) =>
+      origin === it.name &&
+      !region.hears.includes(it.name) &&
+      history.isLost(history.of(it.name).find((was) => has(was, revision)) ?? region);
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
     // A new registration of the revision begins the turns again, and a region that was wiped has to take a new one.
     const isTrying = (it: Facts) =>
       it.instances.some((one) => one.isPlaced && one.revision === revision) ||
       (sinceWipe(history, it).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
     const first = others.find(
-      (it) => isTrying(it) && !isOutOfSight(it) && !isCovered(it) && !tookOverWithIt(history, it, revision),
+      (it) =>
+        isTrying(it) &&
+        !isOutOfSight(it) &&
+        !beganAlone(it) &&
+        !isCovered(it) &&
+        !tookOverWithIt(history, it, revision),
     );
     if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
   }
