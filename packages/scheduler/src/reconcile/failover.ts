@@ -49,8 +49,10 @@ export function failoverOf(
     return { ...current, guaranteed: isHeld ? 0 : count };
   }
 
-  // The instances that a registration adds wait for the region's turn, if that is coming.
-  const waitsForTurn = job.Version === jobView.rolloutVersion && !rollout.isStalled;
+  // The instances that a registration adds wait for the region's turn, if that is coming. A draining region wants only
+  // those that no other can run.
+  const isDraining = pass.view.failovers.get(jobView.key)?.Covers.some(({ Region }) => Region === job.Region);
+  const waitsForTurn = job.Version === jobView.rolloutVersion && !rollout.isStalled && !isDraining;
   const had = jobView.version(job.Version - 1)?.Stop ? 0 : (before.Count ?? 1);
   // A raised count can turn extra instances into the region's own. A later takeover comes on top of those.
   const inherited = allocations.filter((it) => runsSinceBefore(it, job)).length;
