@@ -3,8 +3,17 @@ export * from "./exactly-once.ts";
 export * from "./history.ts";
 export * from "./job-register.ts";
 export * from "./linearizable.ts";
+export { isRead, type TransactionStep } from "./models/calls.ts";
 export { countHolderChanges } from "./models/exclusive.ts";
-export type { Anomaly, Guarantees, Judgement, Limits } from "./models/judgement.ts";
+export {
+  type Anomaly,
+  type Dependency,
+  type Guarantees,
+  ISOLATIONS,
+  type Isolation,
+  type Judgement,
+  type Limits,
+} from "./models/judgement.ts";
 export { checkLiveness } from "./models/liveness.ts";
 export * from "./models/models.ts";
 export * from "./recovery.ts";

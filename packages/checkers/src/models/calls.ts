@@ -9,6 +9,19 @@ export type Write = { readonly op: "write"; readonly value: Value };
 export type Read = { readonly op: "read"; readonly final?: boolean };
 export type Cas = { readonly op: "cas"; readonly expected: Value | null; readonly value: Value };
 
+/** One step of a transaction: it reads the list with a key, or appends a value to that list. */
+export type TransactionStep<V = Value> = readonly ["read", key: V] | readonly ["append", key: V, value: V];
+export type Transaction = {
+  readonly op: "transaction";
+  readonly steps: readonly TransactionStep[];
+  readonly final?: boolean;
+};
+
+/** Whether the call changes nothing. */
+export function isRead({ op, steps }: { readonly op: string; readonly steps?: readonly TransactionStep[] }): boolean {
+  return steps?.every(([action]) => action === "read") ?? op === "read";
+}
+
 /** Results of a cas that cannot mean a mismatch. Any other, such as 0, "false" or the value found, might. */
 const SWAPPED = /^(true|1|ok|swapped|success)$/i;
 
@@ -16,8 +29,7 @@ export function setProblem(operation: Operation): string | undefined {
   const { op, value, final } = fieldsOf(operation);
   if (op === "write") return valueProblem(op, value) ?? finalProblem(op, final);
   if (op !== "read") return opProblem(op, ["write", "read"]);
-  const isValid = (result: unknown): boolean => Array.isArray(result) && result.every(isValue);
-  return readProblem(operation, isValid, "a list of strings or numbers") ?? finalProblem(op, final);
+  return readProblem(operation, isList, "a list of strings or numbers") ?? finalProblem(op, final);
 }
 
 export function registerProblem(operation: Operation): string | undefined {
@@ -33,6 +45,26 @@ export function exclusiveProblem(operation: Operation): string | undefined {
   if (op !== "read") return opProblem(op, ["read"]);
   if (typeof instance !== "string") return "has a read whose instance is not a string";
   return readProblem(operation, (result) => typeof result === "boolean", "true or false");
+}
+
+export function listAppendProblem(operation: Operation): string | undefined {
+  const { op, steps, final } = fieldsOf(operation);
+  if (op !== "transaction") return opProblem(op, ["transaction"]);
+  if (!Array.isArray(steps) || !steps.every(isStep))
+    return 'has a transaction whose steps are not a list of ["read", KEY] and ["append", KEY, VALUE]';
+  const { length: reads } = steps.filter(([action]) => action === "read");
+  const lists = operation.result ?? [];
+  const isValid = Array.isArray(lists) && lists.length === reads && lists.every(isList);
+  if (operation.outcome !== "ok" || isValid) return finalProblem(op, final);
+  return "has a transaction whose result is not a list with one list of strings or numbers for each read";
+}
+
+function isStep(step: unknown): boolean {
+  return isList(step) && step.length === (step[0] === "read" ? 2 : step[0] === "append" && 3);
+}
+
+function isList(list: unknown): list is Value[] {
+  return Array.isArray(list) && list.every(isValue);
 }
 
 function opProblem(op: unknown, known: readonly string[]): string {

@@ -18,7 +18,24 @@ export interface Anomaly {
   readonly text: string;
   /** The few operations that show it, in the order of their starts. A `text` names neither time nor client. */
   readonly witness: readonly { readonly operation: Operation; readonly text: string }[];
+  /** If the anomaly is a cycle: its dependencies, in order. */
+  readonly cycle?: readonly Dependency[];
 }
+
+/** Why one transaction of a witness must precede another. */
+export interface Dependency {
+  /** Their names in the witness, such as `T1`. */
+  readonly from: string;
+  readonly to: string;
+  /** `ww`, `wr`, `rw`, or `rt` for real time. */
+  readonly type: string;
+  readonly text: string;
+}
+
+export const ISOLATIONS = ["read-committed", "snapshot", "serializable", "strict-serializable"] as const;
+
+/** An isolation level of transactions. */
+export type Isolation = (typeof ISOLATIONS)[number];
 
 /** Bounds on the search that a register with repeated values needs. No other check searches. */
 export interface Limits {
@@ -32,6 +49,8 @@ export interface Limits {
 
 /** What a service promises besides its model, where that differs from the defaults. */
 export interface Guarantees {
+  /** Required for transactions. */
+  readonly isolation?: Isolation | undefined;
   /** Whether all instances of a set end with the same values. If not, one must have each value. Default: true. */
   readonly converges?: boolean | undefined;
   /** How long a value of a set may be missing from reads once it was acknowledged or read. Default: until the end. */
@@ -82,4 +101,11 @@ export function deadlineOf({ outcome, end = Infinity }: Operation): number {
 /** The first item with the least measure. */
 export function least<Item>(items: readonly Item[], measure: (item: Item) => number): Item | undefined {
   return items.length === 0 ? undefined : items.reduce((best, it) => (measure(it) < measure(best) ? it : best));
+}
+
+/** `Map.groupBy`, which Node 20 lacks. */
+export function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) groups.get(keyOf(item))?.push(item) ?? groups.set(keyOf(item), [item]);
+  return groups;
 }

@@ -2,6 +2,7 @@
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { count, figure, quote } from "../wording.ts";
+import { isRead } from "./calls.ts";
 import { type Anomaly, byStart, type Guarantees, type Judgement, judge, witnessOf } from "./judgement.ts";
 import type { ModelName } from "./models.ts";
 
@@ -35,14 +36,11 @@ export function checkLiveness(
     const last = marked.length > 0 || faults.length === 0 ? marked : calls.filter(({ start }) => start >= healedMs);
     return last.sort(byStart);
   };
-  const reads = history.filter(({ call }) => call.op === "read");
+  const reads = history.filter(({ call }) => isRead(call));
   const all =
     model === "exclusive"
       ? [ofRole(lastOf(reads))]
-      : [
-          ofWrites(lastOf(history.filter(({ call }) => call.op !== "read"))),
-          ofReads(reads, faults, healedMs, minInstances),
-        ];
+      : [ofWrites(lastOf(history.filter(({ call }) => !isRead(call)))), ofReads(reads, faults, healedMs, minInstances)];
   const evidence = all.filter((it) => it !== undefined);
   if (evidence.length === 0)
     return recoveryTimeoutMs === undefined ? undefined : judge([], "", "no operation followed the last fault");
@@ -73,7 +71,10 @@ function ofReads(
   const [asked, answered] = [lastByInstance(finals), lastByInstance(finals.filter(({ outcome }) => outcome === "ok"))];
   const required = Math.max(1, minInstances ?? Math.min(before.size, asked.size));
   // The reads of a secondary that refuses them are not marked.
-  const { size } = lastByInstance(reads.filter(({ call, start }) => call.final || start >= healedMs));
+  const later = reads.filter(({ call, start }) => call.final || start >= healedMs);
+  // While a service has no instance, a read names none.
+  const named = later.filter(({ call }) => call.instance !== undefined);
+  const { size } = lastByInstance(named.length > 0 ? named : later);
   const text = `${figure(answered.size)} of ${count(Math.max(size, required), "instance")} answered a final read`;
   if (answered.size >= required) return { text };
   return { text: `only ${text}`, failures: [...asked].flatMap(([name, read]) => (answered.has(name) ? [] : read)) };
