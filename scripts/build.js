@@ -32,6 +32,8 @@ const MODULES = {
   "router-process": "packages/cluster/src/backends/docker/router/router-process.ts",
   "emulator-process": "packages/cluster/src/backends/docker/emulator/emulator-process.ts",
   "emulator-thread": "packages/cluster/src/network/emulator-thread.ts",
+  "disk-process": "packages/cluster/src/backends/docker/disks/disk-process.ts",
+  "disk-thread": "packages/cluster/src/disks/disk-thread.ts",
   "hub-process": "packages/cluster/src/backends/process/hub/hub-process.ts",
   "host-socket-thread": "packages/cluster/src/backends/process/hub/host-socket-thread.ts",
   "snapshot-process": "packages/server/src/compaction/snapshot-process.ts",

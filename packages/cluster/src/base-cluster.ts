@@ -1,11 +1,13 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
+import type { Corruption, DiskChange, FileDamage } from "./disks/disks.ts";
 import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
 import type { ComposeContainer, ComposeService } from "./faults/compose-services.ts";
 import type { Joined } from "./faults/joined.ts";
 import {
   type FaultKind,
+  LOSSY_DISKS,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
@@ -57,12 +59,20 @@ export interface CutOptions {
   readonly oneWay?: boolean | undefined;
 }
 
+/** What an operation has led to. */
+export interface Performed {
+  /** The fault that it created, for `undo`. */
+  readonly fault: Fault | undefined;
+  /** For `power-loss` and `corrupt`: the files that lost something. */
+  readonly damage?: readonly FileDamage[] | undefined;
+}
+
 const BOOTSTRAP_AGAIN_MS = 30_000;
 
 /**
  * The base class of `Cluster` and `ContainerCluster`, with their jobs and faults. A `name` is a region (`eu`) or one of
- * its processes (`eu/server-1`). For `crash`, `freeze`, `partition`, `degrade`, `restart` and `resume`, it may also be a
- * Compose service (`db`).
+ * its processes (`eu/server-1`). For `crash`, `powerLoss`, `corrupt`, `freeze`, `partition`, `degrade`, `restart` and
+ * `resume`, it may also be a Compose service (`db`).
  */
 export abstract class BaseCluster<L extends Links = Links, P extends ClusterProcess = ClusterProcess> extends Lifecycle<
   L,
@@ -73,6 +83,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   readonly containers: ContainerSettings | undefined;
   /** Undefined for a cluster of processes that was started without `network` or `latency`. */
   readonly network: NetworkSettings | undefined;
+  /** Whether it supports `power-loss`. */
+  readonly lossyDisks: boolean;
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
   /** @internal For the error of a test that times out first. */
@@ -87,6 +99,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     super(options, createLinks);
     this.containers = containers;
     this.network = wantsNetwork(options) || containers !== undefined ? { latency: options.latency } : undefined;
+    this.lossyDisks = options.lossyDisks ?? false;
     this.#faults = new ActiveFaults({
       links: this.links,
       apiProxy: this.apiProxy,
@@ -200,19 +213,28 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Applies any operation. Resolves with undefined for one that creates no fault, such as `heal`. */
   apply(operation: Operation | string): Promise<Fault | undefined>;
   async apply(asked: Operation | string): Promise<Fault | undefined> {
+    return (await this.perform(asked)).fault;
+  }
+
+  /** As `apply`, and also resolves with what the operation did to files. */
+  async perform(asked: Operation | string): Promise<Performed> {
     const written = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
     const operation = withMachines(written, this.composeServices);
     // Nothing is awaited for local processes, so that they get their signal synchronously.
     if (this.containers !== undefined) await Promise.all([this.refresh(), this.hasEnded || this.joined?.refresh()]);
-    const { isDestructive = false } = OPERATIONS[operation.kind];
+    const { isDestructive = false, diskChange } = OPERATIONS[operation.kind];
     if (isDestructive) {
       this.check(operation, { now: true });
-      await keepTaskLogs(this.folder, processesTargeted(this.processes, operation));
+      await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
     }
     const fault = await this.#apply(operation);
+    const change = diskChange?.(operation);
+    const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
+    const hasEffect = change !== undefined && "target" in operation && (isDamaging || this.lossyDisks);
+    const damage = hasEffect ? await this.changeDisks(operation.target, change) : undefined;
     this.#mayHaveLostToken ||= isDestructive && this.token !== undefined;
     if (this.#mayHaveLostToken) await this.#bootstrapAgain();
-    return fault;
+    return { fault, ...(isDamaging && { damage }) };
   }
 
   /** Undoes one fault, and leaves the others active. */
@@ -248,6 +270,19 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Simulates a machine crash: kills the processes, their tasks and joined containers, and keeps the data on disk. */
   async crash(name: string): Promise<void> {
     await this.apply({ kind: "crash", target: name });
+  }
+
+  /**
+   * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some of that survives or is torn.
+   * Resolves with the files that lost something. Requires the `lossyDisks` option.
+   */
+  async powerLoss(name: string, options: { readonly seed?: number } = {}): Promise<readonly FileDamage[]> {
+    return (await this.perform({ ...options, kind: "power-loss", target: name })).damage ?? [];
+  }
+
+  /** Flips bits in one file of each machine, or truncates it, and resolves with those files. They must be down first. */
+  async corrupt(name: string, options: Corruption = {}): Promise<readonly FileDamage[]> {
+    return (await this.perform({ ...options, kind: "corrupt", target: name })).damage ?? [];
   }
 
   /** Simulates a hung machine: suspends the processes, their tasks and joined containers. */
@@ -332,6 +367,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** On the cluster's own network, the HTTP APIs count too: chaos runs read services there, and tokens protect them. */
   protected abstract isTaskAddress(host: string, port: number): Promise<boolean>;
 
+  /** `target` is a region, a process, or the machine of a Compose service. */
+  protected abstract changeDisks(target: string, change: DiskChange): Promise<FileDamage[]>;
+
   /** Why the backend cannot do it to these processes; undefined if it can. */
   protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;
 
@@ -346,7 +384,8 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   #missingFor(kind: OperationKind): string | undefined {
-    const { needsContainers, needsNetwork } = OPERATIONS[kind];
+    const { needsContainers, needsNetwork, needsLossyDisks } = OPERATIONS[kind];
+    if (needsLossyDisks && !this.lossyDisks) return LOSSY_DISKS;
     if (needsContainers && this.containers === undefined) return "containers: use -docker, or ContainerCluster";
     if (needsNetwork && this.network === undefined) {
       return "a cluster with its own network: start it with -network or -docker, or with the library's network option";

@@ -15,9 +15,10 @@ export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } f
 export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
 export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
+export { describeDamage } from "./disks/disks.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export { containerProblem, rejectOutsider, serviceNames, servicesNamed } from "./faults/compose-services.ts";
-export { isFault, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
+export { isFault, LOSSY_DISKS, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
 export { processesTargeted, splitByState } from "./faults/targets.ts";
@@ -31,6 +32,7 @@ export { driversOf, isSingleton, type JobSpec, NEEDS_DOCKER_JOBS, namespaceOf, r
 export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";
+export { onEach } from "./process.ts";
 export { createSerial } from "./serial.ts";
 export * from "./testing.ts";
 export { checkNetwork, checkNetworkInterface, DEFAULT_REGIONS } from "./topology/options.ts";

@@ -54,7 +54,7 @@ test("the document is valid as OpenAPI 3.1, and names the server that it came fr
 
 test("the document and the server accept the same values in each field of each operation", () => {
   const samples = [undefined, "", "eu", "/v1/", "/ v1", true, -1e15, -5, 0, 0.5, 1, 2, 60_001];
-  const valid = { name: "us", switch: true, latency: 5, offset: 5, share: 0.5, count: 5, path: "/v1/" };
+  const valid = { name: "us", switch: true, latency: 5, offset: 5, share: 0.5, count: 5, path: "/v1/", glob: "*" };
   for (const kind of OPERATION_KINDS) {
     const { parameters } = OPERATIONS[kind];
     const whole = Object.fromEntries(

@@ -48,7 +48,9 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     id: "applyOperation",
     summary: "Inject or undo a fault, and report its effects. An operation that is rejected changes nothing.",
     query: {
-      observe: optional(described("With false, the response has only the fault, and no report.", BOOLEAN)),
+      observe: optional(
+        described("With false, the response has only the fault and the damage, and no report.", BOOLEAN),
+      ),
       check: optional(described("Apply nothing, and only check that the cluster supports the operation.", BOOLEAN)),
       run: optional(described("The name of the chaos run that holds the lock. The fault ends with the lock.", STRING)),
     },
@@ -56,7 +58,14 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       "text/plain": { ...described("What follows `steppe cluster`.", STRING), examples: ["partition eu -from us"] },
       [JSON_TYPE]: ref("Operation"),
     },
-    returns: { [JSON_TYPE]: { anyOf: [ref("ClusterEvent"), object({ fault: optional(ref("Fault")) })] } },
+    returns: {
+      [JSON_TYPE]: {
+        anyOf: [
+          ref("ClusterEvent"),
+          object({ fault: optional(ref("Fault")), damage: optional(listOf(ref("FileDamage"))) }),
+        ],
+      },
+    },
     handle: operate,
   }),
   "GET /v1/events": route({
@@ -147,7 +156,7 @@ async function operate({ controls, lock, request, query }: Exchange<"observe" | 
     return {};
   }
   return await lock.track(query.run, operation, async () =>
-    query.observe === "false" ? { fault: await controls.cluster.apply(operation) } : await controls.perform(operation),
+    query.observe === "false" ? await controls.cluster.perform(operation) : await controls.perform(operation),
   );
 }
 

@@ -1,5 +1,6 @@
 // The data of the control API: what the command line, the web UI and other languages see of a running cluster.
-import type { BaseCluster, ContainerSettings, NetworkSettings } from "../base-cluster.ts";
+import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from "../base-cluster.ts";
+import { describeDamage } from "../disks/disks.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { ComposeService } from "../faults/compose-services.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
@@ -7,13 +8,11 @@ import { type FaultReport, reportOn } from "../ledger/report.ts";
 import { createSerial } from "../serial.ts";
 
 /** An operation that was applied, with its report. */
-export interface ClusterEvent extends FaultReport {
+export interface ClusterEvent extends FaultReport, Performed {
   readonly id: number;
   /** ISO 8601. */
   readonly time: string;
   readonly operation: Operation;
-  /** The fault that it created, for `undo`. */
-  readonly fault: Fault | undefined;
 }
 
 export interface ClusterStatus {
@@ -40,6 +39,8 @@ export interface ClusterStatus {
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
   readonly network: NetworkSettings | undefined;
+  /** Missing in the status of an earlier release. */
+  readonly lossyDisks?: boolean | undefined;
   /** The Docker network of a cluster in containers. */
   readonly networkName?: string | undefined;
   readonly composeServices?: readonly ComposeService[] | undefined;
@@ -94,7 +95,7 @@ export class Controls {
       const limit = Number.isFinite(rate) ? rate : undefined;
       return { from, to, cut: quality === "cut", latencyMs, jitterMs, loss, rate: limit, reachesTasks };
     });
-    const { faults, operations, containers, network, composeServices, leaks, warnings } = this.cluster;
+    const { faults, operations, containers, network, lossyDisks, composeServices, leaks, warnings } = this.cluster;
     const { networkName } = this.cluster as Pick<ClusterStatus, "networkName">;
     return {
       regions: await Promise.all(regions),
@@ -103,6 +104,7 @@ export class Controls {
       operations,
       containers,
       network,
+      lossyDisks,
       networkName,
       composeServices,
       leaks,
@@ -119,11 +121,17 @@ export class Controls {
     const { cluster } = this;
     await cluster.refresh();
     cluster.check(operation, { now: true });
-    let fault: Fault | undefined;
+    let performed: Performed = { fault: undefined };
     const report = await reportOn(cluster, operation, async () => {
-      fault = await cluster.apply(operation);
+      performed = await cluster.perform(operation);
     });
-    const event = { id: this.#events.length + 1, time: new Date().toISOString(), operation, fault, ...report };
+    const { damage } = performed;
+    const ofDisks =
+      damage?.length === 0
+        ? ["Nothing was lost: all changes were synced, or survived by the seed."]
+        : describeDamage(damage ?? []);
+    const head = { id: this.#events.length + 1, time: new Date().toISOString(), operation };
+    const event = { ...head, ...performed, ...report, lines: report.lines.toSpliced(1, 0, ...ofDisks) };
     this.#events.push(event);
     for (const listener of this.#listeners) listener(event);
     return event;

@@ -1,5 +1,6 @@
 // What an operation declares about itself. Code outside `families/` reads these properties, never an operation's kind.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
+import type { DiskChange } from "../disks/disks.ts";
 import type { Links, Rule } from "../links/rules.ts";
 import type { ClusterProcess, ProcessState, Role } from "../process.ts";
 import type { Joined, Outage } from "./joined.ts";
@@ -90,17 +91,23 @@ export interface Declaration<Op> {
   readonly blocksWrites?: boolean;
   /** It destroys data, and requires all of the target's processes to be in one of `states`. */
   readonly isDestructive?: boolean;
+  /** When aimed, random faults do it to single instances only. On a region it would damage Steppe's own servers. */
+  readonly sparesRegions?: boolean;
   /** It undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
   readonly needsContainers?: boolean;
   /** A cluster of processes supports it only with the `network` option. */
   readonly needsNetwork?: boolean;
+  /** A cluster supports it only with the `lossyDisks` option. */
+  readonly needsLossyDisks?: boolean;
   /** It spares tasks, and this is the kind of fault that does the same to them. */
   readonly counterpart?: string;
   /** Chaos runs draw it when they are given no kinds. Setting this on another fault changes what every seed gives. */
   readonly isRandomByDefault?: boolean;
   /** Its effect on links. */
   rules?(operation: Op): readonly Rule[];
+  /** Its effect on the target's disks, which follows `apply`. */
+  diskChange?(operation: Op): DiskChange;
 
   /** Why its parameters make no sense together; undefined if they do. */
   mistake?(operation: Op): string | undefined;

@@ -19,6 +19,8 @@ test("outside its family, no code of cluster or chaos tests for the kind of an o
 test("the type FaultKind leaves out exactly the operations that create no fault", () => {
   const others: Record<Exclude<OperationKind, FaultKind>, 0> = {
     wipe: 0,
+    corrupt: 0,
+    sync: 0,
     undrain: 0,
     restart: 0,
     resume: 0,

@@ -2,6 +2,7 @@
 // all read this table. The web UI loads it in a browser, so it must not import Node's modules.
 import type { Declaration, Family } from "./declaration.ts";
 import { API_FAULTS, type ApiFault } from "./families/api.ts";
+import { DISK_FAULTS, type DiskFault } from "./families/disk.ts";
 import { DRAINS, type Drain } from "./families/drain.ts";
 import { LINK_FAULTS, type LinkFault } from "./families/link.ts";
 import { MACHINE_FAULTS, type MachineFault } from "./families/machine.ts";
@@ -9,18 +10,22 @@ import { DOWN, PROCESS_FAULTS, type ProcessFault } from "./families/process.ts";
 import { RECOVERIES, type Recovery } from "./families/recovery.ts";
 
 /** A fault or a recovery action as an object, such as `{ kind: "cut", target: "eu", from: "us" }`. */
-export type Operation = ProcessFault | MachineFault | LinkFault | ApiFault | Drain | Recovery;
+export type Operation = ProcessFault | MachineFault | DiskFault | LinkFault | ApiFault | Drain | Recovery;
 
 /** The name of an operation, such as `crash` or `api-delay`. */
 export type OperationKind = Operation["kind"];
 
 /** The name of an operation that creates a fault, which stays active until it is undone. */
-export type FaultKind = Exclude<OperationKind, "wipe" | "undrain" | "restart" | "resume" | "heal" | "undo">;
+export type FaultKind = Exclude<
+  OperationKind,
+  "wipe" | "corrupt" | "sync" | "undrain" | "restart" | "resume" | "heal" | "undo"
+>;
 
 /** Random faults are drawn by their position here, so a different order would change what every seed gives. */
 export const OPERATIONS = {
   ...PROCESS_FAULTS,
   ...MACHINE_FAULTS,
+  ...DISK_FAULTS,
   ...LINK_FAULTS,
   ...API_FAULTS,
   ...DRAINS,
@@ -28,6 +33,10 @@ export const OPERATIONS = {
 } satisfies Family<Operation> as Readonly<Record<OperationKind, Declaration<Operation>>>;
 
 export const OPERATION_KINDS: readonly OperationKind[] = Object.keys(OPERATIONS) as OperationKind[];
+
+/** Completes "power-loss requires …". */
+export const LOSSY_DISKS =
+  "disks that can lose power: start the cluster with -lossy-disks, or with the library's lossyDisks option";
 
 /** Whether it stays active, has an ID, and can be undone. */
 export function isFault(kind: OperationKind): boolean {

@@ -34,7 +34,7 @@ const OFFSET_MAX_MS = 10 * 365 * 86_400_000;
 const NUMBER = /^\d+(\.\d+)?$/;
 
 export const VALUE_TYPES: Readonly<
-  Record<"name" | "switch" | "latency" | "offset" | "share" | "count" | "path", ValueType>
+  Record<"name" | "switch" | "latency" | "offset" | "share" | "count" | "path" | "glob", ValueType>
 > = {
   name: {
     placeholder: "NAME",
@@ -93,6 +93,15 @@ export const VALUE_TYPES: Readonly<
     accepts: (value) => typeof value === "string" && /^\/\S*$/.test(value),
     schema: { type: "string", pattern: "^/\\S*$" },
     parse: (text) => text,
+    format: String,
+  },
+  glob: {
+    placeholder: "GLOB",
+    expected: "a pattern without spaces, such as *.wal or data/**",
+    accepts: (value) => typeof value === "string" && /^\S+$/.test(value),
+    schema: { type: "string", pattern: "^\\S+$" },
+    // A step of a scenario is no shell command, but people quote it like one.
+    parse: (text) => text.replace(/^(['"])(.*)\1$/, "$2"),
     format: String,
   },
 };

@@ -32,6 +32,9 @@ test("the command line of every kind survives parsing and formatting", () => {
   const lines = [
     ..."kill stop pause crash freeze wipe fill-disk restart resume api-reset".split(" ").map((verb) => `${verb} eu`),
     "clock eu -offset -1m30s",
+    "power-loss eu -seed 7",
+    "corrupt eu/client-1 -files wal/*.log -bits 2 -seed 7",
+    "sync eu",
     "partition eu -from us/client-1 -one-way",
     "degrade us eu -latency 80ms -jitter 10ms -loss 5% -rate 1000",
     "cut eu -from us/server-1 -one-way",

@@ -207,9 +207,10 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
 
   /** Call it at each start of the agent, so that it learns of processes that were added since. */
   protected clusterConfig(plan: ProcessPlan): AgentConfig {
-    const { acl, controls } = this.options;
+    const { acl, controls, lossyDisks } = this.options;
     const { schedules } = this.region(plan.region);
-    return clusterConfig(plan, { processes: this.processes, schedules, token: acl ? this.token : undefined, controls });
+    const token = acl ? this.token : undefined;
+    return clusterConfig(plan, { processes: this.processes, schedules, token, controls, lossyDisks });
   }
 
   /** Opens a proxy listener on `port`. If that is in use, and the user did not choose it, any free port will do. */

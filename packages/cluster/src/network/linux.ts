@@ -1,15 +1,10 @@
 // The system calls that Node does not offer. The structures have the layout of 64-bit little-endian Linux.
 // A network namespace belongs to a thread, and a socket stays in the namespace where it was created.
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { getSystemErrorName } from "node:util";
-import { codedError } from "../host/ports.ts";
+import { checked, ffi } from "../host/libc.ts";
 import { ipBytes, macBytes } from "./forwarder.ts";
 
-const ffi = process.getBuiltinModule("node:ffi") as typeof import("node:ffi") | undefined;
-if (ffi === undefined) throw new Error(`network faults require Node 26.10 or newer, but this is ${process.version}`);
-
 const { functions: libc } = ffi.dlopen(null, {
-  __errno_location: { return: "pointer", arguments: [] },
   unshare: { return: "i32", arguments: ["i32"] },
   setns: { return: "i32", arguments: ["i32", "i32"] },
   socket: { return: "i32", arguments: ["i32", "i32", "i32"] },
@@ -24,7 +19,6 @@ const { functions: libc } = ffi.dlopen(null, {
   inet_pton: { return: "i32", arguments: ["i32", "string", "buffer"] },
   send: { return: "i64", arguments: ["i32", "buffer", "u64", "i32"] },
 });
-const errno = (): number => ffi.getInt32(libc.__errno_location());
 
 const OWN_NAMESPACE = "/proc/thread-self/ns/net";
 const CLONE_NEWNET = 0x4000_0000;
@@ -191,10 +185,4 @@ function inetAddress(address: string, port: number, scope = 0): Buffer {
 
 function setOption(socket: number, level: number, option: number, value: number): number {
   return libc.setsockopt(socket, level, option, new Int32Array([value]), 4);
-}
-
-function checked(call: string, result: number): number {
-  if (result >= 0) return result;
-  const code = getSystemErrorName(-errno());
-  throw codedError(`${call} failed with ${code}`, code);
 }

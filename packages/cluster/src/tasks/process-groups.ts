@@ -1,5 +1,6 @@
 // The process groups that a node agent has started, read from the records that their leaders keep
 // (packages/client/src/drivers/group-record.ts). Needs no process table.
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isHeldOpen, namesIn } from "../host/files.ts";
 
@@ -13,12 +14,17 @@ export interface ProcessGroup {
   readonly isWatchdog: boolean;
 }
 
+/** Beside a data directory with a lossy disk: a link to that mount, whose FIFOs are not those of the real directory. */
+export const MOUNTED_DATA = "mounted";
+
 const SUPERVISOR = ".supervisor";
 const RECORD = /^(?:(.+)\.\d+\.exit\.)?(\d+)\.fifo$/s;
 const WRITER_DIR = /\.(writer|spool)$/;
 
 /** Only groups whose leader is alive, so that no ID can be a reused one. */
-export function liveGroups(allocDir: string): ProcessGroup[] {
+export function liveGroups(realDir: string): ProcessGroup[] {
+  const mounted = join(realDir, "../..", MOUNTED_DATA, "alloc");
+  const allocDir = existsSync(mounted) ? mounted : realDir;
   const current = namesIn(join(allocDir, SUPERVISOR));
   // Earlier releases kept the records where a container can forge them, so those count only for their own allocations.
   const former = namesIn(allocDir).filter((name) => !current.includes(name));

@@ -11,13 +11,14 @@ export interface Peers {
   /** The management token; undefined without access control. */
   readonly token: string | undefined;
   readonly controls: string | undefined;
+  readonly lossyDisks?: boolean | undefined;
 }
 
 /** A variable and no option, since an agent of an earlier release would reject that. */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
-  const { processes, schedules, token, controls } = peers;
+  const { processes, schedules, token, controls, lossyDisks = false } = peers;
   const addresses = (of: Role, within?: string): string[] =>
     processes.filter((it) => it.role === of && it.region === (within ?? it.region)).map(({ rpc }) => rpc);
   const nats = addresses("nats", region);
@@ -28,6 +29,8 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
     role !== "worker" && controls !== undefined && { ui: { controls } },
     role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
+    // NATS loses the end of the log in a power loss. With this, the servers rebuild the log without an operator.
+    role === "server" && lossyDisks && { server: { bootstrap_expect: addresses("server", region).length } },
     role === "client" && { client: { servers: addresses("server", region) } },
     token !== undefined && { acl: { enabled: true } },
     // Tasks can read their node's configuration, so only servers get the token.

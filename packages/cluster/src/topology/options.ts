@@ -54,6 +54,11 @@ export interface ClusterOptions extends Omit<RegionOptions, "name" | "httpPort">
    * for pairs, or both. Implies `network`.
    */
   readonly latency?: string | undefined;
+  /**
+   * Enables `power-loss`, by keeping all data on disks that know what was synced. Requires FUSE. In a `Cluster`, it
+   * implies `network`. Default: false.
+   */
+  readonly lossyDisks?: boolean | undefined;
   /** A new or empty directory for data and logs, which `close()` deletes. Default: a temporary directory. */
   readonly folder?: string | undefined;
   /**
@@ -96,7 +101,7 @@ const COUNTS = ["servers", "workers", "clients", "natsNodes"] as const;
 const REGION_KEYS = ["name", ...COUNTS, "httpPort"];
 const HOOKS = ["config", "env", "signal", "onProgress"];
 const NETWORK_KEYS = ["networkInterface", "network", "latency"];
-const KEYS = ["regions", ...COUNTS, "acl", ...NETWORK_KEYS, "folder", "logFolder", "controls", ...HOOKS];
+const KEYS = ["regions", ...COUNTS, "acl", "lossyDisks", ...NETWORK_KEYS, "folder", "logFolder", "controls", ...HOOKS];
 
 /** Throws for a value that cannot work. Returns a warning for each unknown option. */
 export function checkOptions(options: ClusterOptions, extraKeys: readonly string[] = []): string[] {
@@ -104,6 +109,7 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   if (!["boolean", "undefined"].includes(typeof options.acl)) {
     throw new Error("acl must be true or false: set other ACL options with config");
   }
+  if (typeof (options.lossyDisks ?? false) !== "boolean") throw new Error("lossyDisks must be true or false");
   if (options.networkInterface !== undefined) checkNetworkInterface(options.networkInterface);
   if (!Array.isArray(options.regions ?? [])) throw new Error('regions must be a list, such as ["us", "eu"]');
   const warnings = checkRegions(options.regions ?? []);
@@ -117,16 +123,17 @@ export function wantsNetwork({ network, latency }: Pick<ClusterOptions, "network
 }
 
 /** As `checkNetworkInterface`, for `network` and `latency`. */
-export function checkNetwork({ network, latency, networkInterface, regions = DEFAULT_REGIONS }: ClusterOptions): void {
+export function checkNetwork(options: ClusterOptions): void {
+  const { network, latency, lossyDisks, networkInterface, regions = DEFAULT_REGIONS } = options;
   if (typeof (network ?? false) !== "boolean") throw new Error("network must be true or false");
   if (latency !== undefined)
     parseLatency(
       latency,
       regions.map((it) => (typeof it === "string" ? it : it.name)),
     );
-  if (networkInterface !== undefined && wantsNetwork({ network, latency })) {
+  if (networkInterface !== undefined && (wantsNetwork(options) || lossyDisks)) {
     throw new Error(
-      "a network interface cannot be chosen with network or latency, where each node has its own address",
+      "a network interface cannot be chosen with network, latency or lossy disks, where each node has its own address",
     );
   }
 }

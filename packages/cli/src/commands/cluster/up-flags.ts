@@ -42,6 +42,9 @@ export const UP_FLAGS = {
     "40ms",
     "One-way latency between regions, also for tasks: one value, or pairs such as us:eu=40ms,us:ap=80ms. Implies -network.",
   ),
+  "lossy-disks": flag.toggle(
+    "Keep all data on disks that know what was synced, which power-loss requires. Without -docker, implies -network.",
+  ),
   acl: flag.toggle("Enable access control, with one management token for all regions."),
   docker: flag.toggle("Run each process in a Docker container, with mutual TLS between them."),
   "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
@@ -130,6 +133,7 @@ export function checkUpFlags(given: UpFlags): ClusterOptions {
     networkInterface,
     network: flags.network,
     latency: flags.latency,
+    lossyDisks: flags["lossy-disks"],
   };
   checkNetwork(options);
   return options;
@@ -151,7 +155,8 @@ export function settingsOf(flags: UpFlags, { regions }: Regions): Settings {
     "nats-nodes": String(region?.nats.length),
     "http-port": String(HTTP_PORT),
     ...(!usesDocker(flags) && { "network-interface": "127.0.0.1" }),
-    network: String(flags.latency !== undefined),
+    network: String(flags.latency !== undefined || (!usesDocker(flags) && flags["lossy-disks"] === true)),
+    "lossy-disks": "false",
     acl: "false",
     relay: "false",
     docker: String(usesDocker(flags)),

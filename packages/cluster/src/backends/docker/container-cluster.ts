@@ -5,11 +5,13 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
+import type { DiskChange, FileDamage } from "../../disks/disks.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
 import { docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
 import { checkPortIsFree } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
+import { isIn } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
 import { publishesPort } from "../../tasks/container-tasks.ts";
 import { isOfThisMachine } from "../../tasks/task-addresses.ts";
@@ -20,6 +22,7 @@ import { type ComposeProject, readCompose } from "./compose/read-project.ts";
 import { RunningProject } from "./compose/running-project.ts";
 import { configFiles } from "./config-files.ts";
 import { ContainerBackend, ContainerProcess, type SavedContainer } from "./container.ts";
+import { ContainerDisks } from "./container-disks.ts";
 import { ContainerLinks } from "./container-links.ts";
 import type { Engine } from "./create-arguments.ts";
 import { ensureImage, imagesOf } from "./images.ts";
@@ -58,14 +61,26 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   readonly #saved: ReadonlyMap<string, SavedContainer>;
   readonly #compose: RunningProject | undefined;
   #subnet = "";
+  #disks: ContainerDisks | undefined;
 
   private constructor(
     { plan, parts, composeServices }: Omit<ContainerClusterState, "token">,
     options: ContainerOptions,
   ) {
-    const { dockerJobs, diskSizeMb, image, compose, composeRegions, composeProfiles, acl, network, latency } = plan;
+    const {
+      dockerJobs,
+      diskSizeMb,
+      image,
+      compose,
+      composeRegions,
+      composeProfiles,
+      acl,
+      network,
+      latency,
+      lossyDisks,
+    } = plan;
     const projectIn = (folder: string): Project => new Project(realpathSync(folder));
-    super({ ...options, acl, network, latency }, (folder) => new ContainerLinks(projectIn(folder)), {
+    super({ ...options, acl, network, latency, lossyDisks }, (folder) => new ContainerLinks(projectIn(folder)), {
       dockerJobs,
       diskSizeMb,
       image,
@@ -125,6 +140,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       }
       await cluster.joined.reopen();
       if (!options.adopt) await cluster.joined.release();
+      if (cluster.lossyDisks) await cluster.#mountServices();
       if (!options.adopt) await cluster.#compose?.start(options);
       return regionsOf(state.plan);
     });
@@ -230,6 +246,17 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return new ContainerProcess(plan, backend, { api, saved, onChange: () => this.changed() });
   }
 
+  protected override async changeDisks(target: string, change: DiskChange): Promise<FileDamage[]> {
+    const server = this.#disks as ContainerDisks;
+    const ofServices = ((await this.#compose?.volumes())?.disks ?? []).filter(({ machine }) => isIn(target, machine));
+    const running = change.kind === "corrupt" ? ofServices.find(({ isRunning }) => isRunning) : undefined;
+    if (running !== undefined)
+      throw new Error(`cannot corrupt ${target}: ${running.machine} is running, so crash it first`);
+    const ofProcesses = await server.of(this.processes.filter(({ id }) => isIn(target, id)));
+    // A wipe leaves the volumes of Compose services alone.
+    return await server.change([...ofProcesses, ...(change.kind === "remount" ? [] : ofServices)], change);
+  }
+
   protected override async removeAll(keepsLogs: boolean): Promise<void> {
     const { logFolder } = this;
     if (keepsLogs && logFolder !== undefined)
@@ -248,6 +275,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     await this.joined.release();
     await this.#compose?.stop();
     await this.links.removeEmulator();
+    await this.#project.unmountDisks();
     if (!isUp(await inspect(this.links.router.container))) return;
     if (this.#plan.diskSizeMb !== undefined) await this.links.router.client.call("saveDisks");
     await docker("stop", this.links.router.container);
@@ -264,11 +292,23 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   async #createServices(project: ComposeProject, signal: AbortSignal): Promise<void> {
     const address = (n: number): string => fixedAddress(this.#subnet, this.#plan.parts.length + 1 + n);
-    await this.#compose?.create(project, address, { signal, onProgress: this.options.onProgress });
+    await this.#compose?.create(
+      project,
+      address,
+      { signal, onProgress: this.options.onProgress },
+      this.lossyDisks ? () => this.#mountServices() : undefined,
+    );
     for (const { name, published } of this.composeServices) {
       for (const { wanted, actual } of published.filter((it) => it.wanted !== it.actual))
         this.warn(`Port ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`);
     }
+  }
+
+  async #mountServices(): Promise<void> {
+    const { disks = [], shared = [] } = (await this.#compose?.volumes()) ?? {};
+    for (const path of shared)
+      this.warn(`power-loss does not affect ${path}, because another container has that volume too.`);
+    await this.#disks?.change(disks, { kind: "mount" });
   }
 
   /** Creates whatever the containers need and the engine does not have yet. */
@@ -279,6 +319,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     await this.#project.record();
     this.#subnet = await this.#project.createNetwork();
     await this.links.start(this.#engine);
+    this.#disks = new ContainerDisks(this.#engine);
+    if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
     signal?.throwIfAborted();
     // A router that is taken over may be of an earlier release, and its containers have their certificates.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);

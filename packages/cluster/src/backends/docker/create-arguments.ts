@@ -1,6 +1,7 @@
 // The arguments of `docker create`. Only volumes are mounted, because the engine may not see the host's files.
 import { dockerJobsArguments, engineSocket } from "../../tasks/container-tasks.ts";
 import { LOCAL_CLUSTER_ENV } from "../../topology/agent-config.ts";
+import { DISK_SERVER } from "./disks/protocol.ts";
 import { ENGINE_SOCKET, type Settings } from "./emulator/protocol.ts";
 import { defaultImages } from "./images.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses, linkHost, type Plan, withRole } from "./plan.ts";
@@ -71,6 +72,28 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
     plan.image ?? defaultImages().steppe,
     `${CODE}/emulator-process.js`,
     JSON.stringify(settings),
+  ];
+}
+
+/** `volumes` is the directory in which the engine keeps them. Only lossy disks need mounts. */
+export function diskServerArguments({ project, plan }: Engine, volumes: string): string[] {
+  const forMounts = [
+    "--cap-add=SYS_ADMIN",
+    "--cap-add=FSETID",
+    "--device=/dev/fuse",
+    "--security-opt=apparmor=unconfined",
+  ];
+  return [
+    ...project.member(DISK_SERVER),
+    ...COMMON,
+    ...AS_ROOT,
+    ...(plan.lossyDisks ? forMounts : []),
+    "--security-opt=label=disable",
+    `--mount=type=bind,source=${volumes},target=${volumes},bind-propagation=rshared`,
+    `--publish=127.0.0.1::${CONTROL_PORT}`,
+    "--entrypoint=node",
+    plan.image ?? defaultImages().steppe,
+    `${CODE}/disk-process.js`,
   ];
 }
 

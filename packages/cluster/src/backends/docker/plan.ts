@@ -27,7 +27,7 @@ export interface ContainerOptions extends ClusterOptions, ComposeOptions {
   readonly tls?: boolean | undefined;
 }
 
-export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network" | "latency"> {
+export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network" | "latency" | "lossyDisks"> {
   readonly tls: boolean;
   readonly acl: boolean;
   /** Address of the host that the servers' HTTP APIs listen on. */
@@ -85,12 +85,25 @@ export function planContainers(
   const network = (project !== undefined && hasSeparation(project.model)) || options.network;
   const { composeRegions, composeProfiles } = options;
   const compose = project && { compose: composeFiles(options), composeRegions, composeProfiles };
-  const { dockerJobs, diskSizeMb, latency, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
+  const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
   const configFolder = env.STEPPE_CONFIG || undefined;
   return {
-    plan: { dockerJobs, diskSizeMb, image, network, latency, tls, acl, publish, configFolder, parts, ...compose },
+    plan: {
+      dockerJobs,
+      diskSizeMb,
+      image,
+      network,
+      latency,
+      lossyDisks,
+      tls,
+      acl,
+      publish,
+      configFolder,
+      parts,
+      ...compose,
+    },
     warnings: [...unknown, ...warnings, ...(project?.warnings ?? [])],
   };
 }

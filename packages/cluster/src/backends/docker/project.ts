@@ -4,9 +4,11 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readManifest, reserveEntry } from "../../folder/manifest.ts";
-import { docker, dockerLines, engineAddress } from "../../host/docker.ts";
+import { docker, dockerLines, engineAddress, inspect } from "../../host/docker.ts";
 import { removeTaskContainers } from "../../tasks/container-tasks.ts";
+import { DISK_SERVER, type Commands as DiskCommands } from "./disks/protocol.ts";
 import { JoinedContainers } from "./joined-containers.ts";
+import { Sidecar } from "./sidecar.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
 /** Marks a directory whose cluster may have something in the engine. */
@@ -107,6 +109,7 @@ export class Project {
     joined: JoinedContainers = new JoinedContainers(this.name, this.#folder, process.emitWarning),
   ): Promise<void> {
     await this.#rejectOtherEngine();
+    await this.unmountDisks();
     await this.#removeCompose();
     // A stopped container could never start again without its network.
     await joined.release();
@@ -116,6 +119,20 @@ export class Project {
     await this.#removeAll("volume");
     await this.#disconnectOthers();
     await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
+  }
+
+  /** Stops the server of the disks. One that was killed has left its mounts behind, and removes them at its next start. */
+  async unmountDisks(): Promise<void> {
+    const server = new Sidecar<DiskCommands>(this.nameOf(DISK_SERVER));
+    const { status } = await inspect(server.container);
+    if (status === "removed" || status === "created") return;
+    try {
+      await server.start([]);
+      await server.client.call("unmountAll");
+    } catch (error) {
+      process.emitWarning(`the cluster's disks may still be mounted: ${(error as Error).message}`);
+    }
+    await docker("rm", "--force", server.container);
   }
 
   composeContainers(): Promise<string[]> {

@@ -5,6 +5,8 @@ import type { Duplex } from "node:stream";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { BaseCluster, type NetworkSettings, type Region } from "../../base-cluster.ts";
+import { corrupt } from "../../disks/corrupt.ts";
+import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
 import { OPERATIONS, type Operation } from "../../faults/operations.ts";
 import { reserveEntry } from "../../folder/manifest.ts";
 import { checkPortIsFree, urlOf } from "../../host/ports.ts";
@@ -31,6 +33,7 @@ import {
 } from "../../topology/topology.ts";
 import { agentProgram, configuredHttp, movesData } from "./agent.ts";
 import { type Credentials, createCredentials, issueCertificate, NATS_USER, readCredentials } from "./credentials.ts";
+import { disksOf, rejectSharedVolumes } from "./disks.ts";
 import { Hub, type SavedHub } from "./hub/hub.ts";
 import { endpointsOf, machineOf, namespaced } from "./hub/namespaced.ts";
 import { isOnNetwork, type Machine } from "./hub/protocol.ts";
@@ -54,6 +57,8 @@ export interface ClusterState {
   readonly networkInterface?: string | null;
   /** @internal Missing without the `network` option. */
   readonly network?: (NetworkSettings & { readonly hub: SavedHub | undefined }) | undefined;
+  /** @internal Missing without that option. */
+  readonly lossyDisks?: boolean | undefined;
 }
 
 interface Site extends ProcessPlan {
@@ -71,10 +76,11 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   #credentials: Credentials | undefined;
 
   private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
-    super(options, (folder) =>
-      wantsNetwork(options)
-        ? new Hub({ folder, latency: options.latency, saved: hub })
-        : new ProcessLinks(reserveEntry(folder, ".doors")),
+    const { latency, lossyDisks = false } = options;
+    // The hub serves the disks too.
+    const network = wantsNetwork(options) || lossyDisks;
+    super({ ...options, network }, (folder) =>
+      network ? new Hub({ folder, latency, lossyDisks, saved: hub }) : new ProcessLinks(reserveEntry(folder, ".doors")),
     );
     if (this.links instanceof Hub) this.links.onFailure = () => void this.#loseNetwork();
     this.#saved = saved;
@@ -99,13 +105,14 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
     // Stored allocations have their ports on the address that the nodes had: without the field, the default route's.
-    const { regions, acl, token, nats, fixedPorts, networkInterface = "", network } = state;
+    const { regions, acl, token, nats, fixedPorts, networkInterface = "", network, lossyDisks } = state;
     const saved = regions.flatMap(({ parts }) => parts);
     const kept = {
       acl,
       networkInterface: networkInterface ?? undefined,
       network: network !== undefined,
       latency: network?.latency,
+      lossyDisks,
     };
     const cluster = new Cluster({ ...options, ...kept, folder }, saved, options.adopt ? network?.hub : undefined);
     cluster.token = token;
@@ -146,6 +153,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       fixedPorts: this.#fixedPorts,
       networkInterface,
       ...(network && { network }),
+      ...(this.lossyDisks && { lossyDisks: true }),
     };
   }
 
@@ -218,6 +226,13 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return await isTaskAddress(dataDirs, host, port);
   }
 
+  protected override async changeDisks(target: string, change: DiskChange): Promise<FileDamage[]> {
+    const disks = this.processesOf(target).flatMap((it) => this.#disksOf(it));
+    if (change.kind === "corrupt") rejectSharedVolumes(disks, this.#allDisks);
+    if (change.kind === "corrupt" && !this.lossyDisks) return corrupt(disks, change);
+    return (await this.#hub?.changeDisks(disks, change)) ?? [];
+  }
+
   protected override removeAll(): Promise<void> {
     return onEach([...this.processes, this.#hub], (it) => it?.kill());
   }
@@ -231,9 +246,9 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   }
 
   protected override limitation({ kind }: Operation, targeted: readonly ClusterProcess[]): string | undefined {
-    const { reachesTasks, isDestructive } = OPERATIONS[kind];
+    const { reachesTasks, diskChange } = OPERATIONS[kind];
     const moved = targeted
-      .filter(({ role }) => (isDestructive ? role !== "nats" : reachesTasks && role === "client"))
+      .filter(({ role }) => (diskChange ? role !== "nats" : reachesTasks && role === "client"))
       .find(({ id, role }) => movesData(this.options.config?.({ id, role }) ?? {}));
     return (
       moved &&
@@ -243,6 +258,14 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   get #hub(): Hub | undefined {
     return this.links instanceof Hub ? this.links : undefined;
+  }
+
+  get #allDisks(): Disk[] {
+    return this.processes.flatMap((it) => this.#disksOf(it));
+  }
+
+  #disksOf({ id, role }: Pick<ProcessPlan, "id" | "role">): Disk[] {
+    return disksOf({ id, role }, this.folder, role === "nats" ? {} : this.#earlyConfig({ id, role }));
   }
 
   /** Their namespaces cannot be linked again, but a restart gives them new ones. */
@@ -265,7 +288,13 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   #namespacedProgram(hub: Hub, site: Site, region: RegionPlan): Program {
     const machine = (): Machine => machineOf(site, this.regions);
     const endpoints = endpointsOf(site.role, machine().address);
-    return namespaced(this.#program(site, hasRoutes(site, region) ? endpoints : endpoints.slice(0, 1)), hub, machine);
+    const disks = (): Disk[] => (this.lossyDisks ? rejectSharedVolumes(this.#disksOf(site), this.#allDisks) : []);
+    return namespaced(
+      this.#program(site, hasRoutes(site, region) ? endpoints : endpoints.slice(0, 1)),
+      hub,
+      machine,
+      disks,
+    );
   }
 
   #program(site: Site, [rpc, routes]: readonly Endpoint[]): Program {

@@ -1,5 +1,6 @@
 // The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
 import type { ContainerSettings, NetworkSettings } from "../../base-cluster.ts";
+import type { FileDamage } from "../../disks/disks.ts";
 import type { Fault } from "../../faults/active-faults.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { OPERATION_KINDS, OPERATIONS, type OperationKind } from "../../faults/operations.ts";
@@ -71,6 +72,7 @@ const STATUS: Readonly<Record<string, Schema>> = {
     operations: described("The kinds of operation that this cluster supports.", listOf(STRING)),
     containers: optional(ref("ContainerSettings")),
     network: optional(ref("NetworkSettings")),
+    lossyDisks: optional(described("Whether it supports power-loss.", BOOLEAN)),
     networkName: optional(described("The Docker network of a cluster in containers.", STRING)),
     composeServices: optional(listOf(ref("ComposeService"))),
     leaks: described("The ways round partition and degrade that exist now.", listOf(STRING)),
@@ -149,6 +151,9 @@ const REPORT: Readonly<Record<string, Schema>> = {
     time: TIME,
     operation: ref("Operation"),
     fault: optional(ref("Fault")),
+    damage: optional(
+      described("For power-loss and corrupt: the files that lost something.", listOf(ref("FileDamage"))),
+    ),
     lines: described("The report as text: what was done, then what was observed.", listOf(STRING)),
     effects: listOf(ref("Effect")),
     unreachable: described("No running server of one region reaches the other.", listOf(ref("Unreachable"))),
@@ -159,6 +164,15 @@ const REPORT: Readonly<Record<string, Schema>> = {
     failoverJobs: described("The IDs of the jobs that have failover enabled.", listOf(STRING)),
     unreadyNodes: described("Nodes that should have become ready after a recovery, but did not.", listOf(STRING)),
     ledger: ref("LedgerSummary"),
+  }),
+  FileDamage: objectOf<FileDamage>({
+    machine: described("Such as eu/client-1, or eu/service:db/1.", STRING),
+    path: described(
+      "Relative to the process's data directory. In a volume, the path at which its user sees it.",
+      STRING,
+    ),
+    effect: described("lost writes, lost file, lost rename, lost removal, flipped or truncated.", STRING),
+    bytes: described("How many of its bytes were lost or changed.", INTEGER),
   }),
   Effect: objectOf<Effect>({
     region: STRING,

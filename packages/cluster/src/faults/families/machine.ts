@@ -1,7 +1,7 @@
 // Faults of the machine that a process runs on: its power, its disk and its clock.
 import { formatDuration } from "../../duration.ts";
 import { onEach } from "../../process.ts";
-import { type Family, TARGET, type Targeted } from "../declaration.ts";
+import { type Declaration, type Family, TARGET, type Targeted } from "../declaration.ts";
 import { actionOnProcesses, DOWN, faultOnProcesses, STALLS, TAKES_DOWN } from "./process.ts";
 
 /** A fault of the machine that a process runs on. */
@@ -11,14 +11,9 @@ export type MachineFault =
 
 export const MACHINE_FAULTS: Family<MachineFault> = {
   crash: {
-    ...faultOnProcesses(TAKES_DOWN, (processes) => onEach(processes, (it) => it.crash())),
-    group: "Machines",
+    ...crashing(),
     summary: "Simulate a machine crash: kill the process, its tasks and joined containers. Data on disk is kept.",
     describe: ({ target }) => `Crashed ${target}.`,
-    leavesState: "crashed",
-    outage: "crashed",
-    takesServices: true,
-    reachesTasks: true,
     isRandomByDefault: true,
   },
   freeze: {
@@ -41,6 +36,7 @@ export const MACHINE_FAULTS: Family<MachineFault> = {
     states: DOWN,
     reachesTasks: true,
     isDestructive: true,
+    diskChange: () => ({ kind: "remount" }),
   },
   clock: {
     ...faultOnProcesses({ name: "clock", revert: (it) => it.setClock?.(0) }, (processes, { offsetMs }) =>
@@ -79,3 +75,15 @@ export const MACHINE_FAULTS: Family<MachineFault> = {
         : undefined,
   },
 };
+
+/** What a crash has in common with a power loss. */
+export function crashing<Op>(): Omit<Declaration<Op>, "summary" | "describe"> {
+  return {
+    ...faultOnProcesses(TAKES_DOWN, (processes) => onEach(processes, (it) => it.crash())),
+    group: "Machines",
+    leavesState: "crashed",
+    outage: "crashed",
+    takesServices: true,
+    reachesTasks: true,
+  };
+}

@@ -113,7 +113,10 @@ test.each([
 
 test.each([
   ["crash store", "store stands for several services: name one of a, b"],
-  ["cut a", "cut does not apply to a Compose service: use crash, freeze, partition, degrade, restart, or resume"],
+  [
+    "cut a",
+    "cut does not apply to a Compose service: use crash, freeze, power-loss, corrupt, sync, partition, degrade, restart, or resume",
+  ],
   ["crash eu/service:a/3", "unknown"],
 ])("%s is rejected", (written, message) => {
   expect(() => processesTargeted([], parseOperation(written), SERVICES)).toThrow(message);

@@ -4,6 +4,7 @@ import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { own } from "@steppe/model";
+import type { Disk } from "../../../disks/disks.ts";
 import { type ComposeContainer, type ComposeService, containerProblem } from "../../../faults/compose-services.ts";
 import { dockerWith, inspectAll, LONG, streamDocker } from "../../../host/docker.ts";
 import { freePort, isPortFree } from "../../../host/ports.ts";
@@ -22,7 +23,15 @@ interface Inspection {
   readonly State: { readonly Status: string; readonly ExitCode: number; readonly Health?: { readonly Status: string } };
   readonly Config: { readonly Labels: Readonly<Record<string, string>>; readonly ExposedPorts?: object | null };
   readonly HostConfig: { readonly NetworkMode: string };
+  readonly Mounts: readonly { readonly Type: string; readonly Source: string; readonly Destination: string }[];
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>> | null };
+}
+
+export interface Volumes {
+  /** Those that one machine has to itself. */
+  readonly disks: readonly (Disk & { readonly isRunning: boolean })[];
+  /** The others, such as `/data of db-1`. */
+  readonly shared: readonly string[];
 }
 
 type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
@@ -47,8 +56,13 @@ export class RunningProject {
     this.services = services;
   }
 
-  /** Resolves once each container runs and passes its health check, or has completed. */
-  async create({ model, directory }: ComposeProject, address: Site["address"], progress: Progress): Promise<void> {
+  /** Resolves once each container runs and passes its health check, or has completed. `beforeStart` sees the volumes exist. */
+  async create(
+    { model, directory }: ComposeProject,
+    address: Site["address"],
+    progress: Progress,
+    beforeStart?: () => Promise<void>,
+  ): Promise<void> {
     const { signal, onProgress } = progress;
     const site = { name: this.#project.composeName, network: this.#project.name, address };
     onProgress?.(`Starting the Compose services ${this.services.map(({ name }) => name).join(", ")}`);
@@ -59,11 +73,13 @@ export class RunningProject {
       if (action !== undefined && !told.has(text)) onProgress?.(text);
       told.add(text);
     };
-    const args = [`--project-name=${site.name}`, `--project-directory=${directory}`, "--file=-", "up", "--detach"];
+    const args = [`--project-name=${site.name}`, `--project-directory=${directory}`, "--file=-", "up"];
     for (let attempt = 1; ; attempt++) {
       this.services = await withFreePorts(this.services);
       const input = JSON.stringify(ownCopy(model, this.services, site));
-      const failure = await compose(args, { cwd: directory, input, signal, onLine }).then(
+      const up = (flag: string) => compose([...args, flag], { cwd: directory, input, signal, onLine });
+      if (beforeStart !== undefined) await up("--no-start").then(beforeStart);
+      const failure = await up("--detach").then(
         () => undefined,
         (error: Error) => error,
       );
@@ -90,6 +106,32 @@ export class RunningProject {
   /** In the order of their names. */
   async containers(): Promise<ComposeContainer[]> {
     return this.#describe(await this.#inspect());
+  }
+
+  /** A container that has completed, such as one that prepares a volume, does not count as sharing it. */
+  async volumes(): Promise<Volumes> {
+    const all = await this.#inspect();
+    const uses = this.#describe(all).flatMap(({ service, machine, state }, n) => {
+      const container = all[n] as Inspection;
+      const completes = this.services.some((it) => it.name === service && it.completes);
+      const volumes = completes ? [] : container.Mounts.filter(({ Type }) => Type === "volume");
+      const isRunning = state === "running" || state === "paused" || state === "restarting";
+      return volumes.map((it) => ({ machine, path: it.Source, prefix: it.Destination, isRunning, container }));
+    });
+    const isShared = ({ path, container }: (typeof uses)[number]): boolean =>
+      uses.some((it) => it.path === path && it.container !== container);
+    return {
+      disks: uses.flatMap((it) => {
+        const { machine, path, prefix, isRunning } = it;
+        const isFirst = uses.find((other) => other.path === path) === it;
+        return machine !== undefined && isFirst && !isShared(it)
+          ? { machine, path, prefix, isNode: false, isRunning }
+          : [];
+      }),
+      shared: uses.flatMap((it) =>
+        it.machine && isShared(it) ? `${it.prefix} of ${this.#shortName(it.container)}` : [],
+      ),
+    };
   }
 
   /** Of one of the containers that this name stands for on the cluster's network. */

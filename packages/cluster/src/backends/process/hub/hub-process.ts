@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { type AddressInfo, isIPv4 } from "node:net";
 import { Worker } from "node:worker_threads";
+import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { Emulator, type Member } from "../../../network/emulator.ts";
@@ -38,6 +39,7 @@ const members = new Map<string, Member & Attached>();
 /** `namespace port` for each port of the host that is forwarded. */
 const forwarded = new Set<string>();
 const inOrder = createSerial();
+const diskServer = new DiskServer();
 const latency = process.argv[2];
 let rules: readonly Rule[] = [];
 let emulator: Emulator | undefined;
@@ -49,6 +51,7 @@ const commands: Commands = {
     await steer();
     return (await emulator?.test(() => [...members.values()], tested)) ?? [];
   },
+  changeDisks: (disks, change) => diskServer.change(disks, change),
 };
 
 // These two are created before the hub leaves the host's namespace.

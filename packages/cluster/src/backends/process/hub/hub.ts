@@ -1,21 +1,24 @@
 // The network of a cluster of processes that has the `network` option. Its processes connect to each other directly, so
-// the hub's emulator carries out `cut` and `slow` too.
+// the hub's emulator carries out `cut` and `slow` too. With `lossyDisks`, the hub also has a mount namespace, in which it
+// serves the processes' disks.
 //
 //   client -> API proxy -> hub -> agent      process -> bridge -> process      host -> hub -> task
 import { randomUUID } from "node:crypto";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
 import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
 import { createSerial } from "../../../serial.ts";
+import { MOUNTED_DATA } from "../../../tasks/process-groups.ts";
 import { until } from "../../../until.ts";
 import { Run, type SavedRun } from "../run.ts";
 import { type Commands, type Machine, SECRET_VARIABLE, STARTED } from "./protocol.ts";
-import { checkPlatform, explainFailure } from "./requirements.ts";
+import { checkFuse, checkPlatform, explainFailure, explainMountFailure } from "./requirements.ts";
 
 /** A stored format: what is needed to adopt a hub. */
 export interface SavedHub {
@@ -29,6 +32,7 @@ export interface SavedHub {
 export interface HubSetup {
   readonly folder: string;
   readonly latency: string | undefined;
+  readonly lossyDisks: boolean;
   readonly saved: SavedHub | undefined;
 }
 
@@ -68,11 +72,29 @@ export class Hub implements Links {
     });
   }
 
-  /** Gives the machine its namespace. `launcher` is the start of a command line that runs a program there. */
-  async attach(machine: Machine): Promise<{ readonly launcher: readonly string[]; readonly httpPort: number }> {
+  /** Gives the machine its namespace and its `disks`. `launcher` is the start of a command line that runs a program there. */
+  async attach(
+    machine: Machine,
+    disks: readonly Disk[] = [],
+  ): Promise<{ readonly launcher: readonly string[]; readonly httpPort: number }> {
     await this.start();
     const { namespace, httpPort } = await this.#running.client.call("attach", machine);
-    return { launcher: this.launcher(namespace), httpPort };
+    if (disks.length === 0) return { launcher: this.launcher(namespace), httpPort };
+    await this.changeDisks(disks, { kind: "mount" }).catch((error: Error) =>
+      Promise.reject(explainMountFailure(error)),
+    );
+    const { pid } = this.#running.saved.process;
+    for (const { path } of disks.filter(({ isNode }) => isNode)) {
+      rmSync(join(path, "..", MOUNTED_DATA), { force: true });
+      symlinkSync(`/proc/${pid}/root${path}`, join(path, "..", MOUNTED_DATA));
+    }
+    // Entering a mount namespace changes the working directory to its root.
+    const mounts = [`--mount=/proc/${pid}/ns/mnt`, "--", "env", "-C", process.cwd()];
+    return { launcher: [...this.launcher(namespace).slice(0, -1), ...mounts], httpPort };
+  }
+
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+    return this.#running.client.call("changeDisks", disks, change);
   }
 
   /** Default: the hub's own namespace, which is outside every fault. */
@@ -118,15 +140,21 @@ export class Hub implements Links {
 
   async #spawn(): Promise<void> {
     if (this.#isClosed) throw new Error("the cluster is closed");
+    const { folder, latency, lossyDisks } = this.#setup;
+    if (lossyDisks) checkFuse();
     checkPlatform();
-    const { folder, latency } = this.#setup;
     mkdirSync(reserveEntry(folder, HUB_ENTRY), { recursive: true });
     // With the user's own ID, the hub keeps its capabilities in the namespace, but agents and tasks have none.
     const user = IS_ROOT ? [] : ["unshare", "--user", "--map-current-user", "--keep-caps"];
+    const mounts = lossyDisks ? ["unshare", "--mount", "--propagation=slave"] : [];
     const program = [...(await nodeWithFfi()), join(await bundleFolder(), "hub-process.js")];
     const secret = randomUUID();
     const env = { [FOLDER_VARIABLE]: folder, [SECRET_VARIABLE]: secret, NODE_OPTIONS: "" };
-    const run = Run.spawn([...user, ...program, ...(latency === undefined ? [] : [latency])], env, this.#logFile);
+    const run = Run.spawn(
+      [...user, ...mounts, ...program, ...(latency === undefined ? [] : [latency])],
+      env,
+      this.#logFile,
+    );
     const started = () => run.log.read().find(({ msg }) => msg === STARTED);
     await until("the network is up", () => run.exit ?? started(), { timeoutMs: START_TIMEOUT_MS, pauseMs: 5 });
     if (run.exit !== undefined) throw explainFailure([...run.log.read().map(({ msg }) => msg), run.exit]);

@@ -1,4 +1,5 @@
 // How a process runs in its own network namespace.
+import type { Disk } from "../../../disks/disks.ts";
 import type { ClusterProcess, Role } from "../../../process.ts";
 import type { AgentConfig } from "../../../topology/options.ts";
 import type { Endpoint, Program } from "../local-process.ts";
@@ -54,12 +55,12 @@ export function listenConfig({ bind }: Endpoint): AgentConfig {
   return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
 }
 
-export function namespaced(program: Program, hub: Hub, machine: () => Machine): Program {
+export function namespaced(program: Program, hub: Hub, machine: () => Machine, disks: () => Disk[]): Program {
   let port = 0;
   return {
     ...program,
     async prepare() {
-      const { launcher, httpPort } = await hub.attach(machine());
+      const { launcher, httpPort } = await hub.attach(machine(), disks());
       port = httpPort;
       return [...launcher, ...(await program.prepare())];
     },

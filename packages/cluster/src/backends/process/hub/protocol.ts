@@ -1,4 +1,5 @@
 // What a cluster of processes and its hub agree on.
+import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
@@ -31,6 +32,8 @@ export interface Commands {
   attach(machine: Machine): Promise<Attached>;
   /** As in `Links`. The hub of an earlier release tests nothing, and returns null. */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
+  /** As in `DiskServer`. */
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]>;
 }
 
 export function isOnNetwork(host: string): boolean {

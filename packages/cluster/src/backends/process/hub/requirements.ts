@@ -1,6 +1,7 @@
-// Why a machine cannot give processes their own network, and what to do about it.
+// Why a machine cannot give processes their own network or lossy disks, and what to do about it.
+import { accessSync, constants } from "node:fs";
 
-const REFUSAL = "partition, degrade and latency need network namespaces";
+const REFUSAL = "partition, degrade, latency and power-loss need network namespaces";
 const CONTAINERS = "run the cluster in containers (-docker, or ContainerCluster)";
 
 /** The first whose pattern occurs in the hub's output applies. */
@@ -16,6 +17,24 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
 
 export function checkPlatform(platform: string = process.platform): void {
   if (platform !== "linux") throw new Error(`${REFUSAL}, which only Linux has: ${CONTAINERS}`);
+}
+
+export function checkFuse(platform: string = process.platform): void {
+  if (platform !== "linux") throw new Error(`power-loss needs FUSE on Linux: ${CONTAINERS}`);
+  try {
+    accessSync("/dev/fuse", constants.R_OK | constants.W_OK);
+  } catch (cause) {
+    const isMissing = (cause as NodeJS.ErrnoException).code === "ENOENT";
+    const remedy = isMissing
+      ? "does not exist. Load the module (sudo modprobe fuse), start your container with --device /dev/fuse"
+      : "is not open to this user. Allow it (sudo chmod 666 /dev/fuse)";
+    throw new Error(`power-loss needs /dev/fuse, which ${remedy}, or ${CONTAINERS}.`, { cause });
+  }
+}
+
+export function explainMountFailure(cause: Error): Error {
+  const remedy = `Use Linux 4.18 or newer with a security profile that allows mounts in a user namespace, or ${CONTAINERS}`;
+  return new Error(`power-loss needs a FUSE mount, which could not be made (${cause.message}). ${remedy}.`, { cause });
 }
 
 /** `lines` is the output of a hub that exited at its start, and then how it exited. */

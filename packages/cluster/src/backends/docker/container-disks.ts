@@ -1,0 +1,52 @@
+// The host's end of the container that serves the disks. It has far-reaching privileges, so it runs only in a cluster that
+// uses it.
+import { dirname, join } from "node:path";
+import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
+import { docker } from "../../host/docker.ts";
+import type { ClusterProcess } from "../../process.ts";
+import { diskServerArguments, type Engine } from "./create-arguments.ts";
+import { type Commands, DISK_SERVER } from "./disks/protocol.ts";
+import { hasDisk } from "./plan.ts";
+import { Sidecar } from "./sidecar.ts";
+
+/** @internal */
+export class ContainerDisks {
+  readonly #engine: Engine;
+  readonly #sidecar: Sidecar<Commands>;
+  /** Where the engine keeps its volumes. */
+  #volumes: Promise<string> | undefined;
+
+  /** The router must have created the volumes. */
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    this.#sidecar = new Sidecar(engine.project.nameOf(DISK_SERVER));
+  }
+
+  async of(processes: readonly Pick<ClusterProcess, "id" | "name" | "role">[]): Promise<Disk[]> {
+    const volumes = await this.#findVolumes();
+    return processes.filter(hasDisk).map(({ id, name, role }) => {
+      const path = join(volumes, `${this.#engine.project.name}_${name}`, "_data");
+      return { machine: id, path, prefix: "", isNode: role === "client" };
+    });
+  }
+
+  async change(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+    try {
+      if (!(await this.#sidecar.responds()))
+        await this.#sidecar.start(diskServerArguments(this.#engine, await this.#findVolumes()));
+      if (change.kind === "mount") return await this.#sidecar.client.call("changeDisks", disks, change);
+    } catch (cause) {
+      const needs =
+        "a container with CAP_SYS_ADMIN, /dev/fuse and a shared mount of the engine's volumes, on Node 26.10 or newer";
+      const remedy = "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes";
+      throw new Error(`power-loss and corrupt need ${needs} (${(cause as Error).message}). ${remedy}.`, { cause });
+    }
+    return await this.#sidecar.client.call("changeDisks", disks, change);
+  }
+
+  #findVolumes(): Promise<string> {
+    const inspect = () => docker("volume", "inspect", "--format={{.Mountpoint}}", `${this.#engine.project.name}_code`);
+    this.#volumes ??= inspect().then((path) => dirname(dirname(path)));
+    return this.#volumes;
+  }
+}

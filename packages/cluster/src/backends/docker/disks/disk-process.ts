@@ -1,0 +1,32 @@
+// The program of the container that serves a cluster's disks. Its mounts on the engine's volumes propagate to the
+// engine's machine, and from there into each container that starts. They would outlive a container that is killed, so
+// it records their paths in a file of its own, and removes them when it starts again.
+import { appendFileSync, readFileSync } from "node:fs";
+import { createControlPort } from "../../../http/control-port.ts";
+import { CONTROL_PORT, SECRET_VARIABLE } from "../router/protocol.ts";
+import type { Commands } from "./protocol.ts";
+
+const MOUNTED = "/mounted";
+
+// The host reads the reason for a failed start from the standard output.
+process.on("uncaughtException", (error) => {
+  console.log(error);
+  process.exit(1);
+});
+const { DiskServer } = await import("../../../disks/disk-server.ts");
+
+const secret = process.env[SECRET_VARIABLE];
+if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
+const server = new DiskServer();
+const commands: Commands = {
+  ping() {},
+  changeDisks(disks, change) {
+    if (change.kind === "mount") appendFileSync(MOUNTED, disks.map(({ path }) => `${path}\n`).join(""));
+    return server.change(disks, change);
+  },
+  unmountAll: () => server.unmountAll(readFileSync(MOUNTED, { encoding: "utf8", flag: "a+" }).split("\n")),
+};
+
+process.on("SIGTERM", () => void commands.unmountAll().finally(() => process.exit()));
+await commands.unmountAll();
+createControlPort({ secret, commands, mayReach: () => false }).listen(CONTROL_PORT, "0.0.0.0");

@@ -1,0 +1,85 @@
+// Damages one file of each machine. Nothing outside the machine's data is touched: no symbolic link is followed, no
+// mount is entered, and a file with a second name is left alone, since that name may be anywhere.
+import { closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, readSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { namesIn } from "../host/files.ts";
+import { type Corruption, type Disk, type FileDamage, NODE_RECORDS } from "./disks.ts";
+import { type Random, seeded, withoutIds } from "./random.ts";
+
+interface Candidate {
+  readonly file: string;
+  /** As in `FileDamage`. */
+  readonly path: string;
+}
+
+const OF_TASKS = /^(alloc|host_volumes)\//;
+
+/** Throws if no file matches. The machines must be down. */
+export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDamage[] {
+  const { files, seed = 1 } = corruption;
+  const machines = [...new Set(disks.map(({ machine }) => machine))];
+  const damage = machines.flatMap((machine) => {
+    const candidates = disks.flatMap((it) => (it.machine === machine ? candidatesOn(it, files) : []));
+    const random = seeded(seed, machine);
+    const order = ({ path }: Candidate): string => withoutIds(path);
+    const chosen = candidates.sort((a, b) => (order(a) < order(b) ? -1 : 1))[random(candidates.length)];
+    return chosen === undefined ? [] : { machine, path: chosen.path, ...damageFile(chosen.file, corruption, random) };
+  });
+  if (damage.length > 0) return damage;
+  const owners = machines.length === 0 ? "the target has no volume, and so" : `${machines.join(", ")} has`;
+  throw new Error(
+    `nothing to corrupt: ${owners} no file with data${files === undefined ? "" : ` that matches ${files}`}`,
+  );
+}
+
+function candidatesOn({ path: root, prefix, isNode }: Disk, glob: string | undefined): Candidate[] {
+  const pattern = glob === undefined ? undefined : patternOf(glob);
+  const device = lstatSync(`${root}/.`, { throwIfNoEntry: false })?.dev;
+  const walk = (name: string): Candidate[] => {
+    const [file, path] = [join(root, name), join(prefix, name)];
+    const info = lstatSync(file, { throwIfNoEntry: false });
+    if (info === undefined || info.dev !== device || (isNode && NODE_RECORDS.test(name))) return [];
+    if (info.isDirectory()) return namesIn(file).flatMap((it) => walk(join(name, it)));
+    const isWanted = pattern?.test(path) ?? (!isNode || OF_TASKS.test(name));
+    return isWanted && info.isFile() && info.size > 0 && info.nlink === 1 ? [{ file, path }] : [];
+  };
+  return namesIn(root).flatMap(walk);
+}
+
+/** Not `path.matchesGlob`, which Node 20.16 lacks. */
+function patternOf(glob: string): RegExp {
+  const wildcards = new Map([
+    ["**/", "(.*/)?"],
+    ["**", ".*"],
+    ["*", "[^/]*"],
+    ["?", "[^/]"],
+  ]);
+  return new RegExp(`(^|/)${glob.replace(/\*\*\/?|[^\w/]/g, (it) => wildcards.get(it) ?? `\\${it}`)}$`, "s");
+}
+
+function damageFile(
+  file: string,
+  { bits = 1, truncate }: Corruption,
+  random: Random,
+): Pick<FileDamage, "effect" | "bytes"> {
+  const fd = openSync(file, constants.O_RDWR | constants.O_NOFOLLOW);
+  try {
+    const { size } = fstatSync(fd);
+    if (truncate) {
+      const length = random(size);
+      ftruncateSync(fd, length);
+      return { effect: "truncated", bytes: size - length };
+    }
+    // Different bytes, so that no flip undoes another.
+    const positions = new Set<number>();
+    while (positions.size < Math.min(bits, size)) positions.add(random(size));
+    for (const position of positions) {
+      const byte = Buffer.alloc(1);
+      readSync(fd, byte, 0, 1, position);
+      writeSync(fd, Buffer.of(byte.readUInt8() ^ (1 << random(8))), 0, 1, position);
+    }
+    return { effect: "flipped", bytes: positions.size };
+  } finally {
+    closeSync(fd);
+  }
+}

@@ -1,0 +1,99 @@
+// Mounts lossy disks over their real directories, in this process's mount namespace. It runs in the hub, or in a container.
+import { once } from "node:events";
+import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { statfs } from "node:fs/promises";
+import { Worker } from "node:worker_threads";
+import { createSerial } from "../serial.ts";
+import { corrupt } from "./corrupt.ts";
+import type { DiskThreadData } from "./disk-thread.ts";
+import type { Disk, DiskChange, FileDamage } from "./disks.ts";
+import { fileOf, O_PATH } from "./inodes.ts";
+import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
+
+export class DiskServer {
+  /** By path. */
+  readonly #mounts = new Map<string, Mount>();
+  readonly #inOrder = createSerial();
+
+  /** Except for `mount` and `sync`, nothing may be using the disks. Only those that were mounted are so afterwards. */
+  change(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+    return this.#inOrder(async () => {
+      const mounts = disks.flatMap(({ path }) => this.#mounts.get(path) ?? []);
+      const isMounted = ({ path }: Disk): boolean => this.#mounts.has(path);
+      if (change.kind === "mount") return await this.#mount(disks.filter((it) => !isMounted(it)));
+      const stray = disks.find((it) => change.kind === "power-loss" && !isMounted(it));
+      if (stray !== undefined) throw new Error(`the disk of ${stray.machine} is not mounted: restart it first`);
+      try {
+        const lost = await Promise.all(mounts.map((it) => it.change(change)));
+        return change.kind === "corrupt" ? corrupt(disks, change) : lost.flat();
+      } finally {
+        if (change.kind !== "sync") await this.#mount(mounts.map(({ disk }) => disk));
+      }
+    });
+  }
+
+  /** Also what an earlier process has left mounted at these paths. */
+  unmountAll(paths: readonly string[]): Promise<void> {
+    return this.#inOrder(async () => {
+      await Promise.all([...this.#mounts.values()].map((it) => it.change({ kind: "remount" })));
+      this.#mounts.clear();
+      for (const path of mountedPaths().filter((it) => paths.includes(it))) detach(path);
+    });
+  }
+
+  async #mount(disks: readonly Disk[]): Promise<[]> {
+    for (const { path } of disks) this.#mounts.delete(path);
+    await Promise.all(disks.map(async (disk) => this.#mounts.set(disk.path, await Mount.open(disk))));
+    return [];
+  }
+}
+
+class Mount {
+  readonly disk: Disk;
+  readonly #thread: Worker;
+  /** Rejects if the thread has failed. */
+  readonly #ended: Promise<unknown>;
+  /** A descriptor of the mount, which leads there even after its directory was deleted. */
+  readonly #top: number;
+
+  private constructor(data: DiskThreadData) {
+    const { disk, device, root } = data;
+    this.disk = disk;
+    this.#top = openSync(disk.path, O_PATH);
+    this.#thread = new Worker(new URL("./disk-thread.js", import.meta.url), { workerData: data });
+    this.#ended = once(this.#thread, "exit").finally(() => {
+      detach(fileOf({ fd: this.#top }));
+      for (const fd of [device, root, this.#top]) closeSync(fd);
+    });
+    this.#ended.catch((error) => console.error(error));
+  }
+
+  static async open(disk: Disk): Promise<Mount> {
+    const { path } = disk;
+    mkdirSync(path, { recursive: true });
+    const [device, root] = [openSync("/dev/fuse", "r+"), openSync(path, O_PATH)];
+    mountFuse(path, device);
+    const mount = new Mount({ disk, device, root });
+    await once(mount.#thread, "message");
+    return mount;
+  }
+
+  /** Any change but `sync` ends the mount. */
+  async change(change: DiskChange): Promise<FileDamage[]> {
+    const reply = once(this.#thread, "message");
+    this.#thread.postMessage(change);
+    const woken = statfs(fileOf({ fd: this.#top }));
+    const [[damage]] = await Promise.all([reply, woken]);
+    if (change.kind !== "sync") await this.#ended;
+    return damage;
+  }
+}
+
+function mountedPaths(): string[] {
+  const rows = readFileSync("/proc/self/mounts", "utf8")
+    .split("\n")
+    .map((line) => line.split(" "));
+  const unescaped = (path: string): string =>
+    path.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
+  return rows.flatMap(([, path = "", type]) => (type === FILE_SYSTEM ? unescaped(path) : []));
+}

@@ -1,0 +1,264 @@
+// Serves a lossy disk to the kernel, by the protocol of <linux/fuse.h>, version 7.31. The kernel turns `fdatasync`,
+// `msync` and writes with O_SYNC into FSYNC, and itself keeps locks, permissions and the page cache.
+//
+// A request that has no handler gets ENOSYS. The kernel then does without it, as for OPEN and FLUSH, or falls back on
+// another, as from CREATE on MKNOD.
+import * as fs from "node:fs";
+import { constants as os } from "node:os";
+import { dataFdOf, type Entry, fail, fileAt, fileOf, type Inode } from "./inodes.ts";
+import { link, mknod } from "./linux.ts";
+import type { LossyDisk } from "./lossy-disk.ts";
+
+interface Request {
+  readonly inode: Inode;
+  readonly body: Buffer;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Returns the body of the reply, if that has one. */
+type Handler = (request: Request) => unknown;
+
+const [IN_HEADER, OUT_HEADER] = [40, 16];
+const WRITE_MAX = 2 ** 20;
+const OPCODES = {
+  LOOKUP: 1,
+  FORGET: 2,
+  GETATTR: 3,
+  SETATTR: 4,
+  READLINK: 5,
+  SYMLINK: 6,
+  MKNOD: 8,
+  MKDIR: 9,
+  UNLINK: 10,
+  RMDIR: 11,
+  RENAME: 12,
+  LINK: 13,
+  READ: 15,
+  WRITE: 16,
+  STATFS: 17,
+  FSYNC: 20,
+  INIT: 26,
+  OPENDIR: 27,
+  READDIR: 28,
+  RELEASEDIR: 29,
+  FSYNCDIR: 30,
+  BATCH_FORGET: 42,
+  FALLOCATE: 43,
+  RENAME2: 45,
+  SYNCFS: 50,
+} as const;
+const WITHOUT_REPLY: readonly number[] = [OPCODES.FORGET, OPCODES.BATCH_FORGET];
+const [ASYNC_READ, BIG_WRITES, AUTO_INVAL_DATA, MAX_PAGES] = [1, 1 << 5, 1 << 12, 1 << 22];
+const [SET_MODE, SET_UID, SET_GID, SET_SIZE, SET_ATIME, SET_MTIME] = [1, 2, 4, 8, 16, 32];
+const [RENAME_NOREPLACE, FALLOC_KEEP_SIZE, SETGID] = [1, 1, 0o2000];
+/** How long the kernel may miss what a program outside the mount has changed. */
+const CACHE_SECONDS = 1;
+
+export class FuseServer {
+  readonly #device: number;
+  readonly #disk: LossyDisk;
+  readonly #input = Buffer.allocUnsafeSlow(WRITE_MAX + 8_192);
+  readonly #output = Buffer.allocUnsafeSlow(WRITE_MAX);
+  readonly #handlers: ReadonlyMap<number, Handler>;
+  /** The names of each directory that is open, as of the start of its listing. */
+  readonly #listings = new Map<number, string[]>();
+  #lastHandle = 0;
+
+  constructor(device: number, disk: LossyDisk) {
+    this.#device = device;
+    this.#disk = disk;
+    const handlers = Object.entries(this.#createHandlers()) as [keyof typeof OPCODES, Handler][];
+    this.#handlers = new Map(handlers.map(([name, handler]) => [OPCODES[name], handler]));
+  }
+
+  /** Blocks, and returns only after a STATFS. So another thread can get this one's attention by calling `statfs`. */
+  serve(): void {
+    for (let opcode = 0; opcode !== OPCODES.STATFS; ) {
+      const length = unlessInterrupted(() => fs.readSync(this.#device, this.#input, 0, this.#input.length, null));
+      if (length === undefined) continue;
+      opcode = this.#input.readUInt32LE(4);
+      const [errno, body] = this.#handle(opcode, this.#input.subarray(IN_HEADER, length));
+      if (WITHOUT_REPLY.includes(opcode)) continue;
+      const header = words(OUT_HEADER + body.length, -errno, 0, 0);
+      this.#input.copy(header, 8, 8, 16);
+      unlessInterrupted(() => fs.writevSync(this.#device, [header, body]));
+    }
+  }
+
+  #handle(opcode: number, body: Buffer): [errno: number, body: Buffer] {
+    const input = this.#input;
+    try {
+      const handler = this.#handlers.get(opcode) ?? fail("ENOSYS");
+      const inode = this.#disk.inodes.get(long(input, 16) || 1);
+      const reply = handler({ inode, body, uid: input.readUInt32LE(24), gid: input.readUInt32LE(28) });
+      return [0, Buffer.isBuffer(reply) ? reply : words()];
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      return [os.errno[code as "EIO"] ?? os.errno.EIO, words()];
+    }
+  }
+
+  #createHandlers(): Record<keyof typeof OPCODES, Handler> {
+    const disk = this.#disk;
+    const { inodes } = disk;
+    const remove: Handler = (it) => disk.remove(entryOf(it, 0));
+    const rename = (it: Request, at: number): void =>
+      disk.rename(entryOf(it, at), { directory: inodes.get(long(it.body, 0)), name: namesIn(it.body, at)[1] ?? "" });
+    return {
+      INIT({ body }) {
+        const flags = body.readUInt32LE(12) & (ASYNC_READ | BIG_WRITES | AUTO_INVAL_DATA | MAX_PAGES);
+        return words(7, 31, body.readUInt32LE(8), flags, 0, WRITE_MAX, 1, WRITE_MAX / 4_096, 0, 0, 0, 0, 0, 0, 0, 0);
+      },
+      LOOKUP: (it) => this.#lookUp(entryOf(it, 0)),
+      FORGET: ({ inode, body }) => inodes.release(inode, long(body, 0)),
+      BATCH_FORGET({ body }) {
+        for (let at = 8; at < body.length; at += 16) inodes.release(inodes.get(long(body, at)), long(body, at + 8));
+      },
+      GETATTR: ({ inode }) => attributesReply(inode),
+      SETATTR: (it) => this.#setAttributes(it),
+      READLINK: ({ inode }) => inode.linkTarget ?? fail("EINVAL"),
+      SYMLINK: (it) =>
+        this.#create(it, 0, undefined, (file) =>
+          fs.symlinkSync(Buffer.from(namesIn(it.body, 0)[1] ?? "", "latin1"), file),
+        ),
+      MKNOD: (it) =>
+        this.#create(it, 16, it.body.readUInt32LE(0), (file) =>
+          mknod(file, it.body.readUInt32LE(0), it.body.readUInt32LE(4)),
+        ),
+      MKDIR: (it) =>
+        this.#create(it, 8, it.body.readUInt32LE(0) | (fs.fstatSync(it.inode.fd).mode & SETGID), (file) =>
+          fs.mkdirSync(file),
+        ),
+      LINK: (it) => {
+        const linked = inodes.get(long(it.body, 0));
+        disk.create(entryOf(it, 8), (file) => link(fileOf(linked), file), linked);
+        return this.#lookUp(entryOf(it, 8));
+      },
+      UNLINK: remove,
+      RMDIR: remove,
+      RENAME: (it) => rename(it, 8),
+      // The kernel has checked that nothing is replaced.
+      RENAME2: (it) => (it.body.readUInt32LE(8) === RENAME_NOREPLACE ? rename(it, 16) : fail("EINVAL")),
+      READ: ({ inode, body }) =>
+        this.#output.subarray(0, fs.readSync(dataFdOf(inode), this.#output, 0, body.readUInt32LE(16), long(body, 8))),
+      WRITE: ({ inode, body }) => words(disk.write(inode, long(body, 8), body.subarray(40)), 0),
+      FALLOCATE({ inode, body }) {
+        const [mode, end] = [body.readUInt32LE(24), long(body, 8) + long(body, 16)];
+        if (mode > FALLOC_KEEP_SIZE) fail("EOPNOTSUPP");
+        if (mode === 0 && end > fs.fstatSync(inode.fd).size) disk.truncate(inode, end);
+      },
+      FSYNC: ({ inode }) => disk.sync(inode),
+      FSYNCDIR: ({ inode }) => disk.sync(inode),
+      SYNCFS: () => disk.syncAll(),
+      STATFS({ inode }) {
+        const { blocks, bfree, bavail, files, ffree, bsize } = fs.statfsSync(fileOf(inode));
+        return Buffer.concat([
+          longs(blocks, bfree, bavail, files, ffree),
+          words(bsize, 255, bsize, 0, 0, 0, 0, 0, 0, 0),
+        ]);
+      },
+      OPENDIR: () => longs(++this.#lastHandle, 0),
+      READDIR: (it) => this.#list(it),
+      RELEASEDIR: ({ body }) => this.#listings.delete(long(body, 0)),
+    };
+  }
+
+  /** Each such reply is a reference, until the kernel forgets it. */
+  #lookUp(entry: Entry): Buffer {
+    const [{ id }, stats] = this.#disk.inodes.lookUp(entry);
+    return Buffer.concat([longs(id, 0, CACHE_SECONDS, CACHE_SECONDS, 0), attributesOf(stats)]);
+  }
+
+  /** The name is at `at` in the request. The file belongs to the caller, and not to this process. */
+  #create(request: Request, at: number, mode: number | undefined, make: (file: Buffer) => void): Buffer {
+    const entry = entryOf(request, at);
+    this.#disk.create(entry, (file) => {
+      make(file);
+      fs.lchownSync(file, request.uid, fs.fstatSync(request.inode.fd).mode & SETGID ? -1 : request.gid);
+      if (mode !== undefined) fs.chmodSync(file, mode & 0o7777);
+    });
+    return this.#lookUp(entry);
+  }
+
+  #setAttributes({ inode, body }: Request): Buffer {
+    const [file, valid] = [fileOf(inode), body.readUInt32LE(0)];
+    const owner = (flag: number, at: number): number => (valid & flag ? body.readUInt32LE(at) : -1);
+    const time = (flag: number, at: number, nanosAt: number, ms: number): number =>
+      valid & flag ? long(body, at) + body.readUInt32LE(nanosAt) / 1e9 : ms / 1e3;
+    if (valid & (SET_UID | SET_GID)) fs.chownSync(file, owner(SET_UID, 76), owner(SET_GID, 80));
+    if (valid & SET_MODE) fs.chmodSync(file, body.readUInt32LE(68) & 0o7777);
+    if (valid & SET_SIZE) this.#disk.truncate(inode, long(body, 16));
+    if (valid & (SET_ATIME | SET_MTIME)) {
+      const { atimeMs, mtimeMs } = fs.fstatSync(inode.fd);
+      fs.utimesSync(file, time(SET_ATIME, 32, 56, atimeMs), time(SET_MTIME, 40, 60, mtimeMs));
+    }
+    return attributesReply(inode);
+  }
+
+  #list({ inode, body }: Request): Buffer {
+    const [handle, offset] = [long(body, 0), long(body, 8)];
+    if (offset === 0 || !this.#listings.has(handle))
+      this.#listings.set(handle, [".", "..", ...fs.readdirSync(fileOf(inode), "latin1")]);
+    const names = this.#listings.get(handle) ?? [];
+    const entries: Buffer[] = [];
+    for (let [n, room] = [offset, body.readUInt32LE(16)]; n < names.length; n++) {
+      const name = names[n] ?? "";
+      const padded = Buffer.from(name.padEnd(8 * Math.ceil(name.length / 8), "\0"), "latin1");
+      room -= 24 + padded.length;
+      if (room < 0) break;
+      // `..` may lead into the mount, where this thread would wait for itself.
+      const stats = fs.lstatSync(fileAt({ directory: inode, name: name === ".." ? "." : name }), {
+        bigint: true,
+        throwIfNoEntry: false,
+      });
+      if (stats !== undefined)
+        entries.push(longs(stats.ino, n + 1), words(name.length, Number(stats.mode) >> 12), padded);
+    }
+    return Buffer.concat(entries);
+  }
+}
+
+function attributesReply({ fd }: Inode): Buffer {
+  return Buffer.concat([longs(CACHE_SECONDS, 0), attributesOf(fs.fstatSync(fd, { bigint: true }))]);
+}
+
+function attributesOf(stats: fs.BigIntStats): Buffer {
+  const { ino, size, blocks, mode, nlink, uid, gid, rdev, blksize } = stats;
+  const times = [stats.atimeNs, stats.mtimeNs, stats.ctimeNs];
+  const rest = [...times.map((it) => it % 1_000_000_000n), mode, nlink, uid, gid, rdev, blksize, 0];
+  return Buffer.concat([
+    longs(ino, size, blocks, ...times.map((it) => it / 1_000_000_000n)),
+    words(...rest.map(Number)),
+  ]);
+}
+
+/** A request ends with ENOENT if its caller was killed. */
+function unlessInterrupted(call: () => number): number | undefined {
+  try {
+    return call();
+  } catch (error) {
+    if (["ENOENT", "EINTR"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    throw error;
+  }
+}
+
+function entryOf({ inode, body }: Request, at: number): Entry {
+  return { directory: inode, name: namesIn(body, at)[0] ?? "" };
+}
+
+function namesIn(body: Buffer, at: number): string[] {
+  return body.toString("latin1", at).split("\0");
+}
+
+function long(buffer: Buffer, at: number): number {
+  return Number(buffer.readBigUInt64LE(at));
+}
+
+function words(...values: readonly number[]): Buffer {
+  return Buffer.from(Uint32Array.from(values).buffer);
+}
+
+function longs(...values: readonly (number | bigint)[]): Buffer {
+  return Buffer.from(BigUint64Array.from(values, BigInt).buffer);
+}

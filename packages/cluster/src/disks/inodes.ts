@@ -1,0 +1,139 @@
+// The files and directories of the real disk that the kernel knows, or that an unsynced change needs. Each is held by a
+// descriptor, so renaming it changes nothing here, and one that was removed can still be brought back.
+import { type BigIntStats, closeSync, constants, fstatSync, openSync, readlinkSync } from "node:fs";
+import type { UnsyncedData } from "./unsynced-data.ts";
+
+/** Names are bytes, held as Latin-1. */
+export interface Entry {
+  readonly directory: Inode;
+  readonly name: string;
+}
+
+export interface Inode {
+  /** The kernel's name for it. */
+  readonly id: number;
+  readonly key: string;
+  /** Opened with O_PATH. */
+  fd: number;
+  /** For reading and writing, once that was needed. */
+  dataFd?: number;
+  /** Where it was last seen. Undefined for the root, and once that name is removed. */
+  entry: Entry | undefined;
+  readonly isDirectory: boolean;
+  readonly linkTarget: Buffer | undefined;
+  /** Whatever happens to it, or below it, is synced at once. */
+  readonly isExempt: boolean;
+  /** The references of the kernel, and of unsynced changes of names. */
+  references: number;
+  /** How many unsynced changes create, rename or remove it. */
+  unsyncedNames: number;
+  unsyncedData?: UnsyncedData | undefined;
+}
+
+export const O_PATH = 0o10000000;
+/** As FUSE requires. */
+const ROOT_ID = 1;
+
+export class Inodes {
+  readonly #byId = new Map<number, Inode>();
+  readonly #byKey = new Map<string, Inode>();
+  readonly #exempt: RegExp | undefined;
+  #lastId = ROOT_ID - 1;
+
+  /** `exempt` is for paths below the root. */
+  constructor(rootFd: number, exempt: RegExp | undefined) {
+    this.#exempt = exempt;
+    this.#add(rootFd, fstatSync(rootFd, { bigint: true }), undefined).references = Infinity;
+  }
+
+  get all(): Inode[] {
+    return [...this.#byId.values()];
+  }
+
+  get(id: number): Inode {
+    return this.#byId.get(id) ?? fail("ESTALE");
+  }
+
+  /** The caller has to `release` it. Does not follow a link. */
+  lookUp(entry: Entry): [Inode, BigIntStats] {
+    const fd = openEntry(entry);
+    const stats = fstatSync(fd, { bigint: true });
+    const known = this.#byKey.get(keyOf(stats));
+    if (known !== undefined) closeSync(fd);
+    const inode = known ?? this.#add(fd, stats, entry);
+    inode.entry = entry;
+    inode.references++;
+    return [inode, stats];
+  }
+
+  release(inode: Inode, references = 1): void {
+    inode.references -= references;
+    if (inode.references > 0 || (inode.unsyncedData !== undefined && fstatSync(inode.fd).nlink > 0)) return;
+    for (const fd of [inode.fd, inode.dataFd]) if (fd !== undefined) closeSync(fd);
+    this.#byId.delete(inode.id);
+    this.#byKey.delete(inode.key);
+  }
+
+  #add(fd: number, stats: BigIntStats, entry: Entry | undefined): Inode {
+    const isDirectory = stats.isDirectory();
+    const inode = {
+      id: ++this.#lastId,
+      key: keyOf(stats),
+      fd,
+      entry,
+      isDirectory,
+      linkTarget: entry && stats.isSymbolicLink() ? readlinkSync(fileAt(entry), "buffer") : undefined,
+      isExempt: isDirectory && (this.#exempt?.test(pathOf(entry)) ?? false),
+      references: 0,
+      unsyncedNames: 0,
+    };
+    this.#byId.set(inode.id, inode);
+    this.#byKey.set(inode.key, inode);
+    return inode;
+  }
+}
+
+export function fail(code: string): never {
+  const error: NodeJS.ErrnoException = new Error(code);
+  error.code = code;
+  throw error;
+}
+
+/** A path that leads to the inode itself, even if it is a link or has no name. */
+export function fileOf({ fd }: Pick<Inode, "fd">): string {
+  return `/proc/self/fd/${fd}`;
+}
+
+export function fileAt({ directory, name }: Entry): Buffer {
+  return Buffer.from(`${fileOf(directory)}/${name}`, "latin1");
+}
+
+export function openEntry(entry: Entry): number {
+  return openSync(fileAt(entry), O_PATH | constants.O_NOFOLLOW);
+}
+
+export function dataFdOf(inode: Inode): number {
+  inode.dataFd ??= openSync(fileOf(inode), constants.O_RDWR);
+  return inode.dataFd;
+}
+
+/** The inode and the directories above it. */
+export function lineageOf(inode: Inode | undefined): Inode[] {
+  const lineage = new Set<Inode>();
+  for (let it = inode; it !== undefined && !lineage.has(it); it = it.entry?.directory) lineage.add(it);
+  return [...lineage];
+}
+
+export function isExempt(inode: Inode | undefined): boolean {
+  return lineageOf(inode).some((it) => it.isExempt);
+}
+
+/** From the root, as text. Empty without an entry. */
+export function pathOf(entry: Entry | undefined): string {
+  const names = [entry, ...lineageOf(entry?.directory).map((it) => it.entry)].flatMap((it) => it?.name ?? []);
+  return Buffer.from(names.reverse().join("/"), "latin1").toString();
+}
+
+function keyOf({ dev, ino }: BigIntStats): string {
+  return `${dev}:${ino}`;
+}

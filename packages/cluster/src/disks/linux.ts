@@ -1,0 +1,41 @@
+// The system calls on files and mounts that Node does not offer.
+import { checked, ffi } from "../host/libc.ts";
+
+const { functions: libc } = ffi.dlopen(null, {
+  mount: { return: "i32", arguments: ["string", "string", "string", "u64", "string"] },
+  umount2: { return: "i32", arguments: ["string", "i32"] },
+  linkat: { return: "i32", arguments: ["i32", "string", "i32", "buffer", "i32"] },
+  syscall: { return: "i32", arguments: ["i64", "i64", "buffer", "u64", "u64"] },
+});
+
+const [AT_FDCWD, AT_SYMLINK_FOLLOW, MNT_DETACH] = [-100, 0x400, 2];
+/** glibc exports `mknodat` only since 2.33. */
+const SYS_MKNODAT = process.arch === "arm64" ? 33n : 259n;
+
+export const FILE_SYSTEM = "fuse.steppe";
+
+/** `device` is an open /dev/fuse. The tasks of root may run as other users, whose rights the kernel checks. */
+export function mountFuse(path: string, device: number): void {
+  const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;
+  // In a user namespace, `allow_other` would shut out the owner's processes outside it.
+  const others = process.geteuid?.() === 0 ? ",allow_other" : "";
+  const options = `fd=${device},rootmode=40000,${owner},default_permissions${others}`;
+  checked("mount", libc.mount("steppe", path, FILE_SYSTEM, 0n, options));
+}
+
+/** With the mounts below it. Does nothing if there is no mount. */
+export function detach(path: string): void {
+  libc.umount2(path, MNT_DETACH);
+}
+
+export function link(existing: string, file: Buffer): void {
+  checked("linkat", libc.linkat(AT_FDCWD, existing, AT_FDCWD, terminated(file), AT_SYMLINK_FOLLOW));
+}
+
+export function mknod(file: Buffer, mode: number, device: number): void {
+  checked("mknodat", libc.syscall(SYS_MKNODAT, BigInt(AT_FDCWD), terminated(file), BigInt(mode), BigInt(device)));
+}
+
+function terminated(text: Buffer): Buffer {
+  return Buffer.concat([text, Buffer.alloc(1)]);
+}

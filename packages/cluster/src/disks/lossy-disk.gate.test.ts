@@ -1,0 +1,120 @@
+// Random changes and syncs on a real directory, without FUSE. It needs Linux's /proc.
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { type Entry, type Inode, O_PATH } from "./inodes.ts";
+import { LossyDisk } from "./lossy-disk.ts";
+import { type Random, seeded } from "./random.ts";
+
+const NAMES = ["a", "b", "c"];
+
+/** A directory is `/`, and a file its content in hex. */
+function treeOf(root: string): Map<string, string> {
+  const paths = fs.readdirSync(root, { recursive: true, encoding: "utf8" }).sort();
+  const contentOf = (file: string) => (fs.statSync(file).isDirectory() ? "/" : fs.readFileSync(file, "hex"));
+  return new Map(paths.map((it) => [it, contentOf(join(root, it))]));
+}
+
+class Machine {
+  readonly root = fs.mkdtempSync(join(tmpdir(), "steppe-disk-"));
+  readonly disk = new LossyDisk(
+    { machine: "m", path: this.root, prefix: "", isNode: false },
+    fs.openSync(this.root, O_PATH),
+  );
+
+  constructor() {
+    onTestFinished(() => fs.rmSync(this.root, { recursive: true }));
+  }
+
+  entry(path: string): Entry {
+    return { directory: this.inode(dirname(path)), name: basename(path) };
+  }
+
+  inode(path: string): Inode {
+    return path === "." ? this.disk.inodes.get(1) : this.disk.inodes.lookUp(this.entry(path))[0];
+  }
+
+  /** Returns the paths that it may have changed. Many changes are invalid, and fail as they would for a program. */
+  change(random: Random): string[] {
+    const directories = [".", ...[...treeOf(this.root)].flatMap(([path, it]) => (it === "/" ? path : []))];
+    const [path = "", other = ""] = [0, 1].map(() =>
+      join(directories[random(directories.length)] ?? "", NAMES[random(3)] ?? ""),
+    );
+    const { disk } = this;
+    const write = () => disk.write(this.inode(path), random(9_000), Buffer.alloc(1 + random(6_000), 1 + random(255)));
+    const create = () => disk.create(this.entry(path), (file) => fs.writeFileSync(file, "", { flag: "wx" }));
+    const changes = [
+      write,
+      write,
+      create,
+      create,
+      () => disk.create(this.entry(path), (file) => fs.mkdirSync(file)),
+      () => disk.truncate(this.inode(path), random(9_000)),
+      () => disk.remove(this.entry(path)),
+      () => path !== other && disk.rename(this.entry(path), this.entry(other)),
+    ];
+    try {
+      changes[random(changes.length)]?.();
+      return [path, other];
+    } catch {
+      return [];
+    }
+  }
+}
+
+const SEEDS = Array.from({ length: 150 }, (_, n) => n + 1);
+
+test("lossy disk: without a sync, a power loss undoes every change", () => {
+  for (const seed of SEEDS) {
+    const [machine, random] = [new Machine(), seeded(seed, "test")];
+    for (let n = 0; n < 30; n++) machine.change(random);
+    machine.disk.syncAll();
+    const synced = treeOf(machine.root);
+    for (let n = 0; n < 40; n++) machine.change(random);
+    machine.disk.losePower(undefined);
+    expect(treeOf(machine.root), `seed ${seed}`).toEqual(synced);
+  }
+});
+
+test("lossy disk: what was synced and then left alone survives, whatever the seed lets survive of the rest", () => {
+  let checked = 0;
+  for (const seed of SEEDS) {
+    const [machine, random] = [new Machine(), seeded(seed, "test")];
+    /** Undefined for a name that must be absent. */
+    const promised = new Map<string, string | undefined>();
+    for (let n = 0; n < 80; n++) {
+      for (const changed of machine.change(random))
+        for (const path of promised.keys()) if (`${path}/`.startsWith(`${changed}/`)) promised.delete(path);
+      const tree = treeOf(machine.root);
+      const path = [".", ...tree.keys()][random(3 * (tree.size + 1))];
+      if (path === undefined) continue;
+      machine.disk.sync(machine.inode(path));
+      if (path !== ".") promised.set(path, tree.get(path));
+      const children = (tree.get(path) ?? "/") === "/" ? NAMES.map((it) => join(path, it)) : [];
+      for (const child of children) if (!tree.has(child)) promised.set(child, undefined);
+    }
+    machine.disk.losePower(seed % 2 === 0 ? seed : undefined);
+    const tree = treeOf(machine.root);
+    expect(new Map([...promised.keys()].map((it) => [it, tree.get(it)])), `seed ${seed}`).toEqual(promised);
+    checked += promised.size;
+  }
+  expect(checked).toBeGreaterThan(3 * SEEDS.length);
+});
+
+test("lossy disk: by its seed, a write is lost, kept, or torn at sectors, and the same seed does the same", () => {
+  const outcomeOf = (seed: number) => {
+    const machine = new Machine();
+    fs.writeFileSync(join(machine.root, "a"), "o".repeat(2_048));
+    machine.disk.write(machine.inode("a"), 0, Buffer.alloc(4_096, "n"));
+    const [damage] = machine.disk.losePower(seed);
+    const text = fs.readFileSync(join(machine.root, "a"), "utf8");
+    expect(damage?.bytes ?? 0).toBe(4_096 - text.replaceAll("o", "").length);
+    return text.replace(/o{512}|n{512}/g, (it) => it.charAt(0));
+  };
+  const outcomes = SEEDS.slice(0, 30).map(outcomeOf);
+
+  expect(outcomes).toEqual(expect.arrayContaining(["oooo", "nnnnnnnn", expect.stringMatching(/^o+n+o/)]));
+  for (const it of outcomes) expect(it).toMatch(/^[on]{4}n{0,4}$/);
+  expect(SEEDS.slice(0, 30).map(outcomeOf)).toEqual(outcomes);
+});

@@ -1,0 +1,19 @@
+import { createHash } from "node:crypto";
+
+/** Returns a whole number from 0 to below `limit`. */
+export type Random = (limit: number) => number;
+
+/** Each purpose has its own sequence, so that what happens to one file does not depend on the others. */
+export function seeded(seed: number, purpose: string): Random {
+  let draws = 0;
+  return (limit) =>
+    createHash("sha256")
+      .update(`${seed}/${withoutIds(purpose)}/${draws++}`)
+      .digest()
+      .readUIntBE(0, 6) % limit;
+}
+
+/** Allocations have other IDs in every run. */
+export function withoutIds(path: string): string {
+  return path.replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "");
+}

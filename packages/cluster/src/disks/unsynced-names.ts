@@ -1,0 +1,115 @@
+// The creations, renames and removals that were not synced, in their order, and how to undo them.
+//
+// 1. Syncing a directory syncs the changes of its entries.
+// 2. Syncing a file or directory also syncs its own name, and those of the directories above it. POSIX does not promise
+//    that, but ext4, XFS and Btrfs do it, and correct programs rely on it.
+// 3. A rename is undone whole or not at all.
+// 4. A synced change takes with it the earlier ones that it builds on. So the rest can be undone, newest first.
+import { chmodSync, copyFileSync, fstatSync, lchownSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { type Entry, fileAt, fileOf, type Inode, type Inodes, isExempt, lineageOf, openEntry } from "./inodes.ts";
+
+/** A creation has no `from`, and a removal no `to`. */
+export interface NameChange {
+  readonly inode: Inode;
+  readonly from?: Entry | undefined;
+  readonly to?: Entry | undefined;
+  /** What had the name `to` before. */
+  readonly replaced?: Inode | undefined;
+  /** For a new hard link: the name that the file had already. */
+  readonly linked?: Entry | undefined;
+}
+
+/** Beyond this the oldest are written back, because each holds a descriptor, and perhaps a removed file. */
+const CHANGES_MAX = 20_000;
+
+export class UnsyncedNames {
+  readonly #inodes: Inodes;
+  #changes: NameChange[] = [];
+
+  constructor(inodes: Inodes) {
+    this.#inodes = inodes;
+  }
+
+  get count(): number {
+    return this.#changes.length;
+  }
+
+  /** Call once the real disk has the change. */
+  add(change: NameChange): void {
+    const { inode, from, to, replaced } = change;
+    if (replaced !== undefined) replaced.entry = undefined;
+    inode.entry = to;
+    for (const held of heldBy(change)) held.references++;
+    inode.unsyncedNames++;
+    this.#changes.push(change);
+    if (isExempt(inode) || isExempt(from?.directory)) this.sync(inode);
+    if (this.count > CHANGES_MAX) this.syncOldest(1);
+  }
+
+  syncOldest(count: number): void {
+    for (const change of this.#changes.splice(0, count)) this.#forget(change);
+  }
+
+  sync(synced: Inode): void {
+    const named = new Set(lineageOf(synced));
+    if (!synced.isDirectory && [...named].every(({ unsyncedNames }) => unsyncedNames === 0)) return;
+    const [directories, places] = [new Set([synced]), new Set<string>()];
+    const placeOf = ({ directory, name }: Entry): string => `${directory.id}/${name}`;
+    const left: NameChange[] = [];
+    for (const change of this.#changes.reverse()) {
+      const { inode, from, to, replaced } = change;
+      const entries = [from, to].filter((it) => it !== undefined);
+      if (!named.has(inode) && !entries.some((it) => directories.has(it.directory) || places.has(placeOf(it)))) {
+        left.push(change);
+        continue;
+      }
+      for (const it of entries) places.add(placeOf(it));
+      for (const it of [inode, ...entries.flatMap(({ directory }) => lineageOf(directory))]) named.add(it);
+      // A directory can go only once it is empty.
+      directories.add((to === undefined ? inode : replaced) ?? synced);
+      this.#forget(change);
+    }
+    this.#changes = left.reverse();
+  }
+
+  /** Undoes them all. The inodes must not be used afterwards, except for their entries. */
+  undo(): void {
+    for (const change of this.#changes.splice(0).reverse()) {
+      try {
+        undo(change);
+      } catch (error) {
+        // A program outside the mount, such as a step of the scenario, may have changed the real disk.
+        if (!["ENOENT", "EEXIST", "ENOTEMPTY"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+      }
+    }
+  }
+
+  #forget(change: NameChange): void {
+    change.inode.unsyncedNames--;
+    for (const held of heldBy(change)) this.#inodes.release(held);
+  }
+}
+
+function heldBy({ inode, from, to, replaced }: NameChange): Inode[] {
+  return [inode, from?.directory, to?.directory, replaced].filter((it) => it !== undefined);
+}
+
+function undo({ inode, from, to, replaced, linked }: NameChange): void {
+  if (from !== undefined && to !== undefined) renameSync(fileAt(to), fileAt(from));
+  else if (to !== undefined) rmSync(fileAt(to), { recursive: true, force: true });
+  else if (from !== undefined) restore(inode, from);
+  inode.entry = from ?? linked;
+  if (replaced !== undefined && to !== undefined) restore(replaced, to);
+}
+
+/** A removed inode cannot get a name again, so a copy takes its place. Sockets and FIFOs hold no data, and stay away. */
+function restore(inode: Inode, entry: Entry): void {
+  const [stats, file] = [fstatSync(inode.fd), fileAt(entry)];
+  if (inode.linkTarget !== undefined) symlinkSync(inode.linkTarget, file);
+  else if (stats.isDirectory()) mkdirSync(file);
+  else if (stats.isFile()) copyFileSync(fileOf(inode), file);
+  else return;
+  lchownSync(file, stats.uid, stats.gid);
+  if (inode.linkTarget === undefined) chmodSync(file, stats.mode);
+  [inode.fd, inode.entry] = [openEntry(entry), entry];
+}

@@ -1,0 +1,64 @@
+// Lossy disks for an ordinary user, who mounts them in a user namespace.
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { eventually } from "@steppe/runtime/internal";
+import { expect, onTestFinished, test } from "vitest";
+import { home, processes, SMALL, steppe, useHome } from "./ordinary-user.ts";
+
+useHome();
+
+const JOB = `job "store" {
+  region = "us"
+  update { min_healthy_time = "1ms" }
+  group "store" {
+    task "store" {
+      driver = "raw_exec"
+      config {
+        command = "/bin/sh"
+        args    = ["-c", "[ -e local/synced ] || echo kept >local/synced && sync local/synced; while sleep 0.1; do echo lost >>local/synced; done"]
+      }
+    }
+  }
+}`;
+const ARGUMENTS = [
+  "chaos",
+  "run",
+  ...SMALL,
+  "-job",
+  "store.hcl",
+  "-fault",
+  "power-loss job:store -at 1s -for 1s",
+  "-duration",
+  "3s",
+  "-report",
+  "out",
+];
+
+/** Distributions open /dev/fuse to all, and some containers do not. The test has mounts of its own: see scripts/isolated.sh. */
+function withFuse(mode: string): void {
+  const device = `/run/fuse-${mode}`;
+  execFileSync("mknod", ["-m", mode, device, "c", "10", "229"]);
+  execFileSync("mount", ["--bind", device, "/dev/fuse"]);
+  onTestFinished(() => void execFileSync("umount", ["-l", "/dev/fuse"]));
+  writeFileSync(join(home, "store.hcl"), JOB);
+}
+
+test("a run with power-loss mounts its disks, reports the lost bytes, and leaves nothing", async () => {
+  withFuse("666");
+  const { code, output } = await steppe(ARGUMENTS);
+
+  expect(code, output).toBe(0);
+  expect(output).toMatch(/On us\/client-1, .* lost or changed: .*store\/local\/synced \(lost writes, \d+ bytes\)/);
+  expect(readFileSync(join(home, "out/index.html"), "utf8")).toMatch(/Lost and changed files.*store\/local\/synced/s);
+  await eventually(() => expect(processes()).toBe(""));
+});
+
+test("where /dev/fuse is closed to the user, the run is refused with the remedy before anything starts", async () => {
+  withFuse("600");
+  const { code, output } = await steppe(ARGUMENTS);
+
+  expect(code, output).toBe(1);
+  expect(output).toMatch(/sudo chmod 666 \/dev\/fuse.*-docker/);
+  expect(output).not.toContain("Starting us");
+});

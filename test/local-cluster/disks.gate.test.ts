@@ -1,0 +1,179 @@
+// `power-loss` and `corrupt` on the files of real tasks.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Cluster } from "@steppe/cluster/testing";
+import { eventually } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { patientServers } from "../support/patient-servers.ts";
+
+const NODE = "us/client-1";
+const SMALL = { regions: ["us"], servers: 1, natsNodes: 0 } as const;
+const WRITER = join(import.meta.dirname, "writer.py");
+const outside = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "steppe-volume-")));
+const volume = join(outside, "volume");
+let cluster: Cluster;
+
+/** Runs a shell script as a service, and resolves with the task's `local` directory. */
+async function run(ID: string, script: string, task: object = {}): Promise<string> {
+  const Config = { command: "/bin/sh", args: ["-c", `${script}; exec sleep 1000`] };
+  const Tasks = [{ Name: "task", Driver: "raw_exec", Config, ...task }];
+  const policies = { Update: { MinHealthyTime: 1 }, RestartPolicy: { Delay: 1e8, Attempts: 10 } };
+  await cluster.run({ ID, TaskGroups: [{ Name: "group", ...policies, Tasks }] });
+  const [{ ID: id }] = (await cluster.region("us").request<[{ ID: string }]>("GET", `/v1/job/${ID}/allocations`)).body;
+  return join(cluster.process(NODE).allocDir?.path ?? "", id, "task/local");
+}
+
+function filesIn(directory: string): Record<string, string> {
+  const names = fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
+  const files = names.filter((it) => fs.lstatSync(join(directory, it)).isFile());
+  return Object.fromEntries(files.map((it) => [it, fs.readFileSync(join(directory, it), "utf8")]));
+}
+
+const tasksRun = (count: number) =>
+  eventually(async () => expect(await cluster.liveAllocations("us")).toHaveLength(count));
+
+beforeAll(async () => {
+  fs.mkdirSync(volume);
+  const client = { host_volume: { data: { path: volume } } };
+  cluster = await Cluster.start({
+    ...SMALL,
+    lossyDisks: true,
+    config: (it) => (it.role === "client" ? { client } : patientServers(it)),
+  });
+});
+
+afterAll(async () => {
+  await cluster.close();
+  fs.rmSync(outside, { recursive: true });
+});
+
+test("a power loss leaves what was synced, in an allocation's directory and in a host volume", async () => {
+  const local = await run("writer", `[ -e local/fsync ] || { python3 ${WRITER} local; python3 ${WRITER} ${volume}; }`);
+  await eventually(() => expect(fs.existsSync(join(volume, "done"))).toBe(true));
+
+  const damage = await cluster.powerLoss(NODE);
+
+  for (const directory of [local, volume]) {
+    expect(filesIn(directory)).toEqual({
+      fsync: "kept",
+      fdatasync: "kept",
+      o_sync: "kept",
+      o_dsync: "kept",
+      msync: "new",
+      mmap: "old",
+      truncated: "kept",
+      "synced/file": "new",
+      "synced/created": "",
+      "unsynced/file": "old",
+      "unsynced/next": "new",
+      "unsynced/removed": "old",
+    });
+  }
+  const inVolume = damage.flatMap(({ path, effect, bytes }) =>
+    path.startsWith(volume) ? `${path.slice(volume.length + 1)}: ${effect}, ${bytes}` : [],
+  );
+  expect(inVolume.sort()).toEqual([
+    "done: lost file, 0",
+    "fsync: lost writes, 9",
+    "mmap: lost writes, 3",
+    "synced/created: lost writes, 3",
+    "truncated: lost writes, 3",
+    "unsynced/created: lost file, 3",
+    "unsynced/file: lost removal, 0",
+    "unsynced/file: lost rename, 0",
+    "unsynced/removed: lost removal, 0",
+  ]);
+  await cluster.restart(NODE);
+  await tasksRun(1);
+});
+
+test("a crash keeps what was not synced, a later power loss takes it, and `sync` saves it", async () => {
+  const write = (name: string) =>
+    run(
+      name,
+      `[ -e ${volume}/${name}.once ] || { echo data >${volume}/${name}; :>${volume}/${name}.once; sync ${volume}/${name}.once; }`,
+    );
+  await write("saved");
+  await cluster.apply(`sync ${NODE}`);
+  await write("unsaved");
+  await cluster.crash(NODE);
+  expect(filesIn(volume)).toMatchObject({ saved: "data\n", unsaved: "data\n" });
+
+  await cluster.powerLoss(NODE);
+
+  expect([filesIn(volume).saved, filesIn(volume).unsaved]).toEqual(["data\n", undefined]);
+  await cluster.restart(NODE);
+  await tasksRun(3);
+});
+
+test.for([undefined, 1, 2, 3])(
+  "a task gets its template and artifact back after a power loss with the seed %s",
+  async (seed) => {
+    // On the node's own loopback, where its agent can reach it.
+    const serve = `http.createServer((_, response) => response.end("artifact")).listen(8000, console.log)`;
+    const [launcher = "", ...args] = await cluster.commandIn(NODE);
+    const server = spawn(launcher, [...args, process.execPath, "-e", serve]);
+    onTestFinished(() => void server.kill());
+    await once(server.stdout, "data");
+    const GetterSource = "http://127.0.0.1:8000/download";
+    const Templates = [{ DestPath: "local/rendered", EmbeddedTmpl: "template" }];
+    const local = await run(`files-${seed}`, `cat local/rendered local/download >>${outside}/starts-${seed}`, {
+      Templates,
+      Artifacts: [{ GetterSource }],
+    });
+
+    await cluster.powerLoss(NODE, seed === undefined ? {} : { seed });
+    await cluster.restart(NODE);
+
+    await eventually(() => expect(filesIn(outside)[`starts-${seed}`]).toBe("templateartifact".repeat(2)));
+    expect(filesIn(local)).toEqual({ rendered: "template", download: "artifact" });
+  },
+);
+
+test("corrupt changes the chosen file of a machine that is down, and nothing that a link leads to", async () => {
+  fs.writeFileSync(join(outside, "other.db"), "outside");
+  const links = `ln -s ${outside}/other.db local/link.db; ln -s ${outside} local/directory`;
+  const local = await run(
+    "store",
+    `[ -e local/store.db ] || { printf 0123456789 >local/store.db; ${links}; }; cat local/store.db >${outside}/seen`,
+  );
+  await expect(cluster.corrupt(NODE)).rejects.toThrow("it must be stopped, killed, crashed, or failed");
+  await cluster.kill(NODE);
+  await expect(cluster.corrupt(NODE)).rejects.toThrow("its tasks still run");
+  await cluster.crash(NODE);
+  fs.linkSync(join(outside, "other.db"), join(local, "hard.db"));
+
+  await expect(cluster.corrupt(NODE, { files: "other.db" })).rejects.toThrow("no file with data that matches other.db");
+  for (const seed of [1, 2, 3]) {
+    const damage = await cluster.corrupt(NODE, { files: "local/**.db", bits: 2, seed });
+    expect(damage).toEqual([{ machine: NODE, path: expect.stringMatching(/store\.db$/), effect: "flipped", bytes: 2 }]);
+  }
+  const [{ bytes = 0 } = {}] = await cluster.corrupt(NODE, { files: "store.db", truncate: true });
+
+  const damaged = fs.readFileSync(join(local, "store.db"));
+  expect([damaged.length, bytes > 0, filesIn(outside)["other.db"]]).toEqual([10 - bytes, true, "outside"]);
+  await cluster.restart(NODE);
+  await eventually(() => expect(fs.readFileSync(join(outside, "seen"))).toEqual(damaged));
+});
+
+test("a wiped machine gets a new lossy disk", async () => {
+  await cluster.crash("us/server-1");
+  await cluster.wipe("us/server-1");
+  await cluster.restart("us/server-1");
+  await cluster.region("us").request("PUT", "/v1/var/kept", { Items: { a: "1" } });
+
+  await cluster.powerLoss("us/server-1");
+  await cluster.restart("us/server-1");
+
+  await eventually(async () => expect((await cluster.region("us").request("GET", "/v1/var/kept")).status).toBe(200));
+});
+
+test("without lossy disks, power-loss is refused with the remedy, and corrupt works", async () => {
+  await using plain = await Cluster.start({ ...SMALL, clients: 0 });
+  await expect(plain.powerLoss("us")).rejects.toThrow("start the cluster with -lossy-disks");
+  await plain.stop("us");
+  expect(await plain.corrupt("us", { files: "log.db" })).toMatchObject([{ path: "server/log.db", bytes: 1 }]);
+});
