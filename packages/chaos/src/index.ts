@@ -10,6 +10,7 @@ export { checkPlan, prepareReport, type RunOptions, runPlan, temporaryReportFold
 export { FIELDS } from "./scenario/fields.ts";
 export { checkForNewCluster, shapeDifferences, withRequirements } from "./scenario/fit.ts";
 export { chooser, dealer } from "./scenario/generate.ts";
+export { PATTERN_NAMES } from "./scenario/patterns.ts";
 export { type Plan, planScenario } from "./scenario/plan.ts";
 export { type Fields, readFields, SPAN, TIME } from "./schema/field-types.ts";
 export { Search } from "./search/search.ts";

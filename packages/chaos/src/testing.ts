@@ -1,5 +1,5 @@
 // Chaos runs in `steppe/testing`: see docs/testing/chaos.md.
-export type { Outage } from "@steppe/checkers";
+export type { Dependency, Isolation, Outage } from "@steppe/checkers";
 export { describeResult } from "./report/text.ts";
 export { type ChaosOptions, runChaos } from "./run/run-chaos.ts";
 export { readScenario } from "./scenario/files.ts";
@@ -24,6 +24,7 @@ export type {
   ClientSession,
   ClusterShape,
   CommandOptions,
+  CustomFault,
   Expectations,
   JobSource,
   Probe,
@@ -31,6 +32,7 @@ export type {
   Scenario,
   ScenarioCommand,
   Step,
+  TransactionStep,
   Workload,
 } from "./schema/scenario.ts";
 export type { ChaosTarget } from "./target/target.ts";

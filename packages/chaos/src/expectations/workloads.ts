@@ -6,6 +6,7 @@ import {
   countHolderChanges,
   type Guarantees,
   gapsBetween,
+  isRead,
   type Judgement,
   type Limits,
   lengthOf,
@@ -74,17 +75,21 @@ export function judgeWorkload(
   const isReported = liveness !== undefined && (recoveryTimeoutMs !== undefined || liveness.status !== "held");
   return {
     history,
-    safety: resultOf(MODELS[model].claim, ofModel),
+    safety: resultOf(`${MODELS[model].claim} ${history.isolation ?? ""}`.trim(), ofModel),
     recovery: isReported ? resultOf("the service works after the last fault", liveness) : undefined,
     longestLagMs: ofModel.longestLagMs,
   };
 }
 
-function explain({ text, witness }: Anomaly, { name }: WorkloadHistory, faults: readonly FaultTimes[]): Violation {
+function explain(
+  { text, witness, cycle }: Anomaly,
+  { name }: WorkloadHistory,
+  faults: readonly FaultTimes[],
+): Violation {
   const steps = witness.map(({ operation: { client, start: startMs, end: endMs = startMs }, text }) => {
     return { workload: name, client, startMs, endMs, text, fault: relateToFaults({ startMs, endMs }, faults) };
   });
-  return { atMs: steps[0]?.startMs ?? 0, text, witness: steps };
+  return { atMs: steps[0]?.startMs ?? 0, text, witness: steps, ...(cycle && { cycle }) };
 }
 
 /** `during crash eu`, `while crash eu was taking effect`, or `120ms before crash eu`. */
@@ -138,7 +143,8 @@ function activityOf(name: string, all: readonly Operation[], pauseMinMs: number,
   const count = (outcome: string): number => timed.filter((it) => it.outcome === outcome).length;
   // An instance that answers "no" does not claim the role, and a read of a set says nothing about the client's writes.
   const successes = timed.filter(
-    ({ outcome, result }) => outcome === "ok" && result !== false && !Array.isArray(result),
+    ({ call, outcome, result }) =>
+      outcome === "ok" && result !== false && !(Array.isArray(result) && isRead(call as { op: string })),
   );
   const [startMs, endMs] = [timed[0]?.start ?? 0, timed.at(-1)?.end ?? 0];
   const pauses = gapsBetween(successes, startMs, endMs).filter(

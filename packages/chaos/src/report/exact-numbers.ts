@@ -10,11 +10,12 @@ const LARGE_TIME = 1e6;
 export class ExactValues {
   readonly #spellings = new Map<number, string>();
 
-  /** `value`, or a list of values, with bigints for large whole numbers. `written` has the text of each number. */
+  /** `value`, or lists of values, with bigints for large whole numbers. `written` has the text of each number. */
   read(value: unknown, field: string, written: readonly string[]): unknown {
     let next = 0;
-    const exact = (it: unknown): unknown => (typeof it === "number" ? this.#read(it, field, written[next++]) : it);
-    return Array.isArray(value) ? value.map(exact) : exact(value);
+    const exact = (it: unknown): unknown =>
+      typeof it === "number" ? this.#read(it, field, written[next++]) : Array.isArray(it) ? it.map(exact) : it;
+    return exact(value);
   }
 
   #read(rounded: number, field: string, text = ""): number | bigint {

@@ -1,3 +1,4 @@
+import type { Dependency } from "@steppe/checkers";
 import { effectMsOf, type FaultRecord, type Violation, type WitnessOperation } from "../schema/result.ts";
 
 /** `40ms`, `1.25s`, `12m3.5s`. Seconds are rounded up, as in the expectations' texts. */
@@ -32,14 +33,20 @@ export function formatWitness({ text, fault }: WitnessOperation): string {
   return fault === undefined ? text : `${text}, ${fault}`;
 }
 
-/** A line for each operation, with its time and client in columns. */
-export function witnessLines({ witness = [] }: Violation): string[] {
+/** A line for each operation, with its time and client in columns, and one for each dependency of a cycle. */
+export function witnessLines({ witness = [], cycle = [] }: Violation): string[] {
   const width = (texts: readonly string[]): number => Math.max(...texts.map(({ length }) => length));
   const times = witness.map(({ startMs, endMs }) => `${formatInstant(startMs)} to ${formatInstant(endMs)}`);
   const clientWidth = width(witness.map(({ client }) => client));
-  return witness.map(
+  const operations = witness.map(
     (it, n) => `  ${times[n]?.padStart(width(times))}  ${it.client.padEnd(clientWidth)}  ${formatWitness(it)}`,
   );
+  return [...operations, ...cycle.map((it) => `  ${formatDependency(it)}`)];
+}
+
+/** Such as `T1 → T2 (rw): T1 read "x" without 5, which T2 appended`. */
+export function formatDependency({ from, to, type, text }: Dependency): string {
+  return `${from} → ${to} (${type}): ${text}`;
 }
 
 /** Such as `shop.web[0] (web, proxy) on eu/client-1`, with the tasks in parentheses. Undefined if they are unknown. */

@@ -2,6 +2,8 @@
 
 import {
   envelopeProblem,
+  ISOLATIONS,
+  type Isolation,
   type Limits,
   MODELS,
   type ModelName,
@@ -12,10 +14,11 @@ import {
 import { own, setOwn } from "@steppe/model";
 import { decide } from "../expectations/verdict.ts";
 import { type FaultTimes, judgeWorkload, type WorkloadHistory } from "../expectations/workloads.ts";
-import { COUNT, type Field, readFields, SWITCH } from "../schema/field-types.ts";
+import { COUNT, type Field, oneOf, readFields, SWITCH } from "../schema/field-types.ts";
 import type { ExpectationResult } from "../schema/result.ts";
 import { ExactTimes, ExactValues } from "./exact-numbers.ts";
-import { InvalidLine, type JsonLine, type JsonObject, readJsonLines } from "./json-lines.ts";
+import { isJepsenHistory, readJepsenHistory } from "./jepsen.ts";
+import { chunksOf, InvalidLine, type JsonLine, type JsonObject, readJsonLines } from "./json-lines.ts";
 import { refuseStrayFields } from "./stray-fields.ts";
 
 export interface SavedHistory {
@@ -38,6 +41,7 @@ const WORKLOAD_OPTIONS = {
     "incomplete",
     { expected: "a reason", accepts: () => true, read: (it) => (it ? String(it) : undefined) },
   ],
+  isolation: ["isolation", oneOf(ISOLATIONS)],
   recovers: ["recovers", SWITCH],
   recovery_timeout: ["recoveryTimeoutMs", MILLISECONDS],
   min_instances: ["minInstances", COUNT],
@@ -49,6 +53,12 @@ const WORKLOAD_FIELDS = ["workload", "model", ...Object.keys(WORKLOAD_OPTIONS)];
 const FAULT_FIELDS = ["fault", "start", "injection", "end"];
 const OPERATION_FIELDS = ["client", "region", "key", "call", "start", "end", "outcome", "error"];
 const CALL_FIELDS = ["op", "final", "instance"];
+/** The fields of a call that hold values, by its `op`. */
+const VALUE_FIELDS = new Map<unknown, readonly string[]>([
+  ["write", ["value"]],
+  ["cas", ["value", "expected"]],
+  ["transaction", ["steps"]],
+]);
 
 /** The length in characters at which a piece of a file ends. */
 const PIECE_LENGTH = 256 * 1024;
@@ -78,11 +88,39 @@ export function* formatSavedHistory({ workloads, faults }: SavedHistory): Genera
   yield piece;
 }
 
-/** `model` applies to the keys that the file does not declare. Rejects with the first line that is invalid. */
-export async function readSavedHistory(file: string, model: ModelName | undefined): Promise<SavedHistory> {
+/** Enough for the first operation of a history, after any comments. */
+const HEAD_BYTES = 64 * 1024;
+
+/**
+ * Reads Steppe's format, or Jepsen's. `model` applies to the keys that the file does not declare, and `isolation` to all
+ * transactions. Rejects with the first line that is invalid.
+ */
+export async function readSavedHistory(file: string, model?: ModelName, isolation?: Isolation): Promise<SavedHistory> {
+  const rest = chunksOf(file);
+  const head: Buffer[] = [];
+  for (let size = 0; size < HEAD_BYTES; size += head.at(-1)?.length ?? 0) {
+    const { done, value } = await rest.next();
+    if (done) break;
+    head.push(value);
+  }
+  const chunks = (async function* () {
+    yield* head;
+    yield* rest;
+  })();
   const reader = new HistoryReader(model);
-  await readJsonLines(file, (line) => reader.add(line));
-  return { workloads: [...reader.workloads.values()], faults: reader.faults };
+  const isJepsens = isJepsenHistory(Buffer.concat(head).toString("latin1"));
+  if (!isJepsens) await readJsonLines(file, chunks, (line) => reader.add(line));
+  const workloads = isJepsens ? await readJepsenHistory(file, chunks, model) : [...reader.workloads.values()];
+  if (isolation !== undefined && workloads.length > 0 && workloads.every((it) => it.model !== "list-append"))
+    throw new Error("-isolation applies only to the list-append model");
+  return { workloads: workloads.map((it) => withIsolation(it, isolation)), faults: reader.faults };
+}
+
+function withIsolation(workload: WorkloadHistory, isolation = workload.isolation): WorkloadHistory {
+  if (workload.model !== "list-append") return workload;
+  if (isolation === undefined)
+    throw new Error(`the list-append model requires -isolation: ${oneOf(ISOLATIONS).expected}`);
+  return { ...workload, isolation };
 }
 
 type OpenWorkload = WorkloadHistory & { readonly operations: Operation[] };
@@ -138,7 +176,7 @@ class HistoryReader {
     const call = (typeof line.call === "object" ? line.call : {}) as JsonObject;
     dropNulls(call, "expected");
     // A field is known only where it has a meaning: other tools put a read's result in "value" as well.
-    const inCall = call.op === "cas" ? ["value", "expected"] : call.op === "write" ? ["value"] : [];
+    const inCall = VALUE_FIELDS.get(call.op) ?? [];
     const beside = line.call === undefined ? ["workload", "fault"] : call.op === "write" ? [] : ["result"];
     refuseStrayFields([
       { object: line, fields: [...OPERATION_FIELDS, ...beside], where: 'beside "call"' },
@@ -161,7 +199,8 @@ class HistoryReader {
       setOwn(holder, name, values.read(own(holder, name), field, written));
     };
     for (const name of inCall) readExactly(call, name, `call.${name}`);
-    if (call.op === "read" && operation.outcome === "ok") readExactly(line, "result", "result");
+    if ((call.op === "read" || call.op === "transaction") && operation.outcome === "ok")
+      readExactly(line, "result", "result");
     refuse(operationProblem(workload.model, operation));
     workload.operations.push(operation);
   }

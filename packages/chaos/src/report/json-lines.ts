@@ -29,7 +29,11 @@ const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Passes each line that is not blank to `take`. Rejects with the number of the first invalid line. */
-export async function readJsonLines(file: string, take: (line: JsonLine) => void): Promise<void> {
+export async function readJsonLines(
+  file: string,
+  chunks: AsyncIterable<Buffer>,
+  take: (line: JsonLine) => void,
+): Promise<void> {
   const memory = new MemoryGuard();
   let pieces: Buffer[] = [];
   let [number, size, isAfterCr] = [1, 0, false];
@@ -46,7 +50,7 @@ export async function readJsonLines(file: string, take: (line: JsonLine) => void
     [pieces, size, number] = [[], 0, number + 1];
   };
   try {
-    for await (const chunk of chunksOf(file)) {
+    for await (const chunk of chunks) {
       let from = 0;
       // Not `readline`, which also ends a line at U+2028 and U+2029. A JSON string may hold those.
       for (const { 0: end, index } of chunk.toString("latin1").matchAll(/[\r\n]/g)) {
@@ -62,7 +66,8 @@ export async function readJsonLines(file: string, take: (line: JsonLine) => void
   }
 }
 
-async function* chunksOf(file: string): AsyncGenerator<Buffer> {
+/** `-` is standard input. */
+export async function* chunksOf(file: string): AsyncGenerator<Buffer> {
   try {
     yield* file === "-" ? process.stdin : createReadStream(file);
   } catch (cause) {

@@ -5,6 +5,7 @@ import { formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { STYLE } from "./style.ts";
 import {
+  damageTable,
   expectationTable,
   faultTable,
   folded,
@@ -31,6 +32,7 @@ export function renderPage(result: ChaosResult): string {
     section("Probes", probeTable(probes) ?? (!result.workloads && absent("No probe results were recorded."))),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
+    section("Lost and changed files", damageTable(faults)),
     section(
       "Writes to Steppe's own state",
       ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked."),

@@ -34,6 +34,12 @@ th { color: var(--faint); font-size: .83rem; font-weight: 500; white-space: nowr
 td { min-width: 6rem; border-top: 1px solid var(--line); white-space: pre-wrap }
 section td:first-child { min-width: var(--label) }
 td .witnesses { margin: .1rem 0 .4rem; padding-left: 1.4rem; font-size: .9em }
+.cycle { display: flex; flex-wrap: wrap; align-items: center }
+.cycle svg { max-width: 100%; fill: var(--ink); font-size: 13px; text-anchor: middle; dominant-baseline: central }
+.cycle circle { fill: var(--sheet); stroke: var(--ink) }
+.cycle path { fill: none; stroke: var(--bad); stroke-width: 1.5 }
+.cycle .rw { stroke-dasharray: 5 3 }
+.cycle polygon { fill: var(--bad) }
 td p { margin: 0; color: var(--tone) }
 strong { color: var(--tone); white-space: nowrap }
 .passed, .held { --tone: var(--good) }

@@ -9,6 +9,7 @@ import {
   type Violation,
   type WriteSummary,
 } from "../schema/result.ts";
+import { renderCycle } from "./cycle.ts";
 import { formatHits, formatInstant, formatShare, formatTime, formatViolation, formatWitness } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { faultSpan } from "./timeline.ts";
@@ -23,7 +24,9 @@ const SIGNS = { violated: "✗", unchecked: "?", held: "✓" } as const;
 export function expectationTable({ expectations }: ChaosResult): Content {
   const sorted = STATUSES.flatMap((status) => expectations.filter((it) => it.status === status));
   const rows = sorted.map(({ status, name, observed, violations }) => {
-    const lines = violations.map((it) => markup`<p class="faint">${formatViolation(it)}</p>${witnessList(it)}`);
+    const lines = violations.map(
+      (it) => markup`<p class="faint">${formatViolation(it)}</p>${witnessList(it)}${it.cycle && renderCycle(it.cycle)}`,
+    );
     const rest = lines.splice(VIOLATIONS_MAX);
     return [
       markup`<strong class="${status}">${SIGNS[status]} ${status}</strong>`,
@@ -111,6 +114,15 @@ export function faultTable(faults: readonly FaultRecord[]): Content {
     ];
   });
   return longTable("steps", ["Step", "From", "Until", "Hit"], rows);
+}
+
+export function damageTable(faults: readonly FaultRecord[]): Content {
+  const rows = faults.flatMap(({ text, damage = [] }) =>
+    damage
+      .toSorted((a, b) => b.bytes - a.bytes)
+      .map(({ machine, path, effect, bytes }) => [markup`<code>${text}</code>`, machine, path, effect, bytes]),
+  );
+  return longTable("files", ["Step", "Machine", "File", "Effect", "Bytes"], rows);
 }
 
 export function ledgerTables(ledger: WriteSummary): Content {

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
+import { describeDamage } from "@steppe/cluster";
 import type { ChaosResult, ExpectationResult, FaultRecord } from "../schema/result.ts";
 import { shellQuote } from "../shell-quote.ts";
 import { FILES } from "./folder.ts";
@@ -33,7 +34,11 @@ export function describeHistoryCheck({ verdict, expectations }: HistoryCheck): s
 }
 
 function describeSteps(steps: readonly FaultRecord[]): string[] {
-  const lines = steps.slice(0, STEPS_SHOWN).map((it) => formatStep(it, HITS_SHOWN));
+  const lines = steps
+    .slice(0, STEPS_SHOWN)
+    .map((it) =>
+      [formatStep(it, HITS_SHOWN), ...describeDamage(it.damage ?? [])].join(`\n${" ".repeat(STATUS_WIDTH)}`),
+    );
   const rest = steps.slice(STEPS_SHOWN);
   const misses = rest.filter(({ hasHit }) => hasHit === false);
   if (rest.length > 0) lines.push(`and ${rest.length} more, of which ${misses.length} hit nothing under test`);

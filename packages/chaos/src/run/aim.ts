@@ -54,7 +54,13 @@ export class Aim {
   }
 
   async #matches({ type, name, isPassing }: Selector, region: string): Promise<Pick<Allocation, "node" | "region">[]> {
-    const { target, inventory } = this.#context;
+    const { target, inventory, workloads } = this.#context;
+    if (type === "holder") {
+      const holder = workloads.find(({ workload }) => workload.name === name)?.holder;
+      // Without a service, a region stands for its instance.
+      const { region: home, machine } = holder?.instance ?? { region: holder?.region, machine: holder?.region };
+      return home === region && machine !== undefined ? [{ node: machine, region }] : [];
+    }
     if (type === "service" && composeServicesNamed(target, name).length > 0) {
       const instances = await composeInstances(target, name, isPassing);
       return instances.flatMap((it) =>

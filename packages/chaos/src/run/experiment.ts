@@ -200,7 +200,7 @@ export class Experiment {
 
   /** Resolves with the allocations that run when the test begins. */
   async #prepare({ steadyState }: Timeline, since: string): Promise<Allocation[]> {
-    const { plan, signal, log, note } = this.#context;
+    const { plan, target, regions, signal, log, note } = this.#context;
     for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
     const record = () => this.#isDisposable || recordJobs(this.#context);
@@ -210,6 +210,8 @@ export class Experiment {
     await steadyState.reach().finally(record);
     await rejectRollbacks(this.#context, since);
     const running = await this.#running();
+    // An installation seldom syncs its files, and a real disk would have had them for long.
+    if (target.lossyDisks) for (const region of regions) await target.apply({ kind: "sync", target: region });
     log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
     this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
     return running;

@@ -27,7 +27,8 @@ interface Reach {
 }
 
 /** What the operations hit if they are applied now. Only the cluster knows the joined containers, and whether a request comes. */
-export async function findHits(context: RunContext, operations: readonly Operation[]): Promise<Hits> {
+export async function findHits(context: RunContext, applied: readonly Operation[]): Promise<Hits> {
+  const operations = applied.filter((it) => OPERATIONS[it.kind].diskChange?.(it).kind !== "sync");
   const reaches = operations.flatMap((it) => [reachOf(context, it), reachOfLeases(context, it)]);
   const processes = operations.flatMap((it) => processesAt(context, it));
   const regions = new Set([

@@ -1,5 +1,13 @@
 import { seconds } from "@steppe/checkers";
-import { type Fault, formatOperation, OPERATIONS, type Operation, type OperationKind, undoRank } from "@steppe/cluster";
+import {
+  type Fault,
+  formatOperation,
+  OPERATIONS,
+  type Operation,
+  type OperationKind,
+  onEach,
+  undoRank,
+} from "@steppe/cluster";
 import { inContext, messageOf } from "../errors.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord } from "../schema/result.ts";
@@ -148,14 +156,25 @@ export class Injector {
     if (OPERATIONS[written.kind].undoes !== undefined) await this.#updateHits([...this.#injections.values()]);
     log([record.text, record.error ?? record.operations?.join(", ")].filter(Boolean).join(": "));
     record.startMs = now();
-    for (const operation of operations) await this.#inject(operation, injection);
+    // Machines go down together, or a quorum would outlast the first of them.
+    const together = OPERATIONS[written.kind].outage === undefined ? operations.map((it) => [it]) : [operations];
+    for (const group of together) await onEach(group, (it) => this.#inject(it, injection));
+    if (record.damage?.length === 0)
+      this.#context.note(
+        `"${record.text}" lost nothing: all changes on its disks were synced, or survived by the seed.`,
+      );
   }
 
   async #inject(operation: Operation, injection: Injection): Promise<void> {
     const { target } = this.#context;
     const earlier = target.faults.map(({ id }) => id);
     try {
-      await target.apply(operation);
+      const { damage } = await (target.perform?.(operation) ??
+        target.apply(operation).then(() => ({ damage: undefined })));
+      if (damage !== undefined) injection.record.damage = [...(injection.record.damage ?? []), ...damage];
+      // The machine is down by then, so no task is hit.
+      if (damage !== undefined && OPERATIONS[operation.kind].isDestructive)
+        addHits(injection.record, { alsoHit: damage.map(({ machine }) => `the disk of ${machine}`) });
     } finally {
       // An operation that fails on some processes leaves a fault on the others.
       const text = formatOperation(operation);

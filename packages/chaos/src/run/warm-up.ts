@@ -1,9 +1,10 @@
 // Before the faults, a workload shows that it can see: its writes are acknowledged, and reads return them as written.
+import type { ModelName } from "@steppe/checkers";
 import { instanceVariables } from "../target/services.ts";
 import { attemptWithin } from "../workloads/attempt.ts";
 import { COMMAND_TIMEOUT_MS, cannotStart } from "../workloads/command.ts";
 import { type Caller, instanceName } from "../workloads/placement.ts";
-import { valuesOf, WRONG_TYPE } from "../workloads/values.ts";
+import { valuesOf, WRONG_TYPE, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { Problem, RunContext } from "./context.ts";
 
@@ -13,6 +14,11 @@ const WRITES_MIN = 2;
 const WRITE_AGAIN_MS = 1_000;
 /** An instance that is up, and keeps refusing reads for this long, is taken for a secondary that serves none. */
 const REFUSAL_MS = 3_000;
+const EXPECTED_OUTPUT: Readonly<Partial<Record<ModelName, string>>> = {
+  set: "the written values, one on each line",
+  register: "the value, as it was written",
+  "list-append": "the values of its list, on one line",
+};
 const LINES_SHOWN = 5;
 const LINE_LENGTH_SHOWN = 200;
 
@@ -50,8 +56,9 @@ export class WarmUp {
     const present = new Set(this.#reads.flatMap(valuesOf));
     for (const write of this.#writes) {
       // Any of these writes may still reach a register, and the check has to know its value then.
-      if (model === "register" || present.has(write.call.value ?? "")) runner.record(write);
-      else runner.values.ignore(write.call.value);
+      const [value = ""] = writtenBy(write.call);
+      if (model === "register" || present.has(value)) runner.record(write);
+      else runner.values.ignore(value);
     }
     const answered = this.#reads.filter(({ outcome }) => outcome === "ok");
     const haveAllServed = this.#reads.every((it) => this.#confirmed.has(instanceOf(it)));
@@ -97,7 +104,7 @@ export class WarmUp {
     const callers = await runner.placement.callers();
     for (let failures = 0; failures < callers.length; ) {
       const caller = callers[this.#writer % callers.length] as Caller;
-      const write = await runner.perform(caller, { op: "write", value: runner.values.next() });
+      const write = await runner.perform(caller, runner.newWrite());
       this.#writes.push(write);
       if (write.outcome === "ok" && this.#acknowledged.length >= WRITES_MIN) break;
       if (write.outcome === "ok") continue;
@@ -121,7 +128,7 @@ export class WarmUp {
 
   async #dataProblem(): Promise<Problem | undefined> {
     const { values } = this.#runner;
-    const [reads, written] = [this.#reads, this.#acknowledged.map(({ call }) => call.value)];
+    const [reads, written] = [this.#reads, this.#acknowledged.flatMap(({ call }) => writtenBy(call))];
     if (written.length < WRITES_MIN) {
       const failed = this.#writes.findLast(({ outcome }) => outcome !== "ok") as Recorded;
       return { severity: "pending", text: describeFailure(failed) };
@@ -161,8 +168,8 @@ export class WarmUp {
     const firstOdd = lines.findIndex((it) => !this.#runner.values.isOwn(it));
     const shown = lines.slice(Math.max(0, firstOdd - LINES_SHOWN + 1)).slice(0, LINES_SHOWN);
     return [
-      `a read must print only ${model === "set" ? "the written values, one on each line" : "the value, as it was written"}.`,
-      `After the write of ${this.#acknowledged.at(-1)?.call.value}, the read of ${read.client} printed:`,
+      `a read must print only ${EXPECTED_OUTPUT[model]}.`,
+      `After the write of ${this.#acknowledged.flatMap(({ call }) => writtenBy(call)).at(-1)}, the read of ${read.client} printed:`,
       ...shown.map((it) => `  ${it.length > LINE_LENGTH_SHOWN ? `${it.slice(0, LINE_LENGTH_SHOWN)}…` : it}`),
       ...(lines.length > shown.length ? [`  (${shown.length} of ${lines.length} lines)`] : []),
     ].join("\n    ");

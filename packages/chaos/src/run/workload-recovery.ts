@@ -2,7 +2,7 @@
 // to agree. Each of the two gets the whole `recovery_timeout`. Every attempt is recorded, and those that decide are
 // marked final.
 import { setTimeout as sleep } from "node:timers/promises";
-import { valuesOf } from "../workloads/values.ts";
+import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
 import { describeFailure, instanceOf } from "./warm-up.ts";
@@ -31,7 +31,7 @@ export class WorkloadRecovery {
     if (this.#hasWritten) return undefined;
     let problem = await this.#readBeforeWrite();
     for (const caller of problem === undefined ? await this.#runner.placement.callers() : []) {
-      const write = await this.#runner.perform(caller, { op: "write", value: this.#runner.values.next() });
+      const write = await this.#runner.perform(caller, this.#runner.newWrite());
       this.#runner.record(asFinal(write));
       this.#hasWritten = write.outcome === "ok";
       if (this.#hasWritten) return undefined;
@@ -76,7 +76,7 @@ export class WorkloadRecovery {
   /** The instances need not answer in the same round: a service may time out now and then, or move its primary. */
   async #awaitAgreement(): Promise<void> {
     const runner = this.#runner;
-    const known = new Set(runner.history.flatMap(({ call, outcome }) => (outcome === "ok" && call.value) || []));
+    const known = new Set(runner.history.flatMap(({ call, outcome }) => (outcome === "ok" ? writtenBy(call) : [])));
     const learn = (read: Recorded): void => {
       for (const value of valuesOf(read)) if (!known.has(value) && runner.values.isOwn(value)) known.add(value);
     };
@@ -105,7 +105,7 @@ export class WorkloadRecovery {
         return lack ?? `${complete.length} of ${runner.minInstances} instances are listed`;
       return failed.outcome === "ok" ? lackOf(failed) : describeFailure(failed);
     };
-    await this.#repeat(attempt, runner.workload.model === "set" ? known.size * PAUSE_PER_VALUE_MS : 0);
+    await this.#repeat(attempt, runner.workload.model === "register" ? 0 : known.size * PAUSE_PER_VALUE_MS);
     for (const read of latest.values()) runner.record(finals.includes(read) ? asFinal(read) : read);
   }
 

@@ -1,13 +1,15 @@
 // What a workload's history is worth, and what its reader should know.
+import { isRead } from "@steppe/checkers";
 import { ofTest, type WorkloadHistory } from "../expectations/workloads.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";
 
 /** `durationMs` is the length of the test, or undefined if the run has not come to its end. */
 export function historyOf(runner: WorkloadRunner, durationMs: number | undefined): WorkloadHistory {
-  const { name, model, recovers, converges, maxLagMs, recoveryTimeoutMs } = runner.workload;
+  const { name, model, isolation, recovers, converges, maxLagMs, recoveryTimeoutMs } = runner.workload;
   return {
     name,
     model,
+    isolation,
     operations: runner.history,
     incomplete: durationMs === undefined ? "the run did not reach its end" : whyIncomplete(runner, durationMs),
     recovers,
@@ -26,9 +28,10 @@ function whyIncomplete(
 ): string | undefined {
   if (hasRunOutOfMemory) return `out of memory after ${history.length} operations: lower the rate or the duration`;
   const succeeded = ofTest(history, durationMs).filter(({ outcome }) => outcome === "ok");
-  const reads = succeeded.filter(({ call }) => call.op === "read").length;
+  const reads = succeeded.filter(({ call }) => isRead(call)).length;
   if (workload.model !== "exclusive" && reads === succeeded.length) return "no write was acknowledged during the test";
-  return workload.model !== "set" && reads === 0 ? "no read succeeded during the test" : undefined;
+  const needsReads = workload.model === "register" || workload.model === "exclusive";
+  return needsReads && reads === 0 ? "no read succeeded during the test" : undefined;
 }
 
 export function notesOnWorkload({ workload: { name }, values }: WorkloadRunner): string[] {

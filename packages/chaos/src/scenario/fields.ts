@@ -1,5 +1,5 @@
 // The options of a scenario, declared once for reading files and flags, writing files, and checking the library's input.
-import { MODELS } from "@steppe/checkers";
+import { ISOLATIONS, MODELS } from "@steppe/checkers";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { WRITE_EXPECTATIONS } from "../expectations/writes.ts";
 import type { Field, Fields } from "../schema/field-types.ts";
@@ -34,6 +34,7 @@ export const FIELDS = {
     http_port: ["httpPort", types.COUNT],
     network: ["network", types.SWITCH],
     latency: ["latency", types.TEXT],
+    lossy_disks: ["lossyDisks", types.SWITCH],
     acl: ["acl", types.SWITCH],
     docker: ["docker", types.SWITCH],
     docker_jobs: ["dockerJobs", types.SWITCH],
@@ -58,6 +59,7 @@ export const FIELDS = {
   },
   workload: {
     model: ["model", types.oneOf(Object.keys(MODELS))],
+    isolation: ["isolation", types.oneOf(ISOLATIONS)],
     setup: ["setup", types.TEXT],
     write: ["write", types.COMMAND],
     read: ["read", types.COMMAND],
@@ -65,6 +67,7 @@ export const FIELDS = {
       "cas",
       { expected: "a command, or true", accepts: (it) => types.COMMAND.accepts(it) || types.SWITCH.accepts(it) },
     ],
+    transaction: ["transaction", types.COMMAND],
     client: ["client", types.TEXT],
     failure_codes: ["failureCodes", types.EXIT_CODES],
     ...COMMAND_FIELDS,
@@ -87,6 +90,7 @@ export const FIELDS = {
     ...ONE_COMMAND,
     undo: ["undo", types.TEXT],
   },
+  fault: { ...ONE_COMMAND, undo: ["undo", types.TEXT] },
   check: {
     name: ["name", types.TEXT],
     at: ["atMs", types.MOMENT],

@@ -2,8 +2,8 @@
 import {
   checkServices,
   driversOf,
+  LOSSY_DISKS,
   NEEDS_DOCKER_JOBS,
-  OPERATION_KINDS,
   OPERATIONS,
   type Operation,
   type ProcessState,
@@ -21,7 +21,7 @@ import { endsOf, parseSelector, selectorsOf, withEnds } from "../schema/selector
 import { serviceNameIn } from "../target/compose.ts";
 import { expectedLayout, type Layout, regionNames } from "../target/target.ts";
 import { FIELDS } from "./fields.ts";
-import { randomSteps } from "./generate.ts";
+import { operationsUsedBy, randomSteps } from "./generate.ts";
 import type { Plan } from "./plan.ts";
 import { nameOf, type PlannedStep, timelineOf } from "./steps.ts";
 
@@ -38,6 +38,7 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
   const written = plan.steps.map((it) => withServiceSelectors(it, layout));
   const steps = plan.seed === undefined ? written : randomSteps({ ...plan, seed: plan.seed }, layout);
   rehearse(steps, layout);
+  checkHolders(steps, plan);
   checkDrivers(plan, layout.shape);
   // A replay needs the same port only if the scenario asked for it.
   const { httpPort: _, ...shape } = layout.shape;
@@ -63,7 +64,7 @@ export function checkForNewCluster(plan: Plan): void {
     inContext(step, `step "${nameOf(step)}"`, () => {
       for (const { type, name } of step.do === undefined ? [] : selectorsOf(step.do)) {
         if (type === "job") requireKnown("job", name, ids);
-        else requireService(name);
+        else if (type === "service") requireService(name);
       }
     });
   }
@@ -77,16 +78,18 @@ export function newLayout({ cluster, project }: Plan): Layout {
 /** The plan for a cluster that is yet to start, which gets what its faults, jobs and services need, unless the plan says otherwise. */
 export function withRequirements(plan: Plan): Plan {
   const { cluster, project, jobs } = plan;
-  const kinds = [...plan.steps.map((it) => it.do?.kind), ...(plan.kinds ?? [])];
-  const needsNetwork =
-    cluster.latency !== undefined || OPERATION_KINDS.some((it) => OPERATIONS[it].needsNetwork && kinds.includes(it));
+  const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...operationsUsedBy(plan.kinds ?? [])];
+  const needsNetwork = cluster.latency !== undefined || kinds.some((it) => OPERATIONS[it].needsNetwork);
+  const lossyDisks = cluster.lossyDisks ?? kinds.some((it) => OPERATIONS[it].needsLossyDisks);
   const hasDockerJobs = jobs.some((job) => driversOf(job).includes("docker"));
-  // Processes with a network of their own cannot run containers.
-  const docker = cluster.docker ?? (project !== undefined || (hasDockerJobs && (cluster.network ?? needsNetwork)));
+  // Processes with a network of their own, which lossy disks imply, cannot run containers.
+  const docker =
+    cluster.docker ?? (project !== undefined || (hasDockerJobs && (lossyDisks || (cluster.network ?? needsNetwork))));
   // Compose services need of a region only its name, so one server on its embedded log will do.
   const isBare = project !== undefined && jobs.length === 0 && (cluster.servers ?? cluster.workers) === undefined;
   const needed: ClusterShape = {
-    ...(needsNetwork && { network: true }),
+    ...((needsNetwork || (lossyDisks && !docker)) && { network: true }),
+    ...(lossyDisks && { lossyDisks }),
     ...(docker && { docker }),
     ...(docker && hasDockerJobs && { dockerJobs: true }),
     ...(project && { regions: project.regions }),
@@ -110,7 +113,8 @@ export function withStandIns(operation: Operation, { processes, services }: Layo
     const selector = parseSelector(name);
     if (selector === undefined) return [name];
     requireKnown("region", selector.region, regionNames(processes));
-    const ofCompose = selector.type === "service" ? servicesNamed(services, selector.name) : [];
+    const named = selector.type === "service" ? servicesNamed(services, selector.name) : [];
+    const ofCompose = selector.type === "holder" ? services.filter(({ machine }) => machine !== undefined) : named;
     const nodes =
       ofCompose.length > 0
         ? ofCompose.map((it) => ({ id: it.machine ?? rejectOutsider(it), region: it.region ?? "" }))
@@ -128,11 +132,12 @@ export function withStandIns(operation: Operation, { processes, services }: Layo
 /** The options by which an item of a scenario names a place or a service. */
 export type Placed = Located & Pick<Probe, "region" | "from" | "image" | "service"> & Pick<Workload, "regions">;
 
-export function itemsOf({ probes, workloads, steps, checks }: Plan): [subject: string, item: Placed][] {
+export function itemsOf({ probes, workloads, steps, faults, checks }: Plan): [subject: string, item: Placed][] {
   return [
     ...probes.map((it): [string, Placed] => [`probe "${it.name}"`, it]),
     ...workloads.map((it): [string, Placed] => [`workload "${it.name}"`, it]),
     ...steps.map((it): [string, Placed] => [`step "${nameOf(it)}"`, it]),
+    ...faults.map((it): [string, Placed] => [`fault "${it.name}"`, it]),
     ...checks.map((it): [string, Placed] => ["check", it]),
   ];
 }
@@ -144,12 +149,21 @@ function checkPlace({ region, regions = [], from, image }: Placed, { processes, 
   if (image !== undefined && !shape.docker) throw new Error("image requires a cluster in containers (-docker)");
 }
 
+function checkHolders(steps: readonly PlannedStep[], { workloads }: Plan): void {
+  const roles = workloads.flatMap(({ name, model }) => (model === "exclusive" ? name : []));
+  for (const step of steps) {
+    for (const { type, name } of step.do === undefined ? [] : selectorsOf(step.do))
+      if (type === "holder")
+        inContext(step, `step "${nameOf(step)}"`, () => requireKnown("exclusive workload", name, roles));
+  }
+}
+
 function checkDrivers({ jobs }: Plan, { network, docker, dockerJobs }: ClusterShape): void {
   for (const job of jobs) {
     const driver = driversOf(job).find((it) => CONTAINER_DRIVERS.includes(it));
     if (driver !== undefined && network && !docker) {
       throw new Error(
-        `job ${job.ID} uses the ${driver} driver, which a cluster of processes cannot run with its own network, as partition, degrade and latency require: use -docker -docker-jobs`,
+        `job ${job.ID} uses the ${driver} driver, which a cluster of processes cannot run with its own network, as partition, degrade, latency and power-loss require: use -docker -docker-jobs`,
       );
     }
     if (driver === "docker" && docker && !dockerJobs) throw new Error(`job ${job.ID}: ${NEEDS_DOCKER_JOBS}`);
@@ -200,7 +214,14 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     if (written === undefined) continue;
     inContext(step, `step "${nameOf(step)}"`, () => {
       const operation = withStandIns(written, layout);
-      const { states = [], leavesState: state, needsContainers, needsNetwork } = OPERATIONS[operation.kind];
+      const {
+        states = [],
+        leavesState: state,
+        needsContainers,
+        needsNetwork,
+        needsLossyDisks,
+      } = OPERATIONS[operation.kind];
+      if (needsLossyDisks && !layout.shape.lossyDisks) throw new Error(`${operation.kind} requires ${LOSSY_DISKS}`);
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
       if (needsNetwork && !layout.shape.docker && !layout.shape.network) {

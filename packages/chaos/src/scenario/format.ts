@@ -17,6 +17,7 @@ export function formatScenario(plan: Plan): string {
       hasFunctions(it) ? omitted("workload", it.name) : block(`workload ${quote(it.name)}`, FIELDS.workload, it),
     ),
     ...steps.map((it) => (it.run ? omitted("step", it.name) : block("step", FIELDS.step, it))),
+    ...plan.faults.map((it) => block(`fault ${quote(it.name)}`, FIELDS.fault, it)),
     ...plan.checks.map((it) =>
       it.run || functionProbes.has(it.probe ?? "") ? omitted("check", it.name) : block("check", FIELDS.check, it),
     ),

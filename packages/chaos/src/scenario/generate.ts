@@ -13,17 +13,18 @@ import {
 } from "@steppe/cluster";
 import { requireKnown } from "../errors.ts";
 import { countIn, leaseMsOf } from "../schema/job.ts";
-import type { Scenario } from "../schema/scenario.ts";
+import type { CustomFault, Scenario, Workload } from "../schema/scenario.ts";
 import { type Layout, regionNames } from "../target/target.ts";
+import { type Choose, ownPattern, PATTERNS, type Pattern, type Scene, type Variant } from "./patterns.ts";
 import { LEAD_IN_MS, leadIn, type PlannedStep } from "./steps.ts";
 
 export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap" | "aim"> {
   readonly jobs?: readonly JobSpec[];
+  readonly workloads?: readonly Pick<Workload, "name" | "model">[];
+  readonly faults?: readonly CustomFault[];
   readonly seed: number;
   readonly durationMs: number;
 }
-
-type Choose = <T>(items: readonly T[]) => T;
 
 /** The longest outlast a node's heartbeat, so that its allocations are replaced. */
 const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
@@ -41,7 +42,11 @@ const VALUES = new Map<string, readonly unknown[]>([
   ["jitterMs", [0, 10, 40]],
   ["share", [0, 0.02, 0.1]],
   ["offset", [-90_000, -10_000, 10_000, 90_000]],
+  // Half of the power losses take all that was not synced.
+  ["seed", Array.from({ length: 200 }, (_, n) => (n % 2 === 0 ? undefined : n))],
 ]);
+/** A pattern on many instances has many variants, which differ little. */
+const SWEEP_VARIANTS_MAX = 3;
 
 export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
@@ -58,24 +63,38 @@ export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: 
   const choose = chooser(options.seed);
   const all = regionsToHit(options, layout);
   const regions = all.filter((it) => instancesIn(it, options, layout).length > 0);
-  const hasInstances = regions.length === 1 && OPERATIONS[kind].scope !== "region";
+  const { scope, sparesRegions } = OPERATIONS[kind];
+  const hasInstances = sparesRegions || (regions.length === 1 && scope !== "region");
   const targets = regions.flatMap((region) => {
     const instances = hasInstances ? instancesIn(region, options, layout) : [];
     // A lone region has no links to others.
-    const isPointless = OPERATIONS[kind].scope === "links" && regionNames(layout.processes).length === 1;
+    const isPointless = sparesRegions || (scope === "links" && regionNames(layout.processes).length === 1);
     return [...(isPointless ? [] : [region]), ...instances].map((target) => ({ region, target }));
   });
   targets.push(...holderTargets(kind, options).map((target) => ({ region: all[0] ?? "", target })));
-  const leaseMs = longestLeaseMs(options);
   const next = dealer(targets, choose);
-  let atMs = LEAD_IN_MS;
-  return targets.flatMap((_, n) => {
+  return sweep(targets.length, options, choose, () => {
     const { region, target } = next();
     const drawn = drawOperation(kind, region, { ...options, overlap: true }, layout, choose);
-    const forMs = Math.max(choose(SWEEP_SECONDS) * 1000, Math.round(leaseMs * SWEEP_LEASES));
+    return [{ do: { ...aimedAt(target, drawn, options), ...("oneWay" in drawn && { oneWay: false }) } }];
+  });
+}
+
+/** The variants of a pattern in turn. `options.kinds` has the operations to use with it. */
+export function patternSweepSteps(name: string, options: RandomOptions, layout: Layout): PlannedStep[] {
+  const choose = chooser(options.seed);
+  const variants = variantsOf(name, options, layout, choose).slice(0, SWEEP_VARIANTS_MAX);
+  return sweep(variants.length, options, choose, (n) => variants[n] ?? []);
+}
+
+function sweep(length: number, options: RandomOptions, choose: Choose, draw: (n: number) => Variant): PlannedStep[] {
+  let atMs = LEAD_IN_MS;
+  return Array.from({ length }).flatMap((_, n) => {
+    const variant = draw(n);
+    const forMs = Math.max(choose(SWEEP_SECONDS) * 1000, Math.round(longestLeaseMs(options) * SWEEP_LEASES));
     const timing = { atMs, forMs, ...(n > 0 && { settle: true }) };
     atMs += timing.forMs + choose(CALM_SECONDS) * 1000;
-    return stepsOf({ ...aimedAt(target, drawn, options), ...("oneWay" in drawn && { oneWay: false }) }, timing);
+    return stepsOf(variant, timing);
   });
 }
 
@@ -113,19 +132,27 @@ function regionsToHit(options: RandomOptions, layout: Layout): string[] {
   return regions;
 }
 
-/** A `wipe` needs a crash around it. */
-function stepsOf(operation: Operation, timing: Pick<PlannedStep, "atMs" | "forMs" | "settle">): PlannedStep[] {
-  if (!OPERATIONS[operation.kind].isDestructive || !("target" in operation)) return [{ ...timing, do: operation }];
-  return [
-    { ...timing, do: { kind: "crash", target: operation.target } },
-    { atMs: timing.atMs, do: operation },
-  ];
+/** Only the first step waits for a recovery. A `wipe` needs a crash around it. */
+function stepsOf(variant: Variant, timing: Pick<PlannedStep, "atMs" | "forMs" | "settle">): PlannedStep[] {
+  const { settle: _, ...together } = timing;
+  return variant.flatMap((step, n): PlannedStep | PlannedStep[] => {
+    const { do: operation } = step;
+    const own = n === 0 ? timing : together;
+    if (!operation || !OPERATIONS[operation.kind].isDestructive || !("target" in operation)) return { ...own, ...step };
+    return [
+      { ...own, do: { kind: "crash", target: operation.target } },
+      { atMs: timing.atMs, do: operation },
+    ];
+  });
 }
 
 /** One fault after another in these regions, each undone before the next and before the end. */
 function drawLane(options: RandomOptions, layout: Layout, regions: readonly string[], choose: Choose): PlannedStep[] {
   const { durationMs, overlap } = options;
-  const nextKind = dealer(kindsOf(options, layout), choose);
+  const patterns = patternsOf(options);
+  if (overlap && options.kinds?.some((it) => patterns.includes(it)))
+    throw new Error(`overlap cannot be combined with ${patterns.join(", ")}, which may span regions`);
+  const nextKind = dealer<string>([...kindsOf(options, layout), ...(overlap ? [] : patterns)], choose);
   const nextRegion = dealer(regions, choose);
   // Runs below 30 s get shorter faults rather than none.
   const secondMs = Math.min(1_000, Math.ceil(durationMs / 30));
@@ -136,23 +163,90 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
   const steps: PlannedStep[] = [];
   for (let atMs = leadIn(durationMs); atMs + 6 * secondMs <= endMs; ) {
     const forMs = Math.min(choose(lengthsMs), endMs - atMs);
-    const drawn = drawOperation(nextKind(), nextRegion(), options, layout, choose);
-    // While faults overlap, a singleton may run nowhere. The faults that are not aimed at it hit its voters.
-    const holders = options.aim && !overlap ? holderTargets(drawn.kind, options) : [];
-    const hitsHolder = holders.length > 0 && choose([true, true, false]);
-    const operation = hitsHolder ? aimedAt(choose(holders), drawn, options) : drawn;
+    const kind = nextKind();
+    const variant = patterns.includes(kind)
+      ? choose(variantsOf(kind, options, layout, choose))
+      : [{ do: drawAimed(kind as OperationKind, nextRegion(), options, layout, choose) }];
     const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
-    steps.push(...stepsOf(operation, timing));
+    steps.push(...stepsOf(variant, timing));
     atMs += forMs + choose(CALM_SECONDS) * secondMs;
   }
   return steps;
 }
 
-export function kindsOf({ kinds, aim }: Pick<RandomOptions, "kinds" | "aim">, { shape }: Layout): OperationKind[] {
+function drawAimed(
+  kind: OperationKind,
+  region: string,
+  options: RandomOptions,
+  layout: Layout,
+  choose: Choose,
+): Operation {
+  const drawn = drawOperation(kind, region, options, layout, choose);
+  // While faults overlap, a singleton may run nowhere. The faults that are not aimed at it hit its voters.
+  const holders = options.aim && !options.overlap ? holderTargets(kind, options) : [];
+  return holders.length > 0 && choose([true, true, false]) ? aimedAt(choose(holders), drawn, options) : drawn;
+}
+
+type Kinds = Pick<RandomOptions, "kinds" | "aim" | "faults">;
+
+/** The patterns among the kinds. By default, those are the scenario's own faults. */
+export function patternsOf({ kinds, faults = [] }: Kinds): string[] {
+  const own = faults.map(({ name }) => name);
+  return kinds?.length ? kinds.filter((it) => PATTERNS.has(it) || own.includes(it)) : own;
+}
+
+/** Every operation that these kinds can lead to, apart from the default ones. */
+export function operationsUsedBy(kinds: readonly string[]): OperationKind[] {
+  const given = OPERATION_KINDS.filter((it) => kinds.includes(it));
+  return [...given, ...kinds.flatMap((it) => PATTERNS.get(it)?.uses(given) ?? [])];
+}
+
+/** The built-in patterns that have something to act on. */
+export function possiblePatterns(options: RandomOptions, layout: Layout): string[] {
+  const scene = sceneOf(options, layout, chooser(options.seed));
+  return [...PATTERNS].flatMap(([name, pattern]) => (pattern.variants(scene).length > 0 ? name : []));
+}
+
+/** Throws if there is none. */
+function variantsOf(name: string, options: RandomOptions, layout: Layout, choose: Choose): Variant[] {
+  const own = options.faults?.find((it) => it.name === name);
+  const pattern = own === undefined ? (PATTERNS.get(name) as Pattern) : ownPattern(own);
+  const variants = pattern.variants(sceneOf(options, layout, choose));
+  if (variants.length === 0) throw new Error(`the kind ${name} requires ${pattern.requirement}`);
+  return variants;
+}
+
+function sceneOf(options: RandomOptions, layout: Layout, choose: Choose): Scene {
+  const { jobs = [], workloads = [], aim } = options;
+  const regions = regionNames(layout.processes);
+  const services = layout.services.filter((it) => it.region !== undefined && !it.completes);
+  const stores = [...new Set(services.map((it) => it.instanceOf ?? it.name))];
+  const nodesIn = (region: string) => layout.processes.filter((it) => it.region === region && it.role === "client");
+  const ofJob = (job: JobSpec): string[] =>
+    regions.flatMap((it) =>
+      instancesIn(it, { ...options, jobs: [job] }, { ...layout, services: [] }).slice(0, nodesIn(it).length),
+    );
+  const ofServices = (some: Layout["services"]): string[] =>
+    regions.flatMap((it) => instancesIn(it, { ...options, jobs: [] }, { ...layout, services: some }));
+  const ofStores = stores.map((name) => ofServices(services.filter((it) => (it.instanceOf ?? it.name) === name)));
+  const shuffled = <T>(items: readonly T[]): T[] => items.map(dealer(items, choose));
+  const running = jobs.filter((job) => regionsOf(job, regions).some((it) => countIn(job, it) > 0));
+  const everything = [...running.map(({ ID }) => `job:${ID}`), ...stores.map((it) => `service:${it}`)];
+  return {
+    groups: [...shuffled([...jobs.map(ofJob), ...ofStores]), ofServices(services), regions].map(shuffled),
+    everything: aim ? everything : regions,
+    holders: workloads.flatMap(({ name, model }) => (model === "exclusive" ? `holder:${name}` : [])),
+    kinds: kindsOf(options, layout),
+  };
+}
+
+/** The operations among the kinds. */
+export function kindsOf({ kinds, aim, faults = [] }: Kinds, { shape }: Layout): OperationKind[] {
   const possible = OPERATION_KINDS.filter(
     (kind) => (isFault(kind) || OPERATIONS[kind].isDestructive) && (shape.docker || !OPERATIONS[kind].needsContainers),
   );
-  for (const kind of kinds ?? []) requireKnown("kind of random fault", kind, possible);
+  const known = [...possible, ...PATTERNS.keys(), ...faults.map(({ name }) => name)];
+  for (const kind of kinds ?? []) requireKnown("kind of random fault", kind, known);
   if (kinds?.length) return possible.filter((kind) => kinds.includes(kind));
   return possible.filter((kind) => OPERATIONS[kind].isRandomByDefault && (!aim || OPERATIONS[kind].reachesTasks));
 }
@@ -191,7 +285,9 @@ function drawOperation(
   const isWhole =
     scope === "region" ||
     candidates.length === 0 ||
-    ((scope !== "links" || others.length > 0) && choose([true, false]));
+    (!(options.aim && OPERATIONS[kind].sparesRegions) &&
+      (scope !== "links" || others.length > 0) &&
+      choose([true, false]));
   const target = isWhole ? region : choose(candidates.sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];

@@ -2,13 +2,22 @@ import { dirname, parse, resolve } from "node:path";
 import { type Body, BodyReader, EMPTY_SCOPE, errorAt, evaluate, formatPlace, parseHcl } from "@steppe/jobspec";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { type Fields, readFields } from "../schema/field-types.ts";
-import type { Check, ClusterShape, JobSource, Probe, Scenario, Step, Workload } from "../schema/scenario.ts";
+import type {
+  Check,
+  ClusterShape,
+  CustomFault,
+  JobSource,
+  Probe,
+  Scenario,
+  Step,
+  Workload,
+} from "../schema/scenario.ts";
 import { FIELDS } from "./fields.ts";
 
-const BLOCKS = ["cluster", "job", "probe", "workload", "step", "check", "expect"] as const;
+const BLOCKS = ["cluster", "job", "probe", "workload", "step", "fault", "check", "expect"] as const;
 
 const COMMAND_VARIABLES = [
-  ...["ADDR", "ADDRS", "HOST", "PORT", "REGION", "VALUE", "EXPECTED", "PROXY"].map((name) => `STEPPE_${name}`),
+  ...["ADDR", "ADDRS", "HOST", "PORT", "REGION", "VALUE", "EXPECTED", "STEPS", "PROXY"].map((name) => `STEPPE_${name}`),
   "NOMAD_ADDR",
   "NOMAD_TOKEN",
 ];
@@ -38,6 +47,7 @@ export function parseScenario(text: string, filename: string): Scenario {
     probes: readBlocks<Probe>(body, "probe").map(ofCommand),
     workloads: readBlocks<Workload>(body, "workload").map(withDir),
     steps: readBlocks<Step>(body, "step").map(ofCommand),
+    faults: readBlocks<CustomFault>(body, "fault").map(withDir),
     checks: readBlocks<Check>(body, "check").map(ofCommand),
   };
 }
@@ -57,7 +67,7 @@ export function assignedVariables(text: string, filename: string): string[] {
 }
 
 function readBlocks<T>(file: Body, type: BlockType): T[] {
-  const isNamed = type === "probe" || type === "workload";
+  const isNamed = type === "probe" || type === "workload" || type === "fault";
   const unnamed = file.blocks.find((it) => isNamed && it.type === type && it.labels.length === 0);
   if (unnamed !== undefined) throw errorAt(unnamed.at, `a ${type} block requires a name: ${type} "shop" { … }`);
   return new BodyReader(file).blocks(type, isNamed ? 1 : 0).map(({ labels: [name], body, at }) => {

@@ -112,7 +112,10 @@ test.each<[object, string]>([
 
 test.each([
   ['expect {\n  max_outgae = "1s"\n}', 'a.hcl:2:3: unknown key "max_outgae"'],
-  ["\nfault {}", 'a.hcl:2:1: unknown key "fault"'],
+  ["\nfailure {}", 'a.hcl:2:1: unknown key "failure"'],
+  ["\nfault {}", "a.hcl:2:1: a fault block requires a name"],
+  ['\nfault "crash" { command = "true" }\nseed = 1', 'a.hcl:2:1: fault "crash": its name is that of a built-in kind'],
+  ['\nstep { do = "crash holder:db" }', "unknown exclusive workload db"],
   ["duration = 30", "a.hcl:1:1: duration must be a duration"],
   ["cluster {}\ncluster {}", 'a.hcl:2:1: only one "cluster"'],
   ['probe { command = "true" }', "a.hcl:1:1: a probe block requires a name"],
@@ -220,7 +223,7 @@ test.each<ClusterShape>([{}, { regions: ["one"], natsNodes: 0, clients: 0 }, { s
     }
     const kinds = [...OPERATION_KINDS.filter(isFault), "wipe"];
     const all = await fitted({
-      cluster: { ...cluster, docker: true },
+      cluster: { ...cluster, docker: true, lossyDisks: true },
       seed: 1,
       kinds,
       overlap: true,

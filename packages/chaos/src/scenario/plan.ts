@@ -5,16 +5,18 @@ import {
   formatDuration,
   type JobSpec,
   namespaceOf,
+  OPERATION_KINDS,
   readCompose,
 } from "@steppe/cluster";
 import { inContext, requireKnown, requireOne } from "../errors.ts";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { checkFields } from "../schema/field-types.ts";
-import type { Check, ClusterShape, Expectations, Located, Scenario, Step } from "../schema/scenario.ts";
+import type { Check, ClusterShape, CustomFault, Expectations, Located, Scenario, Step } from "../schema/scenario.ts";
 import type { PlannedProbe } from "../workloads/probe-kind.ts";
 import type { PlannedWorkload } from "../workloads/workload-runner.ts";
 import { FIELDS } from "./fields.ts";
 import { checkScripts, readJobs } from "./files.ts";
+import { PATTERN_NAMES } from "./patterns.ts";
 import { planProbe } from "./probes.ts";
 import { type PlannedStep, readStep, timeSteps, withCommand } from "./steps.ts";
 import { planWorkload } from "./workloads.ts";
@@ -30,6 +32,7 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
   readonly probes: readonly PlannedProbe[];
   readonly workloads: readonly PlannedWorkload[];
   readonly steps: readonly PlannedStep[];
+  readonly faults: readonly CustomFault[];
   readonly checks: readonly Check[];
   readonly expect: Expectations;
 }
@@ -39,10 +42,19 @@ const DURATION_MS = 30_000;
 export const TAIL_MS = 10_000;
 /** Enough to pull a small image. */
 const READY_TIMEOUT_MS = 120_000;
-export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "client"];
+export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "transaction", "client"];
 
 export async function planScenario(scenario: Scenario): Promise<Plan> {
-  checkFields(FIELDS.scenario, scenario, ["cluster", "jobs", "probes", "workloads", "steps", "checks", "expect"]);
+  checkFields(FIELDS.scenario, scenario, [
+    "cluster",
+    "jobs",
+    "probes",
+    "workloads",
+    "steps",
+    "faults",
+    "checks",
+    "expect",
+  ]);
   const { name = "chaos run", cluster: shape = {}, expect = {}, readyTimeoutMs = READY_TIMEOUT_MS } = scenario;
   checkFields(FIELDS.cluster, shape);
   const project = await readCompose(shape);
@@ -58,8 +70,10 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   const workloads = (scenario.workloads ?? []).map(planWorkload);
   rejectNamesakes("probes", probes);
   rejectNamesakes("workloads", workloads);
+  const faults = (scenario.faults ?? []).map((it) => inContext(it, `fault "${it.name}"`, () => planFault(it)));
+  rejectNamesakes("faults", faults);
   const checks = (scenario.checks ?? []).map((it) => inContext(it, "check", () => planCheck(it, names, durationMs)));
-  for (const it of [...probes, ...workloads, ...steps, ...checks]) checkCommands(it);
+  for (const it of [...probes, ...workloads, ...steps, ...faults, ...checks]) checkCommands(it);
   const read = await readJobs((scenario.jobs ?? []).map((it) => (typeof it === "string" ? { file: it } : it)));
   // A later job replaces an earlier one, as it would in the cluster.
   const jobs = [...new Map(read.map((job) => [`${job.Region ?? ""}/${namespaceOf(job)}/${job.ID}`, job])).values()];
@@ -74,6 +88,7 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
     probes,
     workloads,
     steps,
+    faults,
     checks,
     expect,
   };
@@ -118,6 +133,15 @@ function defaultDuration({ seed, checks = [] }: Scenario, steps: readonly Step[]
   const ends = times.filter((it) => it !== Infinity);
   const isTimed = seed === undefined && ends.length > 0 && steps.every(({ atMs }) => atMs !== undefined);
   return ends.reduce((longest, end) => Math.max(longest, end + TAIL_MS), isTimed ? 0 : DURATION_MS);
+}
+
+function planFault(fault: CustomFault): CustomFault {
+  checkFields(FIELDS.fault, fault, ["name"]);
+  if (!/^[\w.-]+$/.test(fault.name ?? "")) throw new Error("its name must consist of letters, digits and dashes");
+  if ([...OPERATION_KINDS, ...PATTERN_NAMES].includes(fault.name))
+    throw new Error("its name is that of a built-in kind");
+  if (fault.command === undefined) throw new Error("command is required");
+  return withCommand(fault);
 }
 
 function planCheck(check: Check, probes: ReadonlySet<string>, durationMs: number): Check {

@@ -32,24 +32,32 @@ export function planWorkload(workload: Workload): PlannedWorkload {
   });
 }
 
-export function hasFunctions({ read, write, cas }: Workload): boolean {
-  return [read, write, cas].some((it) => typeof it === "function");
+export function hasFunctions({ read, write, cas, transaction }: Workload): boolean {
+  return [read, write, cas, transaction].some((it) => typeof it === "function");
 }
 
 function checkOperations(workload: Workload): void {
-  const { model, client, read, write, cas, failureCodes, image } = workload;
+  const { model, client, read, write, cas, transaction, isolation, failureCodes, image } = workload;
   if (model === undefined) throw new Error(`model is required: ${FIELDS.workload.model[1].expected}`);
   if (cas && model !== "register") throw new Error("cas applies only to the register model");
   if (write !== undefined && model === "exclusive") throw new Error("write does not apply to the exclusive model");
+  const hasTransactions = model === "list-append";
+  if (hasTransactions && isolation === undefined)
+    throw new Error(`isolation is required: ${FIELDS.workload.isolation[1].expected}`);
+  if (hasTransactions && (read ?? write) !== undefined)
+    throw new Error("read and write do not apply to the list-append model: set transaction, or else client");
+  if (!hasTransactions && (isolation ?? transaction) !== undefined)
+    throw new Error("isolation and transaction apply only to the list-append model");
   if (client !== undefined) {
-    if ((read ?? write ?? failureCodes) !== undefined || (cas && cas !== true))
+    if ((read ?? write ?? transaction ?? failureCodes) !== undefined || (cas && cas !== true))
       throw new Error(
-        "client performs all operations, so it cannot be combined with read, write, failure_codes or a cas command",
+        "client performs all operations, so it cannot be combined with read, write, transaction, failure_codes or a cas command",
       );
     return;
   }
   if (cas === true) throw new Error("cas must be a command, unless the workload has a client");
-  if (read === undefined || (write === undefined && model !== "exclusive"))
-    throw new Error(`requires ${model === "exclusive" ? "read" : "write and read"}, or else client`);
+  const required = hasTransactions ? { transaction } : model === "exclusive" ? { read } : { write, read };
+  if (Object.values(required).includes(undefined))
+    throw new Error(`requires ${Object.keys(required).join(" and ")}, or else client`);
   if (image !== undefined && hasFunctions(workload)) throw new Error("image applies only to commands");
 }

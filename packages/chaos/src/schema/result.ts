@@ -1,6 +1,6 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
-import type { Outage } from "@steppe/checkers";
-import type { WriteCounts } from "@steppe/cluster";
+import type { Dependency, Outage } from "@steppe/checkers";
+import type { FileDamage, WriteCounts } from "@steppe/cluster";
 
 /** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
@@ -57,6 +57,8 @@ export interface Violation {
   readonly text: string;
   /** For a workload: the few operations that show the violation, in the order of time. */
   readonly witness?: readonly WitnessOperation[] | undefined;
+  /** For transactions: the cycle of dependencies between those of the witness. */
+  readonly cycle?: readonly Dependency[] | undefined;
 }
 
 /** An operation that is part of the proof of a violation. */
@@ -123,6 +125,8 @@ export interface FaultRecord {
   readonly alsoHit?: readonly string[] | undefined;
   /** The ways round a `partition` or `degrade` that were seen while it lasted. It then counts as having hit nothing. */
   readonly leaks?: readonly string[] | undefined;
+  /** For `power-loss` and `corrupt`: the files that lost something. */
+  readonly damage?: readonly FileDamage[] | undefined;
   /** Whether it hit something under test. Absent for a command or function, whose effect Steppe cannot observe. */
   readonly hasHit?: boolean | undefined;
 }

@@ -1,4 +1,5 @@
 import type { Duplex } from "node:stream";
+import type { Isolation } from "@steppe/checkers";
 import type { ComposeOptions, Operation } from "@steppe/cluster";
 
 /** Describes a chaos run. Scenario files and the flags of `steppe chaos run` are read into this form. */
@@ -19,6 +20,8 @@ export interface Scenario {
   readonly seed?: number;
   /** With `seed`: the kinds of fault to choose from. */
   readonly kinds?: readonly string[];
+  /** Your own commands, which random faults and searches draw like the other kinds. */
+  readonly faults?: readonly CustomFault[];
   /** With `seed`: allows faults in several regions at once. */
   readonly overlap?: boolean;
   /** With `seed`: aims every fault at the tasks of `jobs`, and at Compose services. */
@@ -43,6 +46,7 @@ export interface ClusterShape extends ComposeOptions {
   readonly httpPort?: number;
   readonly network?: boolean;
   readonly latency?: string;
+  readonly lossyDisks?: boolean;
   readonly acl?: boolean;
   readonly docker?: boolean;
   readonly dockerJobs?: boolean;
@@ -98,8 +102,10 @@ export interface ScenarioCommand extends CommandOptions {
  */
 export interface Workload extends CommandOptions, Located {
   readonly name: string;
-  /** What the service promises. `exclusive` has no `write`. */
-  readonly model: "set" | "register" | "exclusive";
+  /** What the service promises. `exclusive` has no `write`, and `list-append` has `transaction` in place of both. */
+  readonly model: "set" | "register" | "exclusive" | "list-append";
+  /** Required for `list-append`: the isolation level that the service promises. */
+  readonly isolation?: Isolation;
   /** A command that prepares the service, such as by creating a table. It is repeated until it succeeds once. */
   readonly setup?: string;
   /** Adds the value to the set, or stores it in the register. A function returns `false` if it certainly did not. */
@@ -111,6 +117,11 @@ export interface Workload extends CommandOptions, Located {
    * `client`, set it to `true` if that supports the operation.
    */
   readonly cas?: string | boolean | ((expected: string, value: string, session: ClientSession) => unknown);
+  /**
+   * Runs the steps as one transaction. A function returns the list that each read got, in the order of the reads, or
+   * `false` if the transaction was certainly aborted.
+   */
+  readonly transaction?: string | ((steps: readonly TransactionStep[], session: ClientSession) => unknown);
   /** A command that starts a long-lived client, which reads requests and writes replies as JSON lines. */
   readonly client?: string;
   /** The exit codes that mean that the operation certainly had no effect, and never will. */
@@ -134,6 +145,9 @@ export interface Workload extends CommandOptions, Located {
   /** For a set: how long a value may be missing from reads once it was acknowledged or read. Default: until the end. */
   readonly maxLagMs?: number;
 }
+
+/** One step of a transaction: it reads the list with a key, or appends a value to that list. */
+export type TransactionStep = readonly ["read", key: string] | readonly ["append", key: string, value: string];
 
 /** What a workload's function gets for one operation. */
 export interface ClientSession {
@@ -244,6 +258,14 @@ export interface Step extends ScenarioCommand, Located {
   readonly forMs?: number;
   /** First wait until jobs and probes have recovered from earlier faults. */
   readonly settle?: boolean;
+}
+
+/** A kind of random fault that runs your command, such as one that removes a member from your service. */
+export interface CustomFault extends ScenarioCommand, Located {
+  /** Its name among `kinds`, and its label in the report. */
+  readonly name: string;
+  /** A shell command that undoes `command` when the fault ends. */
+  readonly undo?: string;
 }
 
 /** An assertion about one moment of the run. Set one of `probe`, `running`, `minRunning`, `command` and `run`. */

@@ -1,10 +1,13 @@
 // Where an operation takes the name of a region or process, a step may name a job or a service instead.
 import type { Operation } from "@steppe/cluster";
 
-/** `job:NAME` or `service:NAME`, optionally followed by `|passing`, `|region` or `|servers`, `@REGION` and `#N`. */
+/**
+ * `job:NAME`, `service:NAME`, or `holder:WORKLOAD` for the instance that holds the role of an exclusive workload.
+ * Optionally followed by `|passing`, `|region` or `|servers`, `@REGION` and `#N`.
+ */
 export interface Selector {
   readonly text: string;
-  readonly type: "job" | "service";
+  readonly type: "job" | "service" | "holder";
   readonly name: string;
   /** Only the instances whose checks all pass. */
   readonly isPassing: boolean;
@@ -15,19 +18,21 @@ export interface Selector {
   readonly position: number | undefined;
 }
 
-const SELECTOR = /^(job|service):([^|@#]+)(\|passing)?(?:\|(region|servers))?(?:@([^|@#]+))?(?:#([1-9]\d*))?$/;
+const SELECTOR = /^(job|service|holder):([^|@#]+)(\|passing)?(?:\|(region|servers))?(?:@([^|@#]+))?(?:#([1-9]\d*))?$/;
 
 /** Undefined for a region or process. Throws if it is malformed. */
 export function parseSelector(text: string): Selector | undefined {
-  if (!/^(job|service):/.test(text)) return undefined;
+  if (!/^(job|service|holder):/.test(text)) return undefined;
   const [, type, name = "", passing, extent = "node", region, position] = SELECTOR.exec(text) ?? [];
-  if (type !== "service" && (type !== "job" || passing !== undefined)) {
+  if (type === undefined || (type !== "service" && passing !== undefined)) {
     const rest = "[|region or |servers][@REGION][#N]";
-    throw new Error(`invalid target ${text}: expected job:NAME${rest} or service:NAME[|passing]${rest}`);
+    throw new Error(
+      `invalid target ${text}: expected job:NAME${rest} or service:NAME[|passing]${rest} or holder:WORKLOAD`,
+    );
   }
   return {
     text,
-    type,
+    type: type as Selector["type"],
     name,
     isPassing: Boolean(passing),
     extent: extent as Selector["extent"],

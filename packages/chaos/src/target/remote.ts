@@ -16,6 +16,7 @@ import {
   NO_TASK,
   type Operation,
   openTunnel,
+  type Performed,
   request,
 } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
@@ -29,6 +30,7 @@ export class RemoteTarget implements ChaosTarget {
   readonly token: string | undefined;
   containers: ContainerSettings | undefined;
   network: NetworkSettings | undefined;
+  lossyDisks: boolean | undefined;
   networkName: string | undefined;
   composeServices: readonly ComposeService[] | undefined;
   parts: readonly TargetProcess[] = [];
@@ -81,8 +83,12 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async apply(operation: Operation): Promise<Fault | undefined> {
-    const applied = this.#call<{ fault?: Fault }>("POST", `/v1/operations?observe=false&run=${this.#run}`, operation);
-    return (await applied.finally(() => this.refresh())).fault;
+    return (await this.perform(operation)).fault;
+  }
+
+  perform(operation: Operation): Promise<Performed> {
+    const applied = this.#call<Performed>("POST", `/v1/operations?observe=false&run=${this.#run}`, operation);
+    return applied.finally(() => this.refresh());
   }
 
   liveAllocations(region: string): Promise<string[]> {
@@ -116,7 +122,7 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async #readStatus(): Promise<void> {
-    const { regions, faults, leaks, containers, network, networkName, composeServices } =
+    const { regions, faults, leaks, containers, network, lossyDisks, networkName, composeServices } =
       await this.#call<ClusterStatus>("GET", "/v1/cluster?leaders=false");
     // A daemon that old would also apply an operation that it is only asked to check.
     if (faults === undefined)
@@ -128,6 +134,7 @@ export class RemoteTarget implements ChaosTarget {
     this.leaks = leaks;
     this.containers = containers;
     this.network = network;
+    this.lossyDisks = lossyDisks;
     this.networkName = networkName;
     this.composeServices = composeServices;
   }

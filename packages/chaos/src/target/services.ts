@@ -21,6 +21,8 @@ export interface Instance {
   readonly region: string;
   /** Such as `eu/client-1`; undefined if that is not one of the cluster's processes. */
   readonly node: string | undefined;
+  /** Its name in faults: its node, or its container of a Compose service. */
+  readonly machine?: string | undefined;
   /** The `address` of every instance that was listed with this one, in the order of the regions. */
   readonly addresses: readonly string[];
 }
@@ -106,10 +108,10 @@ export class Services {
     const instances = await composeInstances(this.#target, serviceNameIn(service), service.includes("|"));
     const order = regionNames(this.#target.parts);
     return instances
-      .flatMap(({ address: host, port, region }) =>
+      .flatMap(({ address: host, port, region, machine }) =>
         host === undefined || port === undefined
           ? []
-          : { address: joinAddress(host, port), host, port, region, node: undefined },
+          : { address: joinAddress(host, port), host, port, region, node: undefined, machine },
       )
       .sort((a, b) => order.indexOf(a.region) - order.indexOf(b.region));
   }
@@ -128,7 +130,8 @@ export class Services {
     return listed
       .map(({ Address: host, Port: port, NodeID }) => {
         const address = joinAddress(host, port);
-        return { address, host, port, region, node: this.#nodes.get(NodeID) };
+        const node = this.#nodes.get(NodeID);
+        return { address, host, port, region, node, machine: node };
       })
       .sort((a, b) => a.address.localeCompare(b.address));
   }

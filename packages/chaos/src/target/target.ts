@@ -9,6 +9,7 @@ import type {
   Fault,
   NetworkSettings,
   Operation,
+  Performed,
   Role,
 } from "@steppe/cluster";
 import { planTopology } from "@steppe/cluster";
@@ -25,6 +26,7 @@ export interface ChaosTarget {
   readonly token: string | undefined;
   readonly containers: ContainerSettings | undefined;
   readonly network?: NetworkSettings | undefined;
+  readonly lossyDisks?: boolean | undefined;
   readonly networkName?: string | undefined;
   readonly composeServices?: readonly ComposeService[] | undefined;
   /** Like `faults`, current as of the last `refresh` or `apply`. */
@@ -38,6 +40,8 @@ export interface ChaosTarget {
   refresh(): Promise<void>;
   check(operation: Operation): void | Promise<void>;
   apply(operation: Operation): Promise<Fault | undefined>;
+  /** @internal Default: `apply`. */
+  perform?(operation: Operation): Promise<Performed>;
   liveAllocations(region: string): Promise<readonly string[]>;
   composeContainers?(): Promise<readonly ComposeContainer[]>;
   connect(host: string, port: number): Promise<Duplex>;
@@ -65,7 +69,8 @@ export function regionOf(name: string): string {
   return name.split("/", 1)[0] ?? name;
 }
 
-export function layoutOf({ parts: processes, token, containers, network, composeServices = [] }: ChaosTarget): Layout {
+export function layoutOf(target: ChaosTarget): Layout {
+  const { parts: processes, token, containers, network, lossyDisks, composeServices = [] } = target;
   const regions = regionNames(processes);
   // Where regions differ, the largest counts, so that a replay has every process that a step may name.
   const most = (role: Role): number =>
@@ -74,7 +79,7 @@ export function layoutOf({ parts: processes, token, containers, network, compose
   const http = processes.find(({ role }) => role === "server")?.http;
   const settings = { httpPort: http && Number(new URL(http).port), acl: Boolean(token), docker: Boolean(containers) };
   const links = { network: Boolean(network) && !containers, latency: network?.latency };
-  const enabled = Object.entries({ ...settings, ...links, ...containers }).filter(([, value]) => value);
+  const enabled = Object.entries({ ...settings, ...links, lossyDisks, ...containers }).filter(([, value]) => value);
   return { processes, services: composeServices, shape: { regions, ...counts, ...Object.fromEntries(enabled) } };
 }
 

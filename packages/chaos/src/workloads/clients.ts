@@ -1,7 +1,7 @@
 // The three ways in which a workload reaches the user's service: a command for each operation, one process that speaks
 // JSON lines, and functions.
 import type { Duplex } from "node:stream";
-import type { ClientSession, Workload } from "../schema/scenario.ts";
+import type { ClientSession, TransactionStep, Workload } from "../schema/scenario.ts";
 import { abridge, Excerpt, linesOf, withOutput } from "../target/output.ts";
 import { ExitError, exitOf } from "../target/program.ts";
 import type { Place } from "../target/programs.ts";
@@ -10,7 +10,8 @@ import { unlessAborted } from "./attempt.ts";
 import type { ClientContext } from "./context.ts";
 
 export interface Request {
-  readonly op: "read" | "write" | "cas";
+  readonly op: "read" | "write" | "cas" | "transaction";
+  readonly steps?: readonly TransactionStep[];
   readonly value?: string;
   readonly expected?: string;
 }
@@ -51,19 +52,25 @@ export function createClient(workload: Workload, place: ClientPlace, context: Cl
 async function callCommand(
   command: string,
   { model, failureCodes = [] }: Workload,
-  { op, value = "", expected = "" }: Request,
+  { op, value = "", expected = "", steps }: Request,
   instance: Instance | undefined,
   place: Place,
   { programs }: ClientContext,
   signal: AbortSignal,
   stderr: Excerpt,
 ): Promise<unknown> {
-  const env = { ...instanceVariables(instance), STEPPE_VALUE: value, STEPPE_EXPECTED: expected };
+  const env = {
+    ...instanceVariables(instance),
+    STEPPE_VALUE: value,
+    STEPPE_EXPECTED: expected,
+    ...(steps && { STEPPE_STEPS: steps.map((it) => it.join(" ")).join("\n") }),
+  };
   try {
-    const wantsOutput = op === "read" && model !== "exclusive";
+    const wantsOutput = steps !== undefined || (op === "read" && model !== "exclusive");
     const output = await programs.run(command, place, env, signal, { wantsOutput, stderr });
     if (!wantsOutput) return true;
     const text = output.replace(/^\uFEFF/, "");
+    if (steps !== undefined) return listsIn(text);
     return model === "set" ? text.split("\n").flatMap((line) => trim(line) || []) : trim(text);
   } catch (error) {
     // A question about a role has no effect, so any exit code tells it apart from one that was never answered.
@@ -71,6 +78,12 @@ async function callCommand(
       error instanceof ExitError && (model === "exclusive" || failureCodes.some((code) => code === error.code));
     throw isNotDone ? new NotDone(error.message) : error;
   }
+}
+
+/** A line for each list. The punctuation of an array in SQL or JSON may stay. */
+function listsIn(text: string): string[][] {
+  const lines = text === "" ? [] : text.replace(/\n$/, "").split("\n");
+  return lines.map((line) => line.split(/[ \t\r,"'[\]{}]+/).filter((it) => it !== ""));
 }
 
 /** Not `String.trim`, which would turn a value with a stray U+00A0 or U+FEFF into the one that was written. */
@@ -82,12 +95,14 @@ function trim(text: string): string {
   return text.slice(start, end);
 }
 
-async function callFunction({ read, write, cas }: Workload, request: Request, session: ClientSession) {
-  const { op, value = "", expected = "" } = request;
+async function callFunction({ read, write, cas, transaction }: Workload, request: Request, session: ClientSession) {
+  const { op, value = "", expected = "", steps = [] } = request;
   if (op === "read" && typeof read === "function") return await read(session);
-  const result = await (op === "cas" && typeof cas === "function"
-    ? cas(expected, value, session)
-    : typeof write === "function" && write(value, session));
+  const result = await (typeof transaction === "function"
+    ? transaction(steps, session)
+    : op === "cas" && typeof cas === "function"
+      ? cas(expected, value, session)
+      : typeof write === "function" && write(value, session));
   if (result === false) throw new NotDone("returned false");
   return result;
 }

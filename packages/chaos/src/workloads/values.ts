@@ -1,6 +1,7 @@
 // The values that a workload writes. None is written twice, in this run or in another, so that a read names its write.
 import { randomBytes } from "node:crypto";
 import type { ModelName } from "@steppe/checkers";
+import type { Request } from "./clients.ts";
 
 /** `r`, a random ID, `v`, and a counter. */
 const VALUE = /^(r[\da-f]{6}v)\d+$/;
@@ -19,6 +20,11 @@ export class Values {
     return `${this.#prefix}${++this.#count}`;
   }
 
+  /** The key of a list, which no other run has either. */
+  key(number: number): string {
+    return `${this.#prefix.slice(0, -1)}k${number}`;
+  }
+
   /** From now on the value counts as absent. */
   ignore(value: unknown): void {
     this.#ignored.add(value);
@@ -28,8 +34,19 @@ export class Values {
     return typeof value === "string" && VALUE.exec(value)?.[1] === this.#prefix;
   }
 
-  /** The result of a read, as the history has it. Throws if the client returned something of another type. */
-  resultOf(model: ModelName, returned: unknown): unknown {
+  /** The result of a call, as the history has it. Throws if the client returned something of another type. */
+  resultOf(model: ModelName, { op, steps }: Request, returned: unknown): unknown {
+    if (steps !== undefined) {
+      const { length } = steps.filter(([action]) => action === "read");
+      if (length === 0) return [];
+      // Some databases have null for a list that does not exist yet.
+      if (Array.isArray(returned) && returned.length === length) return returned.map((it) => this.#listOf(it ?? []));
+      const got = Array.isArray(returned) ? returned.length : "no list";
+      throw new Error(
+        `${WRONG_TYPE} one list, or print one line, for each read of a transaction: expected ${length}, got ${got}`,
+      );
+    }
+    if (op !== "read") return null;
     if (model === "exclusive") {
       if (typeof returned === "boolean") return returned;
       throw new Error(`${WRONG_TYPE} true or false`);
@@ -39,6 +56,10 @@ export class Values {
       if (typeof value !== "string") throw new Error(`${WRONG_TYPE} a string, or null`);
       return value !== "" && this.#counts(value) ? value : null;
     }
+    return this.#listOf(returned);
+  }
+
+  #listOf(returned: unknown): string[] {
     const values: unknown = returned instanceof Set ? [...returned] : returned;
     if (!Array.isArray(values) || values.some((it) => typeof it !== "string"))
       throw new Error(`${WRONG_TYPE} a list of strings`);
@@ -52,8 +73,13 @@ export class Values {
   }
 }
 
-/** The values that a read of a set or register returned. None if the read failed. */
+/** The values that a call writes. */
+export function writtenBy({ value, steps = [] }: Request): string[] {
+  return value === undefined ? steps.flatMap((step) => (step[0] === "append" ? step[2] : [])) : [value];
+}
+
+/** The values that an operation has read. None if it failed. */
 export function valuesOf({ result }: { readonly result?: unknown }): readonly string[] {
-  if (Array.isArray(result)) return result;
+  if (Array.isArray(result)) return Array.isArray(result[0]) ? result.flat() : result;
   return typeof result === "string" ? [result] : [];
 }

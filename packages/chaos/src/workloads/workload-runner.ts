@@ -4,7 +4,7 @@
 // 2. The operations of one client never overlap. One that timed out is `unknown`, and may still take effect.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
-import type { Operation } from "@steppe/checkers";
+import { isRead, type Operation } from "@steppe/checkers";
 import { messageOf } from "../errors.ts";
 import { MemoryGuard } from "../memory.ts";
 import type { Workload } from "../schema/scenario.ts";
@@ -14,6 +14,7 @@ import { within } from "./attempt.ts";
 import { NotDone, type Request } from "./clients.ts";
 import type { ClientContext } from "./context.ts";
 import { type Caller, instanceName, type PlacedClient, Placement } from "./placement.ts";
+import { Transactions } from "./transactions.ts";
 import { Values, valuesOf } from "./values.ts";
 
 /** A workload with its defaults filled in. */
@@ -41,7 +42,11 @@ export class WorkloadRunner {
   /** How many instances must answer a final read. Set before the test, and lowered after it if fewer remain. */
   minInstances = 1;
   hasRunOutOfMemory = false;
+  /** For `exclusive`: the reader whose instance has claimed the role last. */
+  holder: Caller | undefined;
   readonly #context: ClientContext;
+  /** Undefined unless the model is `list-append`. */
+  readonly #transactions: Transactions | undefined;
   readonly #memory = new MemoryGuard();
   readonly #stopped = new AbortController();
   readonly #logged = new Map<string, { readonly isUsual: boolean; readonly atMs: number }>();
@@ -52,13 +57,20 @@ export class WorkloadRunner {
     this.#context = context;
     this.workload = workload;
     this.placement = new Placement(context, workload);
+    this.#transactions = workload.model === "list-append" ? new Transactions(this.values) : undefined;
     setMaxListeners(Infinity, this.#stopped.signal);
+  }
+
+  /** Writes one new value. */
+  newWrite(): Request {
+    return this.#transactions?.append() ?? { op: "write", value: this.values.next() };
   }
 
   /** One read of each instance, which the caller has to record. */
   async readAll(): Promise<Recorded[]> {
     const timeoutMs = Math.max(this.workload.timeoutMs, LONG_TIMEOUT_MS);
-    return await Promise.all((await this.placement.callers()).map((it) => this.perform(it, { op: "read" }, timeoutMs)));
+    const request = this.#transactions?.readAll() ?? { op: "read" };
+    return await Promise.all((await this.placement.callers()).map((it) => this.perform(it, request, timeoutMs)));
   }
 
   start(): void {
@@ -79,8 +91,7 @@ export class WorkloadRunner {
 
   /** Once the history is full, it takes only what a verdict on the rest needs: writes and final reads. */
   record(operation: Recorded): void {
-    const { op, final } = operation.call;
-    if (this.hasRunOutOfMemory && op === "read" && !final) return;
+    if (this.hasRunOutOfMemory && isRead(operation.call) && !operation.call.final) return;
     this.history.push(operation);
     const bytes = valuesOf(operation).reduce((sum, { length }) => sum + length, 0);
     if (this.hasRunOutOfMemory || !this.#memory.isFullWith(bytes)) return;
@@ -101,10 +112,7 @@ export class WorkloadRunner {
       if (service !== undefined && instance === undefined) throw new NotDone(`no instance of ${service} is registered`);
       const limitMs = timeoutMs + (client.startupMs ?? 0);
       const returned = await within(limitMs, signal, (it) => client.call(request, instance, it));
-      const done = { ...head, end: exactNow(), outcome: "ok" } as const;
-      return request.op === "read"
-        ? { ...done, result: this.values.resultOf(model, returned) }
-        : { ...done, result: null };
+      return { ...head, end: exactNow(), outcome: "ok", result: this.values.resultOf(model, request, returned) };
     } catch (error) {
       const outcome = error instanceof NotDone ? "failed" : "unknown";
       return {
@@ -125,7 +133,7 @@ export class WorkloadRunner {
     const { model, rate } = this.workload;
     const intervalMs = 1000 / rate;
     // Counted apart, or a client that alternates would read one instance and write to another.
-    const turns = { read: 0, write: 0, cas: 0 };
+    const turns = { read: 0, write: 0, cas: 0, transaction: 0 };
     let known: string | undefined;
     // Clients in step would only ever overlap, and never see each other's finished operations.
     let dueMs = exactNow() + Math.random() * Math.min(intervalMs, 200);
@@ -133,14 +141,17 @@ export class WorkloadRunner {
     while (await this.#waitUntil(this.#isWriting ? dueMs : Math.max(dueMs, readDueMs))) {
       const isReadDue =
         model === "set" ? exactNow() >= readDueMs && turns.read < turns.write : turns.read === 0 || Math.random() < 0.5;
-      const request: Request = isReadDue || !this.#isWriting ? { op: "read" } : this.#nextWrite(known);
+      const request: Request =
+        this.#transactions?.next(this.#isWriting) ??
+        (isReadDue || !this.#isWriting ? { op: "read" } : this.#nextWrite(known));
       const instances = nearest(await this.placement.instances(), worker.region);
       const instance = instances[turns[request.op]++ % instances.length];
       const operation = await this.perform({ ...worker, instance }, request);
       this.record(operation);
       const isOk = operation.outcome === "ok";
-      if (request.op === "read") readDueMs = exactNow() + pauseAfter(operation);
-      if (request.op === "write")
+      if (isRead(request)) readDueMs = exactNow() + pauseAfter(operation);
+      // An abort, like a mismatch, is part of a healthy service's work.
+      else if (request.op === "write" || (request.op === "transaction" && operation.outcome !== "failed"))
         this.#report(worker, isOk, `writes of ${worker.name} ${isOk ? "succeed" : `fail: ${operation.error}`}`);
       const value = isOk && (request.value ?? operation.result);
       known = this.values.isOwn(value) ? value : undefined;
@@ -167,6 +178,7 @@ export class WorkloadRunner {
       this.record(operation);
       busy.delete(reader.name);
       const holds = operation.result === true;
+      if (holds) this.holder = reader;
       this.#report(reader, !holds, `${instanceName(reader)} ${holds ? "claims" : "no longer claims"} the role`);
     };
     for (

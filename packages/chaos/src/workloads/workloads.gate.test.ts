@@ -27,7 +27,11 @@ function scenarioOf(workload: Partial<Workload>, calls = 5, scenario: Scenario =
   return {
     durationMs: 20,
     workloads: [
-      { ...common, ...(workload.client === undefined && workload.model !== "exclusive" && set), ...workload },
+      {
+        ...common,
+        ...((workload.client ?? workload.transaction) === undefined && workload.model !== "exclusive" && set),
+        ...workload,
+      },
     ],
     ...scenario,
     checks: [wait, ...(scenario.checks ?? [])],
@@ -267,4 +271,28 @@ test("a check at the end runs after the last fault is undone", async () => {
 test("a command that is not found does not satisfy a check that expects a failure", async () => {
   const result = await new FakeCluster().run({ checks: [{ atMs: 0, command: "./missing", passes: false }] });
   expect(result).toMatchObject({ verdict: "error", error: expect.stringContaining("exit code 127") });
+});
+
+/** Each list is a file. Under the lock, one transaction runs at a time. */
+const TRANSACTION = `echo >>calls; echo "$STEPPE_STEPS" | flock store sh -c 'while read -r action key value; do
+  if [ $action = read ]; then echo $(cat $key 2>/dev/null); else echo $value >>$key; fi; done'`;
+const LISTS = { model: "list-append", isolation: "strict-serializable" } as const;
+
+test("transactions that run one at a time are strictly serializable, also in the saved history", async () => {
+  const report = join(dir, "out");
+  const scenario = scenarioOf({ ...LISTS, transaction: TRANSACTION, clients: 3 }, 40);
+  expect((await runChaos(new FakeCluster(), scenario, { report })).verdict).toBe("passed");
+  const saved = await readSavedHistory(join(report, "history.jsonl"), undefined);
+  expect([saved.workloads[0]?.isolation, checkSavedHistory(saved, {}).verdict]).toEqual([LISTS.isolation, "passed"]);
+});
+
+test("a transaction that is called aborted, and yet is read, is G1a", async () => {
+  const transaction = `${TRANSACTION}; case $STEPPE_STEPS in *v9*) exit 9;; esac`;
+  const result = await run({ ...LISTS, isolation: "read-committed", transaction, failureCodes: [9] }, 40);
+  expect(describeResult(result)).toMatch(/VIOLATED +orders: .*G1a/);
+});
+
+test("the test does not begin with transactions that print more than their reads", async () => {
+  const result = await run({ ...LISTS, transaction: `echo BEGIN; ${TRANSACTION}` }, 0, { readyTimeoutMs: 1 });
+  expect(result).toMatchObject({ verdict: "error", error: expect.stringContaining("expected 4, got 5") });
 });

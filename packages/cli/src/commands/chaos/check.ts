@@ -4,7 +4,9 @@ import {
   escapeInvisible,
   FIELDS,
   isModel,
+  readFields,
   readSavedHistory,
+  type Workload,
 } from "@steppe/chaos";
 import { command } from "../../command.ts";
 import { UsageError } from "../../command-line.ts";
@@ -15,14 +17,22 @@ import { EXIT_CODES } from "./process.ts";
 export const check = command({
   usage: "chaos check [options] FILE",
   description: `Check a history of operations against its data models. FILE is the history.jsonl of a chaos run's report, or
-  JSON lines in that format from anywhere else. "-" is standard input.
+  JSON lines in that format from anywhere else, or a history of Jepsen in EDN or JSON. "-" is standard input.
 
     steppe chaos check out/history.jsonl
     steppe chaos check -model register recorded.jsonl
+    steppe chaos check -model list-append -isolation snapshot history.edn
 
   Exit codes: 0 passed; 3 a model was violated; 1 the file is invalid, or too little in it could be checked.`,
   flags: {
-    model: flag.text("NAME", "The model of the keys that the file does not declare: set, register or exclusive."),
+    model: flag.text(
+      "NAME",
+      "The model of the keys that the file does not declare: set, register, exclusive or list-append.",
+    ),
+    isolation: flag.text(
+      "LEVEL",
+      "For list-append: read-committed, snapshot, serializable or strict-serializable. Overrides the file's.",
+    ),
     timeout: flag.text("1m", "How long to search for an order of one register's operations. Default: 1m."),
     "max-memory": flag.number("MB", "How much memory that search may take. Default: 256."),
     json: flag.switch("Print the result as JSON."),
@@ -34,8 +44,14 @@ export const check = command({
       if (extra !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(extra)}`);
       if (model !== undefined && !isModel(model))
         throw new UsageError(`-model must be ${FIELDS.workload.model[1].expected}, got ${JSON.stringify(model)}`);
+      const errorFor = (name: string, problem: string): Error => new UsageError(`-${name} ${problem}`);
+      const { isolation }: Partial<Workload> = readFields(
+        { isolation: FIELDS.workload.isolation },
+        () => flags.isolation,
+        errorFor,
+      );
       const limits = { timeoutMs: durationOf("timeout", flags.timeout), memoryMb: flags["max-memory"] };
-      const result = checkSavedHistory(await readSavedHistory(file, model), limits);
+      const result = checkSavedHistory(await readSavedHistory(file, model, isolation), limits);
       const json = (): string => JSON.stringify(result, null, 2).split("\n").map(escapeInvisible).join("\n");
       process.stdout.write(`${flags.json ? json() : describeHistoryCheck(result)}\n`);
       return EXIT_CODES[result.verdict];

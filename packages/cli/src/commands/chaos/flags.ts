@@ -69,7 +69,8 @@ export const FLAGS = {
     seed: flag.text("N", "Inject random faults, one at a time. The same seed gives the same faults."),
     kinds: flag.list(
       "crash,partition",
-      "With -seed: the kinds of fault to choose from. Default: kill, stop, pause, crash, freeze, cut, slow.",
+      `With -seed: the kinds of fault to choose from, as for "steppe chaos search". Default: kill, stop, pause, crash, freeze,
+      cut, slow, and the scenario's fault blocks.`,
     ),
     overlap: flag.toggle("With -seed: allow faults in several regions at once."),
     aim: flag.toggle(

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import {
   clearReport,
   describeSearch,
+  PATTERN_NAMES,
   planScenario,
   planTrials,
   readScenario,
@@ -33,7 +34,11 @@ export const search = command({
   flags: {
     ...section("Search", {
       for: flag.text("10m", "Start no new trial after this long. Default: 10m."),
-      kinds: flag.list("partition,crash", `The kinds of fault to try. Default: ${SEARCH_KINDS.join(", ")}.`),
+      kinds: flag.list(
+        "partition,crash",
+        `The kinds of fault to try: operations such as power-loss, the patterns ${PATTERN_NAMES.join(", ")}, and the names of
+        the scenario's fault blocks. Default: ${SEARCH_KINDS.join(", ")}, and every pattern and block that applies.`,
+      ),
       seed: flag.text("N", "The same seed gives the same trials. Default: a random one."),
       "shrink-for": flag.text("10m", "Stop shrinking a violation after this long. Default: 10m."),
       replays: flag.text("3", "How often to run the shrunk scenario, to see how often it fails. Default: 3."),
