@@ -1,0 +1,43 @@
+// The examples on one PostgreSQL server: power losses, and isolation levels.
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { checkSavedHistory, readSavedHistory } from "@steppe/chaos";
+import { expect, test } from "vitest";
+import { steppeIn } from "../../support/chaos-command.ts";
+import { EXAMPLES, newFolder, run, violationsOf } from "./example.ts";
+
+const POWER_LOSS = join(EXAMPLES, "postgres/power-loss.hcl");
+
+test("PostgreSQL: with its defaults, a power loss takes no commit", async () => {
+  const { result, history } = await run(0, POWER_LOSS);
+  const lossMs = result.faults[0]?.startMs ?? 0;
+  expect(history.filter(({ call, outcome, end = 0 }) => call.value && outcome === "ok" && end < lossMs)).not.toEqual(
+    [],
+  );
+  expect(result.faults[0]?.damage).not.toEqual([]);
+});
+
+test.for(["fsync=off", "synchronous_commit=off"])("PostgreSQL: with %s, it loses commits", async (setting) => {
+  const { result } = await run(3, "-var", `setting=${setting}`, POWER_LOSS);
+  expect(violationsOf(result).orders?.text).toMatch(/acknowledged values? (is|are) missing/);
+});
+
+test.for([
+  { level: "read committed", isolation: "read-committed", stronger: "snapshot", anomaly: "G-single" },
+  { level: "repeatable read", isolation: "snapshot", stronger: "serializable", anomaly: "G2" },
+  { level: "serializable", isolation: "serializable", stronger: undefined, anomaly: "" },
+] as const)("PostgreSQL: $level is $isolation, and no more", async ({ level, isolation, stronger, anomaly }) => {
+  const folder = newFolder();
+  cpSync(join(EXAMPLES, "postgres"), folder, { recursive: true });
+  const scenario = readFileSync(join(folder, "isolation.hcl"), "utf8")
+    .replace("'repeatable read'", `'${level}'`)
+    .replace('"snapshot"', `"${isolation}"`);
+  writeFileSync(join(folder, "isolation.hcl"), scenario);
+
+  const ran = await steppeIn(folder, ["chaos", "run", "-report", "out", "isolation.hcl"]);
+  expect(ran.code, ran.stdout).toBe(0);
+  if (stronger === undefined) return;
+
+  const checked = checkSavedHistory(await readSavedHistory(join(folder, "out/history.jsonl"), undefined, stronger), {});
+  expect([checked.verdict, checked.expectations[0]?.observed]).toEqual(["violated", expect.stringContaining(anomaly)]);
+});

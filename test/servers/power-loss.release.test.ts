@@ -1,0 +1,39 @@
+// Steppe's own durability on disks that lose power. The NATS nodes do not sync, so only the journals keep the writes.
+import { join } from "node:path";
+import { runChaos } from "@steppe/chaos";
+import { Cluster, type ClusterOptions } from "@steppe/cluster/testing";
+import { expect, test } from "vitest";
+
+const MUTANT = { NODE_OPTIONS: `--require=${join(import.meta.dirname, "journal-mutant.cjs")}` };
+
+async function lostWrites(steps: string[], env: ClusterOptions["env"] = () => ({})) {
+  await using cluster = await Cluster.start({
+    regions: ["us"],
+    servers: 3,
+    natsNodes: 3,
+    clients: 0,
+    lossyDisks: true,
+    env,
+  });
+  // The first variable waits for the region's keyring, which can take until the first step.
+  await cluster.region("us").request("PUT", "/v1/var/first", { Items: { a: "1" } });
+  const timed = steps.map((it, n) => ({ do: it, atMs: 2_000 + 3_000 * n, forMs: 1_000, settle: n > 0 }));
+  const { verdict, error, ledger } = await runChaos(cluster, {
+    steps: timed,
+    durationMs: 3_000 * steps.length + 4_000,
+    expect: { maxUncheckedWrites: 0 },
+  });
+  expect([error, ledger?.acknowledged]).toEqual([undefined, expect.toSatisfy((it) => it > 20)]);
+  return { verdict, lost: ledger?.lost };
+}
+
+test("three servers lose no acknowledged write in a power loss of one, and then of all", async () => {
+  const steps = ["power-loss us/server-1", "power-loss us/nats-1 -seed 1", "power-loss us", "power-loss us -seed 2"];
+  expect(await lostWrites(steps)).toEqual({ verdict: "passed", lost: 0 });
+});
+
+test("servers that do not sync their journals are caught", async () => {
+  const { verdict, lost } = await lostWrites(["power-loss us"], () => MUTANT);
+  expect(verdict).toBe("violated");
+  expect(lost).toBeGreaterThan(0);
+});
