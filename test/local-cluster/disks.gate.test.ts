@@ -88,6 +88,7 @@ test("a power loss leaves what was synced, in an allocation's directory and in a
   ]);
   await cluster.restart(NODE);
   await tasksRun(1);
+  expect(filesIn(local)).toMatchObject({ fsync: "kept", "synced/file": "new" });
 });
 
 test("a crash keeps what was not synced, a later power loss takes it, and `sync` saves it", async () => {
@@ -132,6 +133,15 @@ test.for([undefined, 1, 2, 3])(
     expect(filesIn(local)).toEqual({ rendered: "template", download: "artifact" });
   },
 );
+
+test("a node agent's own database is synced at a checkpoint, so that no power loss can tear it", async () => {
+  await cluster.stop(NODE);
+
+  const damage = await cluster.powerLoss(NODE);
+
+  expect(damage.filter(({ path }) => path.endsWith("allocations.db"))).toEqual([]);
+  await cluster.restart(NODE);
+});
 
 test("corrupt changes the chosen file of a machine that is down, and nothing that a link leads to", async () => {
   fs.writeFileSync(join(outside, "other.db"), "outside");

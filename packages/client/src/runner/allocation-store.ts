@@ -1,5 +1,5 @@
-// What of the allocations outlives the agent: one SQLite file, in which a write takes microseconds. It need not
-// survive a loss of power, which ends the tasks themselves, so nothing waits for the disk.
+// What of the allocations outlives the agent: one SQLite file, in which a write takes microseconds. A loss of
+// power ends the tasks themselves, and may take the latest writes, so only a checkpoint waits for the disk.
 import {
   chmodSync,
   existsSync,
@@ -157,7 +157,7 @@ function makePrivate(path: string, logger: Logger): void {
   }
 }
 
-/** A file that a loss of power damaged is put aside: no task that it tells of runs any more. */
+/** After a reboot, a damaged file is put aside: no task that it tells of runs any more. */
 function open(path: string, logger: Logger): DatabaseSync {
   try {
     return openSound(path);
@@ -182,7 +182,7 @@ function openSound(path: string): DatabaseSync {
     }
     // Only a new file takes `auto_vacuum`. An older one reuses the pages of removed allocations, and never shrinks.
     db.exec(`PRAGMA auto_vacuum=FULL; PRAGMA journal_size_limit=${WAL_BYTES_MAX}`);
-    db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF; PRAGMA user_version=${FORMAT}; ${SCHEMA}`);
+    db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA user_version=${FORMAT}; ${SCHEMA}`);
     const [check] = db.prepare("PRAGMA quick_check(1)").all();
     if (check?.quick_check !== "ok") throw new Error(String(check?.quick_check));
     return db;
