@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import type { SearchResult } from "../../../packages/chaos/src/schema/search-result.ts";
-import { chaos, EXAMPLES } from "./example.ts";
+import { chaos, EXAMPLES, run } from "./example.ts";
 
 test("Redis: a search finds the loss, and one fault for it", async () => {
   const { finding } = await chaos<SearchResult>(3, [
@@ -14,4 +14,13 @@ test("Redis: a search finds the loss, and one fault for it", async () => {
   expect(finding?.expectation).toMatch(/^orders: no value is lost/);
   expect(finding?.shrunk).toEqual([expect.stringMatching(/^(partition|crash|freeze) /)]);
   expect(finding?.replays.failed).toBeGreaterThan(0);
+});
+
+test("Redis: a fault on the holder of the role follows the primary", async () => {
+  const faults = ["2s", "22s"].flatMap((at) => ["-fault", `partition holder:primary -at ${at} -for 8s`]);
+  const { result } = await run(3, ...faults, "-duration", "32s", join(EXAMPLES, "redis/scenario.hcl"));
+  expect(result.faults.map(({ operations }) => operations)).toEqual([
+    ["partition eu/client-1"],
+    [expect.stringMatching(/^partition (us|ap)\/client-1$/)],
+  ]);
 });

@@ -36,6 +36,12 @@ test.each<Claim>([
   ["No expectation was checked", {}, HELD],
   ["1s to 7s: down", VIOLATED, HELD],
   [" more<", expectation("violated", 4), expectation("violated", 3)],
+  ['aria-label="The cycle of dependencies"', resultSaying("x"), VIOLATED],
+  [
+    "<td>wal</td><td>flipped",
+    faults({ damage: [{ machine: "eu", path: "wal", effect: "flipped", bytes: 1 }] }),
+    faults(),
+  ],
   ["seed", { seed: 0 }, {}],
   ["The run ended before the test began.", { durationMs: 0 }, { verdict: "error" }],
   ["No probe results were recorded.", {}, outages()],

@@ -45,7 +45,7 @@ export function resultSaying(text: string): ChaosResult {
     observed: text,
     violations: [
       { atMs: 0, text },
-      { atMs: 0, text, witness },
+      { atMs: 0, text, witness, cycle: [{ from: text, to: text, type: "rw", text }] },
     ],
   };
   return resultWith({
@@ -60,6 +60,7 @@ export function resultSaying(text: string): ChaosResult {
         text,
         startMs: 0,
         operations: [text],
+        damage: [{ machine: text, path: text, effect: "flipped", bytes: 1 }],
         allocations: [{ id: text, name: text, job: text, namespace: text, node: text, tasks: [text] }],
       },
     ],
