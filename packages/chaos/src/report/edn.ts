@@ -17,8 +17,8 @@ interface Open {
 
 const STRING = String.raw`"[^"\\]*(?:\\[^][^"\\]*)*"`;
 /** The group is a token. Anything else is white space or a comment. */
-const EDN = new RegExp(String.raw`[\s,]+|;.*|(${STRING}|#[{_]|[[\](){}]|\\?[^\s,;"[\](){}\\]+|\\.)`, "y");
-const JSON_TOKENS = new RegExp(String.raw`[\s,:]+|(${STRING}|[[\]{}]|[^\s,:"[\]{}]+)`, "y");
+const EDN = new RegExp(String.raw`[\s,]+|;.*|(${STRING}|#[{_]|[[\](){}]|\\?[^\s,;"[\](){}\\]+|\\.)[\s,]*`, "y");
+const JSON_TOKENS = new RegExp(String.raw`[\s,:]+|(${STRING}|[[\]{}]|[^\s,:"[\]{}]+)[\s,:]*`, "y");
 const CLOSERS = new Map([
   ["[", "]"],
   ["(", ")"],
@@ -48,12 +48,12 @@ export class EdnReader {
     this.#take = take;
   }
 
-  read(piece: string): void {
+  read(piece: string, isLast = false): void {
     const text = this.#rest + piece;
     for (let at = 0; ; at = this.#tokens.lastIndex) {
       this.#tokens.lastIndex = at;
       const match = this.#tokens.exec(text);
-      if (match === null || this.#tokens.lastIndex === text.length) {
+      if (match === null || (!isLast && this.#tokens.lastIndex === text.length)) {
         this.#rest = text.slice(at);
         return;
       }
@@ -63,8 +63,8 @@ export class EdnReader {
   }
 
   end(): void {
-    this.read(" ");
-    if (this.#rest.trim().startsWith('"')) throw new InvalidLine("has a string that never ends");
+    this.read("", true);
+    if (this.#rest.startsWith('"')) throw new InvalidLine("has a string that never ends");
     const { opener, line } = this.#open.at(-1) as Open;
     this.line = line;
     if (opener !== "") throw new InvalidLine(`has a ${opener} that is never closed: the file may be cut off`);
@@ -106,6 +106,7 @@ function mapOf(items: readonly unknown[]): EdnMap {
 function atomOf(token: string): unknown {
   if (token[0] === ":") return token.slice(1);
   if (token[0] === '"') return stringOf(token);
+  if (/^\d{1,15}$/.test(token)) return Number(token);
   if (!/^[+-]?\d/.test(token)) return CONSTANTS.has(token) ? CONSTANTS.get(token) : token;
   const digits = token.replace(/[NM]$/, "");
   const number = Number(digits);
