@@ -8,6 +8,7 @@ import {
   withStaleRead,
 } from "../../packages/checkers/src/testing/histories.ts";
 import { ended, ok } from "../../packages/checkers/src/testing/operations.ts";
+import { transactionHistory } from "../../packages/checkers/src/testing/transactions.ts";
 import { ROUNDS, rounds } from "./live/rounds.ts";
 import { figure, type Scenario, type Table } from "./scenario.ts";
 
@@ -30,6 +31,7 @@ const CASES: readonly Case[] = [
   registerCase("unique values, 50 clients", { clients: 50, unknownShare: 0.1 }, (it) => withStaleRead(it, 1_000)),
   registerCase("5 values, 10 clients", { ...FOREIGN, values: 5 }, withFlipFlop),
   registerCase("100 values, 10 clients", { ...FOREIGN, values: 100 }, withFlipFlop),
+  { name: "list-append", model: "list-append", history: listHistory },
 ];
 
 export const checkers: Scenario = {
@@ -59,7 +61,8 @@ function measure(name: string | undefined, status: string | undefined, operation
   const { model, history } = CASES.find((it) => it.name === name) as Case;
   const input = history(operations, status === "violated");
   const before = process.cpuUsage();
-  const judgement = checkModel(model, input, { timeoutMs: 150_000, now: () => performance.now() });
+  const options = { isolation: "strict-serializable", timeoutMs: 150_000, now: () => performance.now() } as const;
+  const judgement = checkModel(model, input, options);
   const { user, system } = process.cpuUsage(before);
   if (judgement.status !== status) throw new Error(`${name} is ${judgement.status}: ${judgement.observed}`);
   return { ms: (user + system) / 1_000, mb: process.resourceUsage().maxRSS / 1_024 };
@@ -94,6 +97,16 @@ function exclusiveHistory(operations: number, isViolated: boolean): Operation[] 
     const [round, instance] = [Math.floor(n / 5), n % 5];
     const holds = [round, isViolated ? round - 5 : round].some((it) => Math.floor(it / 100) % 5 === instance);
     return ok(round * 100, round * 100 + 10, { op: "read", instance: `i${instance}` }, holds);
+  });
+}
+
+/** A violated one comes from a database with snapshot isolation, and so has write skews throughout. */
+function listHistory(transactions: number, isViolated: boolean): Operation[] {
+  return transactionHistory({
+    transactions,
+    clients: 10,
+    keys: 10,
+    database: isViolated ? "snapshot" : "serializable",
   });
 }
 

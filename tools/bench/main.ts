@@ -12,6 +12,7 @@ import { coldStarts } from "./cold-starts.ts";
 import { compose } from "./compose.ts";
 import { containerTimes } from "./containers.ts";
 import { copies } from "./copies.ts";
+import { disks } from "./disks.ts";
 import { evaluation } from "./evaluation.ts";
 import { failover, traefik } from "./failover.ts";
 import { faults } from "./faults.ts";
@@ -72,6 +73,7 @@ const SCENARIOS: readonly Scenario[] = [
   timeLimits,
   traefik,
   workload,
+  disks,
   containerTimes,
   network,
   containerNetwork,
