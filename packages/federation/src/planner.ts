@@ -1,7 +1,7 @@
 // Reads each job that needs a plan from this region's state, and plans it. Lives for one term.
 import type { NodeLiveness } from "@steppe/control";
 import { failoverPolicyOf, regionsOf, singletonPolicyOf } from "@steppe/model";
-import { isSingleton, type JobKey, type JobView, provedVersions } from "@steppe/state";
+import { isSingleton, type JobKey, type JobView, provedVersions, renamed } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import type { Plan, planJob } from "./plan/plan.ts";
 import type { NamedRegion, WholeJob } from "./plan/whole-job.ts";
@@ -54,6 +54,7 @@ export class Planner {
     const { state } = this.#context;
     const { job, key } = entry;
     const proved = provedVersions(entry);
+    const fallback = proved.findLast((it) => it !== job);
     const policy = isSingleton(state, job) ? singletonPolicyOf(job) : undefined;
     const here = this.#here.get(key) as ObservedJob;
     return {
@@ -62,7 +63,7 @@ export class Planner {
       submitTime: job.SubmitTime,
       here,
       isProved: proved.includes(job),
-      hasFallback: proved.some((it) => it !== job),
+      fallbackGroups: fallback?.TaskGroups.map(({ Name }) => renamed(Name, fallback.TaskGroups, job.TaskGroups)) ?? [],
       failover: failoverPolicyOf(job),
       decided: state.failovers.get(key) ?? NOTHING_DECIDED,
       rollout: this.#rollouts.of(view, entry),

@@ -80,7 +80,7 @@ export function mayGrow(
       there?.report.Rollout === Rollout && !!there.report.Reverted === !!Reverted && groupIn(job, there, Name)?.Current
     );
   };
-  return job.isProved || job.hasFallback || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
+  return job.isProved || job.fallbackGroups.includes(Name) || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
 }
 
 /** A region on another version may have another name for the group. */

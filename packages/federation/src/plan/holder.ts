@@ -84,7 +84,7 @@ function handoverOf(
     successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
   // While an update is tried, the version is the likelier cause, and its deployment decides.
-  const isTrying = job.hasFallback && !job.isProved && job.rollout?.deployment.Status === "running";
+  const isTrying = job.fallbackGroups.length > 0 && !job.isProved && job.rollout?.deployment.Status === "running";
   const isUnhealthy =
     policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
   return isUnhealthy ? because("cannot keep the job healthy", true, better) : undefined;

@@ -119,7 +119,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       submitTime: 0,
       here: observed("us", us),
       isProved: !world.unproved,
-      hasFallback: world.hasFallback ?? false,
+      fallbackGroups: world.hasFallback ? ["web"] : [],
       failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
       decided: {
         Covers: (us.covers ?? []).map((Region) => ({ Region, Reason, Since, Drain: 0 })),
@@ -257,6 +257,21 @@ test.each<[string, World, number]>([
     "eu is lost, and ap's raised count waits for its turn",
     { ...euLost({ runs: 3, group: { Placed: 2, Healthy: 2, Held: 1 } }, covering), settled: true, hasFallback: true },
     4,
+  ],
+  [
+    "eu is lost, and ap's count of an added group waits for its turn",
+    { ...euLost({ group: { Placed: 0, Healthy: 0, Held: 2 } }, covering), settled: true },
+    4,
+  ],
+  [
+    "the same for a group that the proved version has",
+    { ...euLost({ group: { Placed: 0, Healthy: 0, Held: 2 } }, covering), settled: true, hasFallback: true },
+    6,
+  ],
+  [
+    "counts have moved to eu before those of us could start",
+    { us: { runs: 4, group: { Placed: 0, Healthy: 0, Held: 4 } }, others: { eu: { group: { Healthy: 0 } } } },
+    2,
   ],
   [
     "a standby, and nobody has capacity for a stable version",

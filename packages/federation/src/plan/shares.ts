@@ -19,11 +19,11 @@ interface Part {
 }
 
 export function countOf(view: FederationView, job: WholeJob, regions: readonly JobRegion[], here: GroupReport): number {
-  const { Name, Wanted } = here;
+  const { Name, Wanted, Held } = here;
   const covers = regions.flatMap(({ cover }) => cover ?? []);
   const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
   // While a region is covered, the instances that wait for a turn are missed too, and a proved version stands in.
-  const missesHeld = covers.length > 0 && job.hasFallback && !isSettling;
+  const missesHeld = covers.length > 0 && job.fallbackGroups.includes(Name) && !isSettling;
   const parts = regions.map((region): Part => {
     // The counts do not tell of a stop under a later registration, which a region that the job has dropped never gets.
     const isStopped = region.job?.report.Stopped && region.job.report.Rollout > job.here.report.Rollout;
@@ -46,7 +46,8 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
     const knowsDrain = drain === undefined || drainIn(region.job?.report, view.region) === drain;
     return Math.min(reliableIn(job, region, Name), knowsDrain ? (targets.get(region.name) ?? 0) : own);
   });
-  return Math.max(share, Math.min(Wanted, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));
+  // An instance that a rollout holds back has never run, so there is nothing to keep.
+  return Math.max(share, Math.min(Wanted - Held, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));
 }
 
 /** By region, how many instances it should want. Draining regions get only what no other region can take. */

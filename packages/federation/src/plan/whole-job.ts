@@ -23,8 +23,8 @@ export interface WholeJob {
   readonly here: ObservedJob;
   /** Of the newest version here. */
   readonly isProved: boolean;
-  /** An earlier version is proved, and can start in place of the newest. */
-  readonly hasFallback: boolean;
+  /** The groups that an earlier, proved version can start in place of the newest. An added group is not among them. */
+  readonly fallbackGroups: readonly string[];
   readonly failover: FailoverPolicy | undefined;
   /** The last plan's counts. They delay a failback, and decide no share. */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;

@@ -436,7 +436,7 @@ function wholeJobOf(world: World, region: Region): WholeJob {
     submitTime: world.now - region.age * ROUND,
     here: observed({ ...self, report }),
     isProved: proved.includes(version),
-    hasFallback: proved.some((it) => it !== version),
+    fallbackGroups: proved.some((it) => it !== version) ? GROUPS.map((group) => nameOf(version, group)) : [],
     failover: POLICY,
     decided: region.decided,
     rollout: ACTIVE.includes(deployment.status) ? rollout : undefined,
