@@ -33,13 +33,18 @@ export interface Instance {
   readonly seemsPassing: boolean;
 }
 
+export interface Known {
+  readonly asked: Asked;
+  readonly own: number;
+}
+
 export interface Facts {
   readonly name: string;
   readonly asked: Asked;
   /** The count that is asked of it. */
   readonly own: number;
   /** What is asked of each region, as far as this one can know. */
-  readonly known: ReadonlyMap<string, Asked & { readonly own: number }>;
+  readonly known: ReadonlyMap<string, Known>;
   /** The sum of those counts. */
   readonly total: number;
   /** How many instances fit on its live nodes. */
@@ -110,14 +115,14 @@ export function factsOf(
     const asked = model.askedOf(name);
     const knownOf = (other: string) => {
       const last = other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
-      const there = last ?? model.askedOf(other);
+      const there = last?.asked ?? model.askedOf(other);
       // In place of a reverted write, a region that has no version gets the one that was reverted to.
       const lacksVersion = there.write === 0 || there.isStoppedGlobally;
       const standIn = lacksVersion && there.write < asked.write ? { write: there.write, spec: asked.spec } : there;
       const wish = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
       // Of two counts that a region may take, only the lower is owed until it has chosen.
       const choices = wish.isCountOpen ? [wish, { ...wish, scaled: undefined }] : [wish];
-      return [other, { ...wish, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) }] as const;
+      return [other, { asked: wish, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) }] as const;
     };
     const known = new Map(regions.map((it) => knownOf(it.name)));
     const versions = entry?.versions ?? [];

@@ -1,6 +1,6 @@
 // The job keeps its total of healthy instances while there is a way to.
 import { type Facts, hasCanary, sum } from "../facts.ts";
-import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
+import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
 export function* stop(history: History): Iterable<string> {
@@ -66,13 +66,9 @@ export function* total(history: History): Iterable<string> {
 
 /** A region's count, as the member must know it. A scaling just before the last contact may not have been reported. */
 function surelyKnown(history: History, member: Facts, name: string): number {
-  const { own = 0, write } = member.known.get(name) ?? {};
-  const all = member.hears.includes(name) ? [] : history.of(member.name);
-  const lastContact = all.filter(({ hears }) => hears.includes(name)).slice(-NOTICE_MS / SAMPLE_MS);
-  return Math.min(
-    own,
-    ...lastContact.flatMap(({ known }) => (known.get(name)?.write === write ? (known.get(name)?.own ?? 0) : [])),
-  );
+  const { own = 0, asked } = member.known.get(name) ?? {};
+  const lastContact = member.hears.includes(name) ? [] : history.lastHeard(member.name, name);
+  return lastContact.reduce((least, it) => (it.asked.write === asked?.write ? Math.min(least, it.own) : least), own);
 }
 
 /** The instances that an update adds to the job start as their regions get their turns, unless a region is down. */
