@@ -62,6 +62,19 @@ test("steps share the lanes, and a step that runs alone has them all", async () 
   expect(lines.slice(6)).toEqual(["+d", "-", "+e", "-"]);
 });
 
+test("a background step takes no lane, and is waited for", async () => {
+  const other = join(directory(), "other");
+  const command = `until [ -s ${other} ]; do sleep 0.01; done`;
+  const results = await run(
+    [
+      { replay: "a", command, isBackground: true },
+      { replay: "b", command: `echo >${other}` },
+    ],
+    1,
+  );
+  expect(results.map(({ hasPassed }) => hasPassed)).toEqual([true, true]);
+});
+
 test("no step starts after an interruption", async () => {
   const interrupt = new AbortController();
   function* steps() {

@@ -15,6 +15,8 @@ export interface Step {
   readonly replay: string;
   /** The step needs every processor, or later steps need its result. */
   readonly isAlone?: boolean;
+  /** The step only computes, so it takes no lane, and runs at a low priority while the others wait. */
+  readonly isBackground?: boolean;
 }
 
 export interface Result {
@@ -40,17 +42,19 @@ export interface RunOptions {
 export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onResult }: RunOptions): Promise<void> {
   mkdirSync(logs, { recursive: true });
   const running = new Set<Promise<void>>();
+  const background: Promise<void>[] = [];
   for (const step of steps) {
-    if (step.isAlone) await Promise.all(running);
+    if (step.isAlone) await Promise.all([...running, ...background]);
     if (signal.aborted) break;
     const run = runStep(step, logs).then((result) => {
       running.delete(run);
       if (!signal.aborted) onResult(result);
     });
-    running.add(run);
+    if (step.isBackground) background.push(run);
+    else running.add(run);
     if (step.isAlone || running.size >= lanes) await Promise.race(running);
   }
-  await Promise.all(running);
+  await Promise.all([...running, ...background]);
 }
 
 async function runStep(step: Step, logs: string): Promise<Result> {
@@ -61,7 +65,8 @@ async function runStep(step: Step, logs: string): Promise<Result> {
   const output = openSync(log, "w");
   const startMs = performance.now();
   const env = { ...process.env, TMPDIR: temporary, NO_COLOR: "1" };
-  const child = spawn("bash", ["-ec", step.command], { cwd: ROOT, env, stdio: ["ignore", output, output] });
+  const args = ["-n", step.isBackground ? "10" : "0", "bash", "-ec", step.command];
+  const child = spawn("nice", args, { cwd: ROOT, env, stdio: ["ignore", output, output] });
   closeSync(output);
   const [code] = await once(child, "exit");
   if (code === 0) await removeTree(temporary);

@@ -30,6 +30,7 @@ export const RELEASE: Tier = {
   releases: RELEASES,
 };
 
+const SIMULATOR = "packages/sim/";
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -64,19 +65,23 @@ export function preparation({ programs, releases }: Tier, files: readonly string
     .map((command) => ({ command, replay: command, isAlone: true }));
 }
 
-/** A step for each file. The files of a directory in test/docker are one step, because they share an engine's images. */
 export function testSteps(tier: Tier, files: readonly string[], project: string): Step[] {
-  const steps = [...Map.groupBy(files, (file) => (file.startsWith("test/docker/") ? dirname(file) : file))].map(
-    ([path, group]) => ({
-      command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
-      replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
-      // Dozens of containers need every processor.
-      isAlone: path === "test/docker/large",
-      count: group.length,
-    }),
-  );
+  const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => ({
+    command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
+    replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
+    // Dozens of containers need every processor.
+    isAlone: path === "test/docker/large",
+    isBackground: path === SIMULATOR,
+    count: group.length,
+  }));
   // The longest steps start first, so that none ends long after the others.
   return steps.sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || b.count - a.count);
+}
+
+/** Each file is a step, except for those that share an engine's images, and the gate's simulations, which run one at a time in the background. */
+function stepPathOf(tier: Tier, file: string): string {
+  if (tier === GATE && file.startsWith(SIMULATOR)) return SIMULATOR;
+  return file.startsWith("test/docker/") ? dirname(file) : file;
 }
 
 function wrapperOf(path: string, project: string): string {
