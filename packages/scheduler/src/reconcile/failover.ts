@@ -27,6 +27,7 @@ export function failoverOf(
   group: TaskGroup,
   rollout: JobRollout,
   allocations: readonly AllocationView[],
+  updates: Updates,
 ): GroupFailover {
   const { job, jobView } = pass;
   const { deploys, status, state } = rollout.of(group);
@@ -59,9 +60,11 @@ export function failoverOf(
   const guaranteed = waitsForTurn ? Math.max(had + count - (group.Count ?? 1), inherited + count - own) : count;
   const isFallbackFailing = allocations.some((it) => it.Job.Version === fallback.Version && isUnreplacedFailure(it));
   const toFallback = new Updates(fallback);
-  // A singleton is not taken back for the moment that its next version waits.
+  // While a turn is coming, neither a singleton is taken back, nor a good start that the new version would keep.
+  const awaitsTurn = (it: AllocationView) =>
+    !rollout.isStalled && (hasLease || (startsWell(it) && updates.of(it) === "in-place"));
   const isAbandoned = (it: AllocationView) =>
-    (!hasLease || rollout.isStalled) && !isProved(it) && !isHealthy(it) && toFallback.of(it) === "destructive";
+    !awaitsTurn(it) && !isProved(it) && !isHealthy(it) && toFallback.of(it) === "destructive";
   return { ...current, guaranteed, fallback, isFallbackFailing, isAbandoned };
 }
 
@@ -82,6 +85,12 @@ function fallbackOf(
   };
   const candidates = versions.filter(({ Version }) => Version >= (stable?.Version ?? 0));
   return candidates.find(runsWell) ?? stable ?? proved.findLast((it) => it !== job);
+}
+
+function startsWell({ ClientStatus, isHealthy, FailingChecks, TaskForms, RescheduleTracker }: AllocationView): boolean {
+  const isFirstRun =
+    RescheduleTracker === undefined && Object.values(TaskForms).every(({ Restarts }) => Restarts === 0);
+  return isFirstRun && ClientStatus === "running" && isHealthy === undefined && !FailingChecks?.Unhealthy;
 }
 
 function runsSinceBefore({ terminal, isCanary, CreateIndex }: AllocationView, version: Job): boolean {
