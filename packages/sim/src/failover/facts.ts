@@ -7,7 +7,7 @@ import { type AllocationView, jobKey } from "@steppe/state";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
 import { type Group, JOB_ID, kindOf, revisionOf, TASK_CPU } from "./job.ts";
-import type { Asked } from "./model.ts";
+import type { Asked, Model } from "./model.ts";
 import type { Operator } from "./operator.ts";
 
 export interface Instance {
@@ -33,7 +33,11 @@ export interface Instance {
   readonly seemsPassing: boolean;
 }
 
+/** What one region knows of another. */
 export interface Known {
+  /** As of their last contact. */
+  readonly heard: Asked;
+  /** With the writes since then. */
   readonly asked: Asked;
   readonly own: number;
 }
@@ -58,6 +62,8 @@ export interface Facts {
   /** An operator has declared it lost, and a region's log still says so. */
   readonly isFailed: boolean;
   readonly isRemoved: boolean;
+  /** The regions that its leader has as removed. A region that is cut off learns neither of a removal nor of a return. */
+  readonly removed: readonly string[];
   /** The regions that its own log calls failed. */
   readonly failed: readonly string[];
   /** The regions that it can exchange messages with, itself included. A region needs a leader and the token for that. */
@@ -113,18 +119,9 @@ export function factsOf(
     const reaches = links.get(name) ?? [];
     const hears = [...new Set(reaches.flatMap((it) => links.get(it) ?? []))];
     const asked = model.askedOf(name);
-    const knownOf = (other: string) => {
-      const last = other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
-      const there = last?.asked ?? model.askedOf(other);
-      // In place of a reverted write, a region that has no version gets the one that was reverted to.
-      const lacksVersion = there.write === 0 || there.isStoppedGlobally;
-      const standIn = lacksVersion && there.write < asked.write ? { write: there.write, spec: asked.spec } : there;
-      const wish = asked.revertedFrom === undefined ? model.after(asked.write, there, other) : standIn;
-      // Of two counts that a region may take, only the lower is owed until it has chosen.
-      const choices = wish.isCountOpen ? [wish, { ...wish, scaled: undefined }] : [wish];
-      return [other, { asked: wish, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) }] as const;
-    };
-    const known = new Map(regions.map((it) => knownOf(it.name)));
+    const lastOf = (other: string) =>
+      other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
+    const known = new Map(regions.map((it) => [it.name, knownOf(model, asked, it.name, lastOf(it.name), group)]));
     const versions = entry?.versions ?? [];
     const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
     const hasFallback = versions
@@ -164,6 +161,7 @@ export function factsOf(
       isFailed:
         isRemoved || (failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed)),
       isRemoved,
+      removed: [...failed].filter((other) => region.servers.some((it) => leads(it) && hasRemoved(it, other))),
       failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
       reaches,
       hears,
@@ -188,14 +186,32 @@ export function factsOf(
   });
 }
 
+/** What a region of which `here` is asked knows of `other`. `last` is what it knew before, unless it hears that region. */
+function knownOf(model: Model, here: Asked, other: string, last: Known | undefined, group: Group): Known {
+  const { asked: there = model.askedOf(other), heard = there } = last ?? {};
+  const lacksVersion = ({ write, isStoppedGlobally }: Asked) => write === 0 || isStoppedGlobally;
+  // In place of a reverted write, a region that has no version gets the one that was reverted to.
+  const standIn = lacksVersion(there) && there.write < here.write ? { write: there.write, spec: here.spec } : there;
+  const isReverted = here.revertedFrom !== undefined;
+  const asked = isReverted ? standIn : model.after(here.write, there, other);
+  // Of the counts that a region may have, only the lowest is owed. It may choose one, or never get a reverted write.
+  const choices = [asked];
+  if (asked.isCountOpen) choices.push({ ...asked, scaled: undefined });
+  if (isReverted && !lacksVersion(heard)) choices.push(heard);
+  return { heard, asked, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) };
+}
+
+function leads({ server }: Region["servers"][number]): boolean {
+  return server?.leadership.term !== undefined;
+}
+
 function hasRemoved({ server }: Region["servers"][number], region: string): boolean {
   const version = server && parseRegionVersions(server.directory.self().Tags.regions).get(region);
   return version !== undefined && !isKnownVersion(version);
 }
 
 function linksOf({ regions, network }: World): Map<string, string[]> {
-  const isUp = ({ servers, witness }: Region) =>
-    witness.state.acl.tokens.size > 0 && servers.some(({ server }) => server?.leadership.term !== undefined);
+  const isUp = ({ servers, witness }: Region) => witness.state.acl.tokens.size > 0 && servers.some(leads);
   const isOpen = (from: string, to: string) => network.isOpen(`${from}-server0`, `${to}-server0`);
   const names = regions.filter(isUp).map(({ name }) => name);
   return new Map(names.map((name) => [name, names.filter((it) => isOpen(name, it) && isOpen(it, name))]));

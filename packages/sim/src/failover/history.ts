@@ -95,12 +95,11 @@ export class History {
     return false;
   }
 
-  /** A majority cannot reach it, or it has no node. The regions that an operator has `failed` reach nobody. */
-  isLost({ reaches, room }: Facts, failed: readonly string[] = []): boolean {
-    const against = this.now.filter(
-      ({ name, isRemoved }) => !isRemoved && (failed.includes(name) || !reaches.includes(name)),
-    );
-    return against.length >= this.majority || room === 0;
+  /** A majority cannot reach it, or it has no node. A `judge` counts the regions that it knows, and its failed ones reach nobody. */
+  isLost({ reaches, room }: Facts, judge?: Facts): boolean {
+    const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
+    const against = voters.filter(({ name }) => judge?.failed.includes(name) || !reaches.includes(name));
+    return against.length > voters.length / 2 || room === 0;
   }
 
   /** Every majority of regions that all reach each other. One that an operator has failed is on the side of the others. */

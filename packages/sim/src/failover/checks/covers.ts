@@ -6,8 +6,9 @@ import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 export function* takeover(history: History): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
   const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
-  for (const [before, { name, covers, placed, failed }] of history.steps) {
-    const isDown = (it: Facts) => history.isLost(it, failed) || (movesUnhealthy && isShort(it));
+  for (const [before, region] of history.steps) {
+    const { name, covers, placed } = region;
+    const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
       // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
@@ -47,7 +48,10 @@ export function* failback(history: History): Iterable<string> {
       if (isPurged || !(other in asked.spec.counts)) continue;
       if (!history.hasLasted(other, failbackMs, isWell))
         yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
-      else if (lately.every((it) => !it.isStopped && it.spec.revision === before.asked.revertedFrom))
+      else if (
+        !before.asked.isRolledBack &&
+        lately.every((it) => !it.isStopped && it.spec.revision === before.asked.revertedFrom)
+      )
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
       else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
         yield `${name} fails back to ${other}, which has an older registration`;

@@ -118,6 +118,8 @@ export function* rollout(history: History): Iterable<string> {
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
     if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
+    // A later registration has dropped the region, which keeps what it runs.
+    if (now.some((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts))) continue;
     // The revision may have been registered again since.
     const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
     const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
