@@ -114,9 +114,12 @@ function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolic
   return lacksJob && awaitedForMs(view, job, peer) >= Math.max(afterMs, DELIVERED_WITHIN_MS) ? "no-job" : undefined;
 }
 
-/** Work returns to a region that runs this registration or a later one. After a revert here, to any but the reverted one. */
+/**
+ * Work returns to a region that runs this registration or a later one. After a revert here, it returns to any but a
+ * registration that an operator has reverted.
+ */
 function failsBack(
-  { key, here }: WholeJob,
+  { key, here, isRolledBack }: WholeJob,
   { failbackMs }: FailoverPolicy,
   { job }: Seen,
   peer: Peer | undefined,
@@ -126,7 +129,7 @@ function failsBack(
   if ((job.healthyForMs ?? -1) < failbackMs) return false;
   if (job.report.Rollout !== Rollout) return job.report.Rollout > Rollout || Reverted === true;
   // Older releases do not report a revert.
-  return !Reverted || job.report.Stopped || job.report.Reverted !== false;
+  return !Reverted || isRolledBack || job.report.Stopped || job.report.Reverted !== false;
 }
 
 /** Whether the region has been short of its own instances. What it lacks of its extras passes on without a cover. */

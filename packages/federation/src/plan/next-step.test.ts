@@ -131,6 +131,13 @@ test.each<[string, OtherRegion[], string | undefined]>([
   expect(nextStep(situation({ before }))).toMatchObject({ status });
 });
 
+test("a second turn comes after that of a covered region, which does not wait for it", () => {
+  const standby = { deployment: Deployment.create({ Status: "blocked" }), isOutdated: true };
+  const stepBefore = (region: OtherRegion) => nextStep(situation({ ...standby, after: [region] }));
+  expect(stepBefore(covered("unhealthy", "pending"))).toMatchObject({ status: "blocked" });
+  expect(stepBefore(covered("no-nodes", "pending"))).toMatchObject({ status: "pending" });
+});
+
 test("a deployment says why it skipped a covered region", () => {
   const deployment = Deployment.create({ Status: "unblocking" });
   expect(nextStep(situation({ deployment, after: [covered("no-nodes", "pending")] }))).toMatchObject({

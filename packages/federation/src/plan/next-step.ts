@@ -141,11 +141,14 @@ function awaitsTurn(situation: Situation, isProved: boolean, vetoes: readonly Ho
 
 /**
  * A covered region is not waited for, unless it is trying an unproved version, which may be why it is covered. One that
- * has placed nothing gives its turn back, if the log version allows that. Covered regions take turns among themselves.
+ * has placed nothing gives its turn back, if the log version allows that. Covered regions take turns among themselves,
+ * and before the second turn of a region that had nothing to run.
  */
-function isSkipped(region: OtherRegion, isProved: boolean, { storesHolds, isCovered, before }: Situation): boolean {
+function isSkipped(region: OtherRegion, isProved: boolean, situation: Situation): boolean {
+  const { deployment, storesHolds, isCovered, before } = situation;
   const { cover, phase, last } = region;
-  if (cover === undefined || (isCovered && !isProved && cover !== "no-nodes" && before.includes(region))) return false;
+  const goesFirst = deployment.Status === "blocked" || (isCovered && before.includes(region));
+  if (cover === undefined || (goesFirst && !isProved && cover !== "no-nodes")) return false;
   if (phase === "done" || phase === "over") return last?.Idle ?? false;
   return isProved || !(phase === "failed" || (phase === "running" && (last?.Placed || storesHolds)));
 }

@@ -1,5 +1,6 @@
 // What the view says about the other regions of one rollout, and the order of their turns. Pure.
 import { MILLISECOND } from "@steppe/model";
+import { RolloutProgress } from "@steppe/proto";
 import {
   type FederationView,
   hasPurged,
@@ -83,11 +84,28 @@ function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): 
  * Whether the region last ran an earlier version that was proved nowhere. That version may be why it is covered, so
  * it keeps its turn: otherwise each attempt at a fix would take down one more region.
  */
-function hasBadVersion(view: FederationView, { key, regions }: WholeJob, { progress }: Rollout, name: string): boolean {
-  const progressIn = (it: string) => (it === view.region ? progress : view.peers.get(it)?.progress(key));
+function hasBadVersion(
+  view: FederationView,
+  { key, regions }: WholeJob,
+  { progress, lastSeen }: Rollout,
+  name: string,
+): boolean {
+  const progressIn = (it: string) =>
+    it === view.region ? progress : (view.peers.get(it)?.progress(key) ?? lastSeen.get(it));
   const lastStable = Math.max(...regions.map((it) => progressIn(it.name)?.LastStable ?? 0));
   const lastPlaced = progressIn(name)?.LastPlaced ?? 0;
   return lastStable < lastPlaced && lastPlaced < progress.Rollout;
+}
+
+/**
+ * A purge ends a region's turn as a stop does, but leaves no deployment to say so. An earlier region may have
+ * begun its turn since it was last seen. Without failover, a job may also be gone because it has run to its end.
+ */
+function afterPurge(view: FederationView, job: WholeJob, name: string, seen: OtherRegion["last"]): OtherRegion["last"] {
+  const phase = phaseOf(seen?.Status ?? "pending");
+  const isEarlier = job.regions.find((it) => it.name === name || it.name === view.region)?.name === name;
+  const mayHaveBegun = phase === "running" || (phase === "waiting" && isEarlier && job.failover !== undefined);
+  return mayHaveBegun ? RolloutProgress.create({ ...seen, Status: "cancelled", Placed: !seen?.Idle }) : seen;
 }
 
 function otherRegionOf(
@@ -104,10 +122,9 @@ function otherRegionOf(
   // A wiped region rejects every request, and says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && lostForMs(view, name) !== undefined);
   const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
-  // A purge ends the region's turn as a stop does, but leaves no deployment to say so.
   const seen = lastSeen.get(name);
-  const isPurged = seen?.Status === "running" && there?.Rollout === 0 && hasPurged(peer, job.key, Rollout);
-  const known = { name, membership, isSilent, last: isPurged ? { ...seen, Status: "cancelled" } : seen, rejection };
+  const isPurged = there?.Rollout === 0 && hasPurged(peer, job.key, Rollout);
+  const known = { name, membership, isSilent, last: isPurged ? afterPurge(view, job, name, seen) : seen, rejection };
 
   if (peer?.silentForMs !== undefined) {
     const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;
@@ -120,7 +137,7 @@ function otherRegionOf(
     const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
     return {
       ...known,
-      phase: isAway ? "away" : "waiting",
+      phase: isAway ? "away" : seen?.Status === "running" ? "running" : "waiting",
       isAwaited: (mayBeRunning && hasJustArrived) || (!isAway && (!peer.isPolled || isReached)),
       unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
       mayBeRunning,

@@ -37,6 +37,7 @@ interface World {
   standby?: string;
   movesUnhealthy?: boolean;
   unproved?: true;
+  rolledBack?: true;
   hasFallback?: true;
   /** The regions have had time to notice the covers of us. */
   settled?: true;
@@ -119,6 +120,7 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       submitTime: 0,
       here: observed("us", us),
       isProved: !world.unproved,
+      isRolledBack: world.rolledBack ?? false,
       fallbackGroups: world.hasFallback ? ["web"] : [],
       failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
       decided: {
@@ -217,6 +219,11 @@ test.each<[string, World, number]>([
   [
     "reverted here: failback to the version before",
     { us: { ...covering, reverted: true }, others: { eu: { rollout: 1, job: { healthyForMs: 30_000 } } } },
+    2,
+  ],
+  [
+    "rolled back here: failback to a region in which that version is healthy",
+    { us: { ...covering, reverted: true }, rolledBack: true, others: { eu: { job: { healthyForMs: 30_000 } } } },
     2,
   ],
   [

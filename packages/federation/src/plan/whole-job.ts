@@ -25,6 +25,8 @@ export interface WholeJob {
   readonly isProved: boolean;
   /** The groups that an earlier, proved version can start in place of the newest. An added group is not among them. */
   readonly fallbackGroups: readonly string[];
+  /** `auto_revert` has left the newest registration here. The cause may lie in this region, and not in the version. */
+  readonly isRolledBack: boolean;
   readonly failover: FailoverPolicy | undefined;
   /** The last plan's counts. They delay a failback, and decide no share. */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;

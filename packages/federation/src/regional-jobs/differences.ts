@@ -7,6 +7,17 @@ export function isReverted(entry: JobView): boolean {
   return localChange(entry) === "reverted or changed";
 }
 
+/** Whether `auto_revert` did that. It is known until garbage collection removes the failed deployment. */
+export function isRolledBack({ deployments }: StateView, entry: JobView): boolean {
+  const all = isReverted(entry) ? deployments.ofJob(entry.job.Namespace, entry.job.ID)?.entries : undefined;
+  return [...(all ?? [])].some(
+    ({ deployment: { JobVersion, Status, TaskGroups } }) =>
+      JobVersion === entry.rolloutVersion &&
+      Status === "failed" &&
+      Object.values(TaskGroups).some((it) => it.AutoRevert),
+  );
+}
+
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
 export function localDifferences(view: StateView, entry: JobView): string[] {
   const change = localChange(entry);

@@ -437,6 +437,7 @@ function wholeJobOf(world: World, region: Region): WholeJob {
     here: observed({ ...self, report }),
     isProved: proved.includes(version),
     fallbackGroups: proved.some((it) => it !== version) ? GROUPS.map((group) => nameOf(version, group)) : [],
+    isRolledBack: false,
     failover: POLICY,
     decided: region.decided,
     rollout: ACTIVE.includes(deployment.status) ? rollout : undefined,
