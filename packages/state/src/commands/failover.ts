@@ -74,19 +74,23 @@ export function carryExtras(state: State, step: Step, job: JobState, next: Job):
  * stops once the others are healthy. Call it before the new registration is recorded.
  */
 export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, registration: OwedCopies): void {
-  const previous = state.registrations.get(job.key)?.Write;
+  const { Write: previous, Earlier = [] } = state.registrations.get(job.key) ?? {};
   if (state.logVersion < COUNT_MOVE_LOG_VERSION || !previous || before.Stop || !failsOver(state, job.job)) return;
   const decision =
     state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
   const nameIn = (version: Job | undefined, TaskGroup: string) =>
     version && state.logVersion >= PLAN_LOG_VERSION ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
+  // After a revert here, the other regions may run the counts of either registration.
+  const reverted = state.logVersion >= PLAN_LOG_VERSION && Earlier.find(({ Rollout }) => Rollout === before.Rollout);
   const raisedIn = (region: string, group: string) => {
-    const [was, is] = [previous, registration].map((it) => registeredCounts(it, region).get(nameIn(it.Job, group)));
+    const [was, inForce, is] = [previous, reverted || previous, registration].map((it) =>
+      registeredCounts(it, region).get(nameIn(it.Job, group)),
+    );
     if (is === undefined || is.Since !== undefined) return 0;
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
     const reported = scaled?.Counts.find(({ Name }) => Name === group)?.Count ?? Infinity;
     // A region that got this registration first has reported its new count already, but need not run it yet.
-    return Math.max(0, is.Count - Math.min(reported, was?.Count ?? 0));
+    return Math.max(0, is.Count - Math.min(reported, was?.Count ?? 0, inForce?.Count ?? 0));
   };
   const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
