@@ -135,10 +135,11 @@ function otherRegionOf(
     const mayBeRunning = !isLost && (isReached || !isOrigin);
     // When a partition heals, the registration can arrive before the reports of those that have tried it meanwhile.
     const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
+    const mayHaveTried = mayBeRunning || (name === origin && !job.isProved);
     return {
       ...known,
       phase: isAway ? "away" : seen?.Status === "running" ? "running" : "waiting",
-      isAwaited: (mayBeRunning && hasJustArrived) || (!isAway && (!peer.isPolled || isReached)),
+      isAwaited: (mayHaveTried && hasJustArrived) || (!isAway && (!peer.isPolled || isReached)),
       unreachableSince: record?.Unreachable && !isReached ? record.Since : undefined,
       mayBeRunning,
     };
