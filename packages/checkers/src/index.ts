@@ -13,6 +13,7 @@ export {
   type Isolation,
   type Judgement,
   type Limits,
+  type LostValue,
 } from "./models/judgement.ts";
 export { checkLiveness } from "./models/liveness.ts";
 export * from "./models/models.ts";

@@ -9,7 +9,16 @@
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { count, figure, firstOf, quote } from "../wording.ts";
-import { type Anomaly, byStart, deadlineOf, type Judgement, judge, least, witnessOf } from "./judgement.ts";
+import {
+  type Anomaly,
+  byStart,
+  deadlineOf,
+  type Guarantees,
+  type Judgement,
+  judge,
+  least,
+  witnessOf,
+} from "./judgement.ts";
 
 type Answer = Operation<{ readonly op: "read"; readonly instance: string }>;
 
@@ -41,7 +50,7 @@ const RESTLESS_ANSWERS = 10;
 /** Even if two instances both claimed a restless role in half of all rounds, this many in a row would be one in a million. */
 const LONG_OVERLAP_ANSWERS = 20;
 
-export function checkExclusive(history: readonly Answer[]): Judgement {
+export function checkExclusive(history: readonly Answer[], { isPrefix = false }: Guarantees = {}): Judgement {
   const instances = byInstance(history);
   const holders = instances.filter((answers) => answers.some(holds)).length;
   const claims = history.filter(holds).sort(byStart);
@@ -53,7 +62,8 @@ export function checkExclusive(history: readonly Answer[]): Judgement {
   const streaks = allStreaks(instances, isUnanswered);
   const handovers = handoversOf(streaks);
   const isRestless = handovers >= RESTLESS_HANDOVERS && claims.length < handovers * RESTLESS_ANSWERS;
-  const overlaps = overlapsOf(streaks, claims, isRestless);
+  // The rest of the history may yet show that the role is restless.
+  const overlaps = overlapsOf(streaks, claims, isRestless || isPrefix);
   const doubts = allStreaks(instances, hasNoTerm).flatMap((it) => intrusionsOn(it, claims));
   const whyUnchecked = (): string | undefined => {
     const [first] = doubts.sort(byStart);

@@ -10,6 +10,13 @@ export interface Judgement {
   readonly anomalies: readonly Anomaly[];
   /** For a set that was also read before the end: the longest that a known value stayed missing from a read. */
   readonly longestLagMs?: number;
+  /** Every value that a final read should have had, and lacked. Absent if there is none. */
+  readonly lost?: readonly LostValue[];
+}
+
+export interface LostValue {
+  readonly value: unknown;
+  readonly write: Operation;
 }
 
 export interface Anomaly {
@@ -61,6 +68,8 @@ export interface Guarantees {
   readonly recoveryTimeoutMs?: number | undefined;
   /** How many instances must answer a final read. Default: as many as answered a read before the first fault. */
   readonly minInstances?: number | undefined;
+  /** The history goes on, so only what no later operation can explain is a violation. */
+  readonly isPrefix?: boolean | undefined;
 }
 
 /** A history may end with a few writes that were still in progress, or that no client happened to read. */

@@ -49,11 +49,11 @@ interface Lag {
 const WRITES_SHOWN_MAX = 6;
 
 export function checkSet(history: readonly Operation<Write | Read>[], guarantees: Guarantees): Judgement {
-  const { converges = true, maxLagMs = Infinity } = guarantees;
+  const { converges = true, maxLagMs = Infinity, isPrefix = false } = guarantees;
   const writes = history.filter((it): it is SetWrite => it.call.op === "write").sort(byStart);
   const reads = history.filter((it): it is SetRead => it.call.op === "read" && it.outcome === "ok").sort(byStart);
   const acknowledged = writes.filter(({ outcome }) => outcome === "ok");
-  const isMarked = history.some(({ call }) => call.op === "read" && call.final);
+  const isMarked = isPrefix || history.some(({ call }) => call.op === "read" && call.final);
   const finals = isMarked
     ? reads.filter(({ call }) => call.final)
     : reads.slice(-1).filter((read) => acknowledged.every((write) => deadlineOf(write) < read.start));
@@ -92,7 +92,15 @@ export function checkSet(history: readonly Operation<Write | Read>[], guarantees
     if (maxLagMs < Infinity && !hasOtherReads) return "only final reads succeeded, so the lag is unknown";
     return whyUnread(late, acknowledged.length);
   };
-  return { ...judge(anomalies, observed, whyThin()), ...(hasOtherReads && { longestLagMs: lag?.ms ?? 0 }) };
+  const gone = [...missing.keys()].map((it) => ({
+    value: it.value,
+    write: it.acknowledged ?? (it.writes[0] as SetWrite),
+  }));
+  return {
+    ...judge(anomalies, observed, whyThin()),
+    ...(gone.length > 0 && { lost: gone }),
+    ...(hasOtherReads && { longestLagMs: lag?.ms ?? 0 }),
+  };
 }
 
 /** Takes time in proportion to the values that the reads returned. */

@@ -70,7 +70,10 @@ export function checkListAppend(operations: readonly TransactionOperation[], gua
   const committed = history.filter(({ outcome }) => outcome === "ok");
   const total = `${count(committed.length, "committed transaction")} on ${count(lists.length, "key")}`;
   const observed = anomalies.length === 0 ? total : `${anomalies.map(({ kind }) => kind).join(", ")} in ${total}`;
-  return judge(anomalies, observed, whyThin(history, lists));
+  const lost = byKind
+    .get("lost")
+    ?.map(({ value, transactions: [writer = 0] }) => ({ value, write: history[writer] as TransactionOperation }));
+  return { ...judge(anomalies, observed, whyThin(history, lists)), ...(lost && { lost }) };
 }
 
 function whyThin(history: readonly TransactionOperation[], lists: readonly List[]): string | undefined {

@@ -10,6 +10,8 @@ export interface Finding {
   readonly keys: readonly Value[];
   /** The sentence calls these T1, T2 and so on. */
   readonly transactions: readonly number[];
+  /** For `lost`: the value that T1 appended. */
+  readonly value?: Value;
   /** Called only for the finding that is reported. */
   sentence(): string;
 }
@@ -132,6 +134,6 @@ function findLost(list: List, history: History): Finding[] {
     );
     const sentence = () =>
       `T1 committed ${quote(value)} to ${quote(list.key)}, which is missing from the final read T2`;
-    return read === undefined ? [] : finding(list, "lost", [writer, read.reader], sentence);
+    return read === undefined ? [] : { ...finding(list, "lost", [writer, read.reader], sentence), value };
   });
 }
