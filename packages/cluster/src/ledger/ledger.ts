@@ -61,15 +61,18 @@ export class Ledger {
     return summary;
   }
 
-  /** Sends test writes to every region until `stop()`. The next check deletes their variables. */
-  startWriting(): { stop(): Promise<void> } {
-    const writers = this.#cluster.regions.flatMap((region) => this.writeTo(region));
+  /**
+   * Sends test writes to every region until `stop()`, with a pause of 40 ms between them by default. The next check
+   * deletes their variables.
+   */
+  startWriting(options: { readonly pauseMs?: number | undefined } = {}): { stop(): Promise<void> } {
+    const writers = this.#cluster.regions.flatMap((region) => this.writeTo(region, options.pauseMs));
     return { stop: async () => void (await Promise.all(writers.map((writer) => writer.stop()))) };
   }
 
   /** @internal Starts one writer for each server. */
-  writeTo(region: RegionView): readonly TestWriter[] {
-    const writers = region.servers.map((server) => new TestWriter(region, server, this.#entries));
+  writeTo(region: RegionView, pauseMs?: number): readonly TestWriter[] {
+    const writers = region.servers.map((server) => new TestWriter(region, server, this.#entries, pauseMs));
     this.#writers = [...this.#writers.filter(({ isStopped }) => !isStopped), ...writers];
     return writers;
   }

@@ -22,7 +22,7 @@ export class TestWriter {
   readonly #region: RegionView;
   readonly #entries: Entries;
 
-  constructor(region: RegionView, server: ClusterProcess, entries: Entries) {
+  constructor(region: RegionView, server: ClusterProcess, entries: Entries, pauseMs: number = PAUSE_MS) {
     this.server = server;
     this.#region = region;
     this.#entries = entries;
@@ -31,7 +31,7 @@ export class TestWriter {
       servers: () => inOrder().flatMap(({ state, directHttp }) => (state === "running" ? [directHttp] : [])),
       startAt: "first",
       token: region.token,
-      pauseMs: PAUSE_MS,
+      pauseMs,
       timeoutMs: ATTEMPT_TIMEOUT_MS,
       isFinal: ({ status }) => status === 200 || status === 409,
       write: (client, n) => this.#write(client, n),

@@ -2,7 +2,7 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { removeTreeSync } from "@steppe/runtime/remove-tree";
+import { removeTree, removeTreeSync } from "@steppe/runtime/remove-tree";
 import {
   claimFolder,
   isDaemonized,
@@ -46,7 +46,10 @@ export class ClusterHome {
     const onExit = (): void => {
       killAllSync?.();
       if (killAllSync === undefined) this.logs.save(processLogs(this.folder));
-      else this.erase();
+      else {
+        this.#erase(true, removeTreeSync);
+        dismiss();
+      }
     };
     const logs = this.logs.folder === undefined ? [] : [resolve(this.logs.folder, "..")];
     const dismiss = startWatchdog([...(await steppeCommand()), "cluster", "reap", this.folder, ...logs]);
@@ -57,13 +60,16 @@ export class ClusterHome {
     };
   }
 
-  /** Ends the tasks, and removes data and logs. */
-  erase(keepLogs: boolean = !this.isDaemonized): void {
+  /** Ends the tasks, and removes data and logs. It leaves the event loop to the other clusters of this process. */
+  async erase(keepLogs: boolean): Promise<void> {
+    await this.#erase(keepLogs, removeTree);
+    this.#dismiss?.();
+  }
+
+  #erase(keepLogs: boolean, remove: (path: string) => unknown): unknown {
     if (keepLogs) this.logs.save(processLogs(this.folder));
     endProcesses(this.folder);
-    if (this.#options.folder === undefined) removeTreeSync(this.folder);
-    else releaseFolder(this.folder);
-    this.#dismiss?.();
+    return this.#options.folder === undefined ? remove(this.folder) : releaseFolder(this.folder);
   }
 
   /** Keeps the data. A daemon keeps its claim too, until it has recorded that the cluster is stopped. */

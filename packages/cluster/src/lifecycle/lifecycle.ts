@@ -301,7 +301,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
       this.#home.leave();
       throw new Error(`${(cause as Error).message}\nTo try again: steppe cluster down -dir ${this.folder}`, { cause });
     }
-    this.#home.erase(keepLogs);
+    await this.#home.erase(keepLogs);
   }
 }
 
