@@ -3,7 +3,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { renderJunit } from "../../packages/chaos/src/report/junit.ts";
 import { renderPage } from "../../packages/chaos/src/report/page.ts";
-import { longResult, resultSaying } from "../../packages/chaos/src/report/testing/results.ts";
+import { detailsSaying, longResult, resultSaying } from "../../packages/chaos/src/report/testing/results.ts";
 import { launchChromium, openTab } from "../support/chromium.ts";
 
 const TEXT = `</title></script>"'><img src="a.png">]]>&amp;\n😀`;
@@ -20,8 +20,9 @@ beforeAll(async () => {
 test("users' text stays text in the page, which requests nothing", async () => {
   const requests: string[] = [];
   page.on("request", (it) => requests.push(it.url()));
-  await page.setContent(renderPage(awkward));
+  await page.setContent(renderPage(awkward, detailsSaying(awkward.name)));
   expect(await page.locator("h1").textContent()).toBe(`Could not run ${SHOWN}`);
+  expect(await page.locator(".of-line span:last-child").textContent()).toBe(SHOWN);
   expect(await page.locator("img, script").count()).toBe(0);
   expect(requests).toEqual([]);
 });

@@ -21,13 +21,12 @@ const page = await browser.newPage({ viewport: { width: WIDTH, height: 900 } });
 await page.goto(pathToFileURL(join(report, "index.html")).href);
 const timeline = await page.getByRole("region", { name: "Timeline" }).boundingBox();
 if (timeline === null) throw new Error(`the report in ${report} has no timeline`);
-// The regions' lanes say nothing about the witness.
-const regions = await page
-  .locator(".group", { hasText: /^Region / })
+// The lanes from here on say little about the witness.
+const rest = await page
+  .locator(".group", { hasText: /^Tasks/ })
   .first()
   .boundingBox();
-const [top, bottom] =
-  witness && regions ? [timeline.y - MARGIN, regions.y] : [0, timeline.y + timeline.height + MARGIN];
+const [top, bottom] = witness && rest ? [timeline.y - MARGIN, rest.y] : [0, timeline.y + timeline.height + MARGIN];
 await page.screenshot({
   path: join(import.meta.dirname, "../../docs/images", witness ? "redis-witness.png" : "chaos-report.png"),
   fullPage: true,

@@ -14,6 +14,8 @@ export type {
   ProbeSample,
   RegionSample,
   RegionTimeline,
+  TaskChange,
+  TaskTimeline,
   Verdict,
   Violation,
   WitnessOperation,

@@ -9,6 +9,7 @@ import {
   isRead,
   type Judgement,
   type Limits,
+  type LostValue,
   lengthOf,
   MODELS,
   type ModelName,
@@ -47,6 +48,7 @@ export interface WorkloadJudgement {
   /** Whether the service came back. Undefined if it need not, or if a history of another tool does not say. */
   readonly recovery: ExpectationResult | undefined;
   readonly longestLagMs: number | undefined;
+  readonly lost: readonly LostValue[];
 }
 
 /** A fault that is further from an operation is unlikely to explain it. */
@@ -60,8 +62,7 @@ export function judgeWorkload(
   limits?: Limits,
 ): WorkloadJudgement {
   const { model, operations, incomplete, recovers = true, recoveryTimeoutMs } = history;
-  const resultOf = (claim: string, { status, observed, anomalies }: Judgement): ExpectationResult => {
-    const name = `${history.name}: ${claim}`;
+  const resultOf = (name: string, { status, observed, anomalies }: Judgement): ExpectationResult => {
     if (status === "violated")
       return { name, status, observed, violations: anomalies.map((it) => explain(it, history, faults)) };
     if (status === "held" && incomplete === undefined) return { name, status, observed, violations: [] };
@@ -69,16 +70,37 @@ export function judgeWorkload(
     const cause = operations.findLast(({ error }) => error !== undefined)?.error;
     return unchecked(name, cause === undefined ? reason : `${reason}; last error: ${cause}`);
   };
-  const ofModel = checkModel(model, operations, { ...history, ...limits, now: () => performance.now() });
+  // The last read of a set in a run that was cut short is no final read: the instances had no time to converge.
+  const isPrefix = model === "set" && incomplete !== undefined;
+  const ofModel = checkModel(model, operations, { ...history, ...limits, isPrefix, now: () => performance.now() });
   const liveness = recovers ? checkLiveness(model, operations, faults, history) : undefined;
   // Only clients that waited for a recovery can vouch for one, but any history can cast doubt on it.
   const isReported = liveness !== undefined && (recoveryTimeoutMs !== undefined || liveness.status !== "held");
   return {
     history,
-    safety: resultOf(`${MODELS[model].claim} ${history.isolation ?? ""}`.trim(), ofModel),
-    recovery: isReported ? resultOf("the service works after the last fault", liveness) : undefined,
+    safety: resultOf(safetyName(history), ofModel),
+    recovery: isReported ? resultOf(recoveryName(history), liveness) : undefined,
     longestLagMs: ofModel.longestLagMs,
+    lost: ofModel.lost ?? [],
   };
+}
+
+export function safetyName({ name, model, isolation }: Pick<WorkloadHistory, "name" | "model" | "isolation">): string {
+  return `${name}: ${MODELS[model].claim} ${isolation ?? ""}`.trimEnd();
+}
+
+export function recoveryName({ name }: Pick<WorkloadHistory, "name">): string {
+  return `${name}: the service works after the last fault`;
+}
+
+/** Without a service, the region of the client stands for its instance. */
+export function instanceOf({ call, region, client }: Operation): string {
+  return namedInstance(call) ?? region ?? client;
+}
+
+function namedInstance(call: unknown): string | undefined {
+  const { instance } = call as { readonly instance?: unknown };
+  return typeof instance === "string" ? instance : undefined;
 }
 
 function explain(
@@ -86,8 +108,17 @@ function explain(
   { name }: WorkloadHistory,
   faults: readonly FaultTimes[],
 ): Violation {
-  const steps = witness.map(({ operation: { client, start: startMs, end: endMs = startMs }, text }) => {
-    return { workload: name, client, startMs, endMs, text, fault: relateToFaults({ startMs, endMs }, faults) };
+  const steps = witness.map(({ operation: { client, call, start: startMs, end: endMs = startMs }, text }) => {
+    const instance = namedInstance(call);
+    return {
+      workload: name,
+      client,
+      instance,
+      startMs,
+      endMs,
+      text,
+      fault: relateToFaults({ startMs, endMs }, faults),
+    };
   });
   return { atMs: steps[0]?.startMs ?? 0, text, witness: steps, ...(cycle && { cycle }) };
 }

@@ -28,18 +28,22 @@ export function formatViolation({ atMs, endMs, text, witness }: Violation): stri
   return witness ? text : `${formatPeriod(atMs, endMs)}: ${text}`;
 }
 
-/** Such as `write "v7" was acknowledged, during partition eu`. */
-export function formatWitness({ text, fault }: WitnessOperation): string {
-  return fault === undefined ? text : `${text}, ${fault}`;
+/** Such as `write "v7" was acknowledged, during partition eu (on 10.77.2.2:6379 in eu)`. */
+export function formatWitness({ text, fault, instance = "" }: WitnessOperation): string {
+  return `${text}${fault === undefined ? "" : `, ${fault}`}${text.includes(instance) ? "" : ` (on ${instance})`}`;
 }
 
-/** A line for each operation, with its time and client in columns, and one for each dependency of a cycle. */
+/**
+ * A line for each operation, with its time and client in columns, and one for each dependency of a cycle. A
+ * terminal has no room for the instance.
+ */
 export function witnessLines({ witness = [], cycle = [] }: Violation): string[] {
   const width = (texts: readonly string[]): number => Math.max(...texts.map(({ length }) => length));
   const times = witness.map(({ startMs, endMs }) => `${formatInstant(startMs)} to ${formatInstant(endMs)}`);
   const clientWidth = width(witness.map(({ client }) => client));
   const operations = witness.map(
-    (it, n) => `  ${times[n]?.padStart(width(times))}  ${it.client.padEnd(clientWidth)}  ${formatWitness(it)}`,
+    (it, n) =>
+      `  ${times[n]?.padStart(width(times))}  ${it.client.padEnd(clientWidth)}  ${formatWitness({ ...it, instance: undefined })}`,
   );
   return [...operations, ...cycle.map((it) => `  ${formatDependency(it)}`)];
 }

@@ -5,7 +5,7 @@ import { type Content, type Markup, markup } from "./markup.ts";
 
 /** An interval in a lane. Time that no observation covers is `unknown`. */
 export interface Span {
-  readonly kind: "fault" | "passing" | "failing" | "value" | "unknown";
+  readonly kind: "fault" | "passing" | "failing" | "value" | "errors" | "unknown";
   readonly startMs: number;
   readonly endMs: number;
   readonly text: string;
@@ -30,6 +30,18 @@ export function drawSpans(spans: readonly Span[], widthMs: number): Markup[] {
     const title = `${formatPeriod(startMs, endMs)}: ${text}`;
     return markup`<div class="span ${kind}" style="${style}" title="${title}"><b>${text}</b></div>`;
   });
+}
+
+/** Moments, each with its text as a tooltip. */
+export function drawTicks(
+  kind: "lost" | "replaced" | "line",
+  ticks: readonly { readonly atMs: number; readonly text: string }[],
+  widthMs: number,
+): Markup[] {
+  return ticks.map(
+    ({ atMs, text }) =>
+      markup`<i class="moment ${kind}" style="left:${percent(atMs / widthMs)}" title="${formatPeriod(atMs)}: ${text}"></i>`,
+  );
 }
 
 export function percent(share: number): string {

@@ -5,7 +5,7 @@ import type { ChaosResult, ExpectationResult, FaultRecord, RegionSample } from "
 import { formatTime } from "./format.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";
-import { ledgerWith, probeWith, resultSaying, resultWith } from "./testing/results.ts";
+import { busyRun, detailsSaying, ledgerWith, probeWith, resultSaying, resultWith } from "./testing/results.ts";
 
 type Fields = Partial<ChaosResult>;
 type Claim = [text: string, whenTrue: Fields, whenFalse: Fields];
@@ -99,7 +99,7 @@ test("violated expectations come first, before the timeline", () => {
 });
 
 test.each([
-  ["HTML", renderPage],
+  ["HTML", (result: ChaosResult) => renderPage(result, detailsSaying(result.name))],
   ["XML", renderJunit],
 ])("no text changes the structure of the %s, or adds a character that XML forbids", (_, render) => {
   const structure = (source: string) => source.replace(/&#\d+;|[^<>"'&]/g, "");
@@ -131,4 +131,22 @@ test.each([
 test("times carry over when they are rounded", () => {
   const times = [0, 0.42, 12.4, 999.7, 1250, 59_999, 3_600_100];
   expect(times.map(formatTime)).toEqual(["0s", "0.42ms", "12ms", "1s", "1.25s", "1m", "60m0.1s"]);
+});
+
+test("the page lists every lost value, and keeps reads, writes and instances apart", () => {
+  const page = renderPage(...busyRun(14_300));
+  const listed = page.slice(page.indexOf("<h2>Lost values")).match(/r0a1b2cv\d+/g);
+  expect(new Set(listed).size).toBe(1_200);
+  expect(page).toContain("1200 lost of 10.77.0.2:80 in eu");
+  for (const kind of ["writes", "reads"])
+    for (const lane of [": latency, 1ms to 10s", ": per second", " on 10.77.4.2:80 in eu"])
+      expect(page).toContain(kind + lane);
+  expect(page).toContain("1300 errors of eu#0");
+});
+
+test("what concerns Steppe's own servers comes last", () => {
+  const page = renderPage(resultSaying("a"), detailsSaying("a")).replaceAll("&#39;", "'");
+  const titles = (tag: string) => [...page.matchAll(new RegExp(`([^>]*)</${tag}>`, "g"))].map(([, it]) => it);
+  expect(titles("h3").slice(-3)).toEqual(["Tasks", "Log lines", "Steppe's own servers in a"]);
+  expect(titles("h2").at(-1)).toBe("Writes to Steppe's own state");
 });

@@ -1,8 +1,10 @@
 // The report as one HTML file. It has no script, and its content security policy allows no request.
 import type { ChaosResult, LogFile, Verdict } from "../schema/result.ts";
+import { type Details, detailsOf } from "./details.ts";
 import { FILES } from "./folder.ts";
 import { formatTime } from "./format.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
+import { lostValues, mergedLog } from "./merged-log.ts";
 import { STYLE } from "./style.ts";
 import {
   damageTable,
@@ -24,21 +26,27 @@ const HEADLINES: Readonly<Record<Verdict, string>> = {
   interrupted: "Interrupted",
 };
 
-export function renderPage(result: ChaosResult): string {
-  const { durationMs, probes, faults, ledger } = result;
+export function renderPage(result: ChaosResult, details: Details = detailsOf(result)): string {
+  const { durationMs, probes, faults, ledger, logs } = result;
   const sections = [
-    section("Timeline", durationMs > 0 ? renderTimeline(result) : absent("The run ended before the test began.")),
+    section(
+      "Timeline",
+      durationMs > 0 ? renderTimeline(result, details) : absent("The run ended before the test began."),
+    ),
+    section("Events and log lines", durationMs > 0 && mergedLog(result, details)),
+    section("Lost values", lostValues(details)),
     section("Workloads", workloadTable(result)),
     section("Probes", probeTable(probes) ?? (!result.workloads && absent("No probe results were recorded."))),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
     section("Lost and changed files", damageTable(faults)),
+    section("Replay", result.scenario !== "" && replay(result.scenario)),
+    section("Logs", logs.length > 0 ? logLinks(logs.filter((it) => !isOfSteppe(it))) : absent("No logs were saved.")),
     section(
       "Writes to Steppe's own state",
       ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked."),
     ),
-    section("Replay", result.scenario !== "" && replay(result.scenario)),
-    section("Logs", result.logs.length > 0 ? logLinks(result.logs) : absent("No logs were saved.")),
+    section("Logs of Steppe's own processes", logLinks(logs.filter(isOfSteppe))),
   ];
   return markup`<!doctype html>
 <html lang="en">
@@ -83,6 +91,11 @@ function replay(scenario: string): Markup {
 ${folded("The scenario", markup`<pre>${scenario}</pre>`)}`;
 }
 
-function logLinks(logs: readonly LogFile[]): Markup {
+function isOfSteppe({ name }: LogFile): boolean {
+  return /^[^/.]+\/(server|client|worker|nats)-\d+$/.test(name);
+}
+
+function logLinks(logs: readonly LogFile[]): Content {
+  if (logs.length === 0) return undefined;
   return markup`<ul class="logs">${logs.map(({ name, path }) => markup`\n<li><a href="./${path}">${name}</a></li>`)}</ul>`;
 }

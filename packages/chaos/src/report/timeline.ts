@@ -1,4 +1,4 @@
-// Faults, workloads, probes and regions on one time axis.
+// Faults, workloads, probes, tasks and logs on one time axis, and Steppe's own servers last.
 import { percentile } from "@steppe/checkers";
 import {
   type ChaosResult,
@@ -7,10 +7,13 @@ import {
   type ProbeResult,
   type RegionTimeline,
 } from "../schema/result.ts";
+import { activityLanes, outcomeLegend } from "./activity-lanes.ts";
+import type { Details } from "./details.ts";
 import { formatTime } from "./format.ts";
 import { drawSpans, group, lane, percent, type Span } from "./lanes.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { activitySpans, witnessGroups } from "./workload-lanes.ts";
+import { logGroup, taskGroup } from "./service-lanes.ts";
+import { claimSpans, witnessGroups } from "./workload-lanes.ts";
 
 type Change = Omit<Span, "endMs">;
 
@@ -29,12 +32,9 @@ const OVERDUE_MS = 1000;
 /** The moment before the first sample stays blank: at its minimum width it would look like an incident. */
 const START_MS = 250;
 
-export function renderTimeline(result: ChaosResult): Markup {
-  const { durationMs } = result;
+export function renderTimeline(result: ChaosResult, details: Details): Markup {
+  const [{ durationMs }, { widthMs, activities }] = [result, details];
   const found = result.expectations.flatMap((it) => it.violations);
-  // Final reads and steps at the end come after the test.
-  const later = [...found.flatMap(({ witness = [] }) => witness), ...result.faults];
-  const widthMs = later.reduce((most, { endMs = 0 }) => Math.max(most, endMs), durationMs);
   const spans = (label: string, all: readonly Span[]) => lane(label, drawSpans(all, widthMs));
   const violations = found
     .filter(({ witness }) => witness === undefined)
@@ -45,16 +45,18 @@ export function renderTimeline(result: ChaosResult): Markup {
     violations.length > 0 && group("Expectations", spans("violations", violations)),
     witnessGroups(result, widthMs),
     result.workloads?.map(({ name, model, clients }) =>
-      group(
-        `Workload ${name}`,
-        clients.map((it) => spans(it.name, activitySpans(model, it))),
-      ),
+      group(`Workload ${name}`, [
+        model === "exclusive" && clients.map((it) => spans(`the instance of ${it.name}`, claimSpans(it))),
+        activities.map((it) => it.name === name && activityLanes(it, widthMs)),
+      ]),
     ),
     result.probes.map((it) =>
       group(`Probe ${it.name}`, [spans("result", probeSpans(it, durationMs)), latencyLane(it, widthMs)]),
     ),
+    taskGroup(result.tasks ?? [], widthMs),
+    logGroup(details),
     result.regions.map((it) =>
-      group(`Region ${it.name}`, [
+      group(`Steppe's own servers in ${it.name}`, [
         spans("leader", leaderSpans(it, durationMs)),
         spans("allocations listed as running", allocationSpans(it, durationMs)),
       ]),
@@ -63,8 +65,21 @@ export function renderTimeline(result: ChaosResult): Markup {
   const axes = ZOOMS.map((zoom) => axis(zoom, widthMs));
   return markup`<div class="legend">
 ${["fault", "passing", "failing", "unknown"].map((kind) => markup`<span><i class="${kind}"></i>${kind}</span>`)}
+${activities.length > 0 && outcomeLegend()}
 <span role="radiogroup" aria-label="Zoom">Zoom ${ZOOMS.map(zoomChoice)}</span></div>
-<div class="scroll" tabindex="0"><div class="timeline">${lane("", axes)}${groups}</div></div>`;
+<div class="scroll" tabindex="0"><div class="timeline">${lane("", [axes, faultBands(result, widthMs)])}${groups}</div></div>`;
+}
+
+/** Shades the time of each fault across all lanes. Many would shade everything. */
+function faultBands({ faults, durationMs }: ChaosResult, widthMs: number): Content {
+  const spans = faults.length > FAULT_LANES_MAX ? [] : faults.map((it) => faultSpan(it, durationMs));
+  const bands = spans
+    .filter(({ kind }) => kind === "fault")
+    .map(
+      (it) =>
+        markup`<div style="left:${percent(it.startMs / widthMs)};right:${percent(1 - it.endMs / widthMs)}"></div>`,
+    );
+  return markup`<div class="bands">${bands}</div>`;
 }
 
 function faultRows({ faults, durationMs }: ChaosResult): [label: string, spans: Span[]][] {

@@ -1,4 +1,4 @@
-// The lanes of workloads on the timeline: what each client achieved, and the operations that prove a violation.
+// The lanes of workloads on the timeline: which client saw the role claimed, and the operations that prove a violation.
 import type { ChaosResult, ClientActivity, WitnessOperation } from "../schema/result.ts";
 import { formatInstant, formatWitness } from "./format.ts";
 import { group, lane, percent, type Span } from "./lanes.ts";
@@ -26,13 +26,9 @@ export function witnessGroups({ expectations }: ChaosResult, widthMs: number): M
     );
 }
 
-export function activitySpans(model: string, { startMs, endMs, pauses }: ClientActivity): Span[] {
-  const active = [...pauses, { startMs: endMs, endMs }]
+export function claimSpans({ startMs, endMs, pauses }: ClientActivity): Span[] {
+  return [...pauses, { startMs: endMs, endMs }]
     .map((pause, n) => ({ startMs: pauses[n - 1]?.endMs ?? startMs, endMs: pause.startMs }))
-    .filter((it) => it.endMs > it.startMs);
-  if (model === "exclusive") return active.map((it) => ({ ...it, kind: "value", text: "claims the role" }));
-  return [
-    ...active.map((it): Span => ({ ...it, kind: "passing", text: "acknowledged" })),
-    ...pauses.map((it): Span => ({ ...it, kind: "unknown", text: "no acknowledgement" })),
-  ];
+    .filter((it) => it.endMs > it.startMs)
+    .map((it) => ({ ...it, kind: "value", text: "claims the role" }));
 }

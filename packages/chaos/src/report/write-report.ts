@@ -3,19 +3,24 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ChaosResult, LogFile } from "../schema/result.ts";
+import type { LogSample } from "../target/log-clock.ts";
+import { type DetailSources, detailsOf } from "./details.ts";
 import { addFile, clearFolder, FILES, isTaken, LOGS } from "./folder.ts";
 import { formatSavedHistory, type SavedHistory } from "./history-file.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";
 import { distinctRedactor, redact, redactBytes, redactJson, type Secrets } from "./redact.ts";
+import { ServiceLogs } from "./service-log.ts";
 
 /** Fills an empty directory with log files, in any layout, as `cluster.saveLogs` does. */
 type SaveLogs = (directory: string) => Promise<unknown>;
 
-export interface ReportOptions {
+export interface ReportOptions extends Pick<DetailSources, "lost"> {
   readonly saveLogs?: SaveLogs | undefined;
   /** More logs, as text by name, such as `clients/orders/eu#1.stderr`. */
   readonly clientLogs?: ReadonlyMap<string, string> | undefined;
+  /** When the tasks' logs were written, by their names. */
+  readonly logSamples?: ReadonlyMap<string, readonly LogSample[]> | undefined;
   readonly history?: SavedHistory | undefined;
   /** Strings that must appear nowhere in the report, such as the cluster's token. */
   readonly secrets?: Secrets | undefined;
@@ -53,9 +58,10 @@ export async function writeReport(
   folder: string,
   options: ReportOptions = {},
 ): Promise<ChaosResult> {
-  const { history, secrets = [] } = options;
+  const { history, lost, logSamples = new Map(), secrets = [] } = options;
   await beginReport(folder, result.scenario, secrets, history !== undefined);
-  const { logs, notes } = await addLogs(folder, options);
+  const ofService = new ServiceLogs(result, logSamples, secrets);
+  const { logs, notes } = await addLogs(folder, options, ofService);
   if (redact(result.scenario, secrets) !== result.scenario) {
     notes.push(`A token was redacted from ${FILES.scenario}. To replay the run, put it back in a copy of that file.`);
   }
@@ -68,11 +74,12 @@ export async function writeReport(
     });
   }
   await addFile(folder, FILES.junit, renderJunit(written));
-  await addFile(folder, FILES.page, renderPage(written));
+  const details = detailsOf(result, { histories: history?.workloads, lost, serviceLogs: ofService.logs });
+  await addFile(folder, FILES.page, renderPage(written, redactJson(details, secrets)));
   return written;
 }
 
-async function addLogs(folder: string, { saveLogs, clientLogs, secrets = [] }: ReportOptions) {
+async function addLogs(folder: string, { saveLogs, clientLogs, secrets = [] }: ReportOptions, ofService: ServiceLogs) {
   const logs: LogFile[] = [];
   const notes: string[] = [];
   // A missing log must not cost the user the verdict.
@@ -82,6 +89,7 @@ async function addLogs(folder: string, { saveLogs, clientLogs, secrets = [] }: R
     const path = freePath(folder, name);
     await addFile(folder, path, redactBytes(bytes, secrets));
     logs.push({ name, path });
+    ofService.add(given, bytes);
   };
   if (saveLogs !== undefined) {
     // Logs pass through a private directory, so that a token is never in the report folder, not even briefly.

@@ -23,6 +23,8 @@ export interface ChaosResult {
   readonly probes: readonly ProbeResult[];
   /** Absent if the run has none. Their operations are in the report's `history.jsonl`. */
   readonly workloads?: readonly WorkloadResult[] | undefined;
+  /** The tasks under test, of up to 20 allocations in each region, and the Compose containers that exited or started. */
+  readonly tasks?: readonly TaskTimeline[] | undefined;
   readonly regions: readonly RegionTimeline[];
   /** The acknowledged writes to Steppe's own jobs and variables, not to your service. Absent if they were not checked. */
   readonly ledger?: WriteSummary | undefined;
@@ -68,6 +70,8 @@ export interface WitnessOperation {
   readonly client: string;
   readonly startMs: number;
   readonly endMs: number;
+  /** Such as `10.77.2.2:6379 in eu`. Absent if the workload names no service. */
+  readonly instance?: string | undefined;
   /** What it did and what it got. */
   readonly text: string;
   /** Such as `during partition eu` or `120ms before crash eu`. Absent if no fault was within 10 s. */
@@ -175,6 +179,27 @@ export interface ProbeSample {
   readonly ok: boolean;
   /** Why it failed, or which instance responded. */
   readonly detail?: string | undefined;
+}
+
+/** The life of one task, or of one Compose container. */
+export interface TaskTimeline {
+  /** Such as `web`, or `db-1` for a container. */
+  readonly task: string;
+  /** Of its allocation, such as `shop.web[0]`, or of its Compose service. */
+  readonly name: string;
+  /** The allocation's ID. */
+  readonly allocation?: string | undefined;
+  /** Such as `eu/client-1`, or `compose`. */
+  readonly machine: string;
+  /** In the order of time. Those before the test have negative times. */
+  readonly changes: readonly TaskChange[];
+}
+
+/** A start or an exit of a task, or the replacement of its allocation. */
+export interface TaskChange {
+  readonly kind: "start" | "exit" | "replacement";
+  readonly atMs: number;
+  readonly text: string;
 }
 
 /** A region's leader and allocation count over the run. */

@@ -1,6 +1,9 @@
 // Made-up results for the report's tests.
+
+import type { Operation } from "@steppe/checkers";
 import type { WriteCounts } from "@steppe/cluster";
 import type { ChaosResult, ProbeResult, WriteSummary } from "../../schema/result.ts";
+import { type Details, detailsOf } from "../details.ts";
 
 /** A run of ten seconds that recorded nothing. */
 export function resultWith(fields: Partial<ChaosResult> = {}): ChaosResult {
@@ -67,10 +70,45 @@ export function resultSaying(text: string): ChaosResult {
     probes: [{ ...probeWith([[0, 5000]]), name: text, outages: [outage] }],
     workloads: [{ name: text, model: text, clients: [client] }],
     regions: [{ name: text, samples: [{ atMs: 0, leader: `server ${text}`, allocations: 1 }] }],
+    tasks: [{ task: text, name: text, machine: text, changes: [{ kind: "exit", atMs: 1, text }] }],
     ledger: { ...ledgerWith(), findings: [{ kind: "lost", region: text, time: "", text }] },
     notes: [text],
     logs: [{ name: text, path: "logs/a.log" }],
   });
+}
+
+/** The details of `resultSaying`. */
+export function detailsSaying(text: string): Details {
+  const call = { op: "write", value: text, instance: text };
+  const write: Operation = { client: text, key: text, call, start: 1, end: 2, outcome: "unknown", error: `: ${text}` };
+  return detailsOf(resultSaying(text), {
+    histories: [{ name: text, model: "set", operations: [write] }],
+    lost: new Map([[text, [{ value: text, write }]]]),
+    serviceLogs: [{ source: text, total: 1, lines: [{ atMs: 1, text }] }],
+  });
+}
+
+/** Ten minutes on five instances, with every latency and outcome throughout. One acknowledged write in five is lost. */
+export function busyRun(length: number): [ChaosResult, Details] {
+  const durationMs = 600_000;
+  const operations = Array.from({ length }, (_, n): Operation<{ op: string; value: string; instance: string }> => {
+    const start = (n * durationMs) / length;
+    const call = { op: n % 2 === 0 ? "write" : "read", value: `r0a1b2cv${n}`, instance: `10.77.${n % 5}.2:80 in eu` };
+    const outcome = n % 11 === 0 ? "unknown" : n % 13 === 0 ? "failed" : "ok";
+    const error = outcome === "ok" ? undefined : `request ${n} was ${outcome}`;
+    return { client: `eu#${n % 7}`, key: "orders", call, start, end: start + 1.1 ** (n % 97), outcome, error };
+  });
+  const lost = operations.flatMap((write, n) =>
+    n % 10 === 0 && !write.error ? { value: write.call.value, write } : [],
+  );
+  const lines = Array.from({ length: 100 }, (_, n) => ({ atMs: n * 6_000, text: `line ${n}` }));
+  const result = resultWith({ durationMs, workloads: [{ name: "orders", model: "set", clients: [] }] });
+  const details = detailsOf(result, {
+    histories: [{ name: "orders", model: "set", operations }],
+    lost: new Map([["orders", lost]]),
+    serviceLogs: Array.from({ length: 10 }, (_, n) => ({ source: `task ${n}`, lines, total: length })),
+  });
+  return [result, details];
 }
 
 /** An hour with 200 faults, and one outage of 100 ms in the middle. */

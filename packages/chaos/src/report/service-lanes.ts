@@ -1,0 +1,48 @@
+// The service's tasks and logs on the timeline.
+import type { TaskTimeline } from "../schema/result.ts";
+import type { Details } from "./details.ts";
+import { drawSpans, drawTicks, group, lane, type Span } from "./lanes.ts";
+import type { Content } from "./markup.ts";
+
+export function taskGroup(tasks: readonly TaskTimeline[], widthMs: number): Content {
+  const lanes = tasks.map((task) => {
+    const replacements = task.changes.filter(({ kind }) => kind === "replacement");
+    return lane(taskLabel(task), [
+      drawSpans(taskSpans(task, widthMs), widthMs),
+      drawTicks("replaced", replacements, widthMs),
+    ]);
+  });
+  return lanes.length > 0 && group("Tasks", lanes);
+}
+
+export function taskLabel({ machine, task, allocation = "" }: TaskTimeline): string {
+  return `${machine} ${task} ${allocation.slice(0, 8)}`.trimEnd();
+}
+
+/** A task that exits without a recorded start ran before. Of several exits in a row, the first tells when and why. */
+function taskSpans({ changes }: TaskTimeline, widthMs: number): Span[] {
+  const recorded = changes.filter(({ kind }) => kind !== "replacement");
+  const before = recorded[0]?.kind === "exit" ? [{ kind: "start", atMs: 0, text: "" }] : [];
+  return [...before, ...recorded]
+    .filter(({ kind }, n, all) => kind === "start" || all[n - 1]?.kind === "start")
+    .map(
+      ({ kind, atMs, text }, n, all): Span => ({
+        kind: kind === "start" ? "value" : "errors",
+        text: kind === "start" && atMs <= 0 ? "running" : text,
+        startMs: Math.max(0, atMs),
+        endMs: all[n + 1]?.atMs ?? widthMs,
+      }),
+    )
+    .filter(({ endMs }) => endMs > 0);
+}
+
+export function logGroup({ serviceLogs, widthMs }: Details): Content {
+  const lanes = [...new Set(serviceLogs.map(({ source }) => source))].map((source) => {
+    const byTime = new Map<number, string[]>();
+    for (const { atMs, text } of serviceLogs.flatMap((it) => (it.source === source ? it.lines : [])))
+      byTime.set(atMs, [...(byTime.get(atMs) ?? []), text]);
+    const ticks = [...byTime].map(([atMs, texts]) => ({ atMs, text: texts.join("\n") }));
+    return lane(source, drawTicks("line", ticks, widthMs));
+  });
+  return lanes.length > 0 && group("Log lines", lanes);
+}
