@@ -5,8 +5,21 @@ import { chaos } from "./databases/example.ts";
 import { SMALL } from "./run-command.ts";
 
 test("a search finds that a crash takes down a service in one region, and shrinks the faults to one", async () => {
-  // A trial that has begun is finished, and each lasts over 10 s. So one searches, one shrinks and one replays.
-  const trials = ["-kinds", "crash", "-seed", "1", "-for", "5s", "-shrink-for", "5s", "-replays", "1"];
+  // A trial that has begun is finished, and each lasts over 5 s. So one searches, one candidate is tried, and one replays.
+  const trials = [
+    "-kinds",
+    "crash",
+    "-seed",
+    "1",
+    "-for",
+    "5s",
+    "-shrink-for",
+    "5s",
+    "-replays",
+    "1",
+    "-parallel",
+    "1",
+  ];
   const scenario = [...SMALL, ...SHOP, ...ONLY_IN_EU, "-max-outage", "2s"];
 
   const { finding } = await chaos<SearchResult>(3, ["search", ...trials, ...scenario]);

@@ -1,4 +1,4 @@
-// `steppe cluster up` in a checkout. It needs a bundle of the current sources anyway, and loads faster from that.
+// `cluster up` and `chaos search` in a checkout. They need a bundle of the current sources anyway, and load faster from it.
 import { pathToFileURL } from "node:url";
 import { bundleFolder } from "@steppe/cluster/command";
 

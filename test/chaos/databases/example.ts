@@ -20,6 +20,7 @@ type Recorded = Operation<{
 export interface Run {
   readonly result: ChaosResult;
   readonly history: readonly Recorded[];
+  readonly page: string;
 }
 
 /** The folder of a test that fails is kept, with its report. */
@@ -43,7 +44,8 @@ export async function run(code: number, ...args: string[]): Promise<Run> {
   const cwd = newFolder();
   const result = await chaos<ChaosResult>(code, ["run", ...args], cwd);
   const lines = readFileSync(join(cwd, "out/history.jsonl"), "utf8").trim().split("\n");
-  return { result, history: lines.map((line) => JSON.parse(line)).filter((it) => "call" in it) };
+  const page = readFileSync(join(cwd, "out/index.html"), "utf8");
+  return { result, page, history: lines.map((line) => JSON.parse(line)).filter((it) => "call" in it) };
 }
 
 /** The one violation of each violated expectation, by the name of its workload. */

@@ -5,13 +5,17 @@ import type { SearchResult } from "../../../packages/chaos/src/schema/search-res
 import { chaos, EXAMPLES, run } from "./example.ts";
 
 test("Redis: a search finds the loss, and one fault for it", async () => {
-  const { finding } = await chaos<SearchResult>(3, [
+  const { finding, result } = await chaos<SearchResult>(3, [
     "search",
     "-seed",
     `${SEED}`,
     join(EXAMPLES, "redis/scenario.hcl"),
   ]);
-  expect(finding?.expectation).toMatch(/^orders: no value is lost/);
+  // Two primaries are certain long before the loss is, so the search may shrink for those.
+  expect(result?.expectations[0]).toMatchObject({
+    name: expect.stringMatching(/^orders: no value is lost/),
+    status: "violated",
+  });
   expect(finding?.shrunk).toEqual([expect.stringMatching(/^(partition|crash|freeze) /)]);
   expect(finding?.replays.failed).toBeGreaterThan(0);
 });

@@ -6,6 +6,7 @@ export async function expectCaught(...args: string[]): Promise<void> {
   const violations = violationsOf(done.result);
   expect(Object.keys(violations)).toEqual(["orders", "primary"]);
   expectLossInEu(done, 3);
+  expect(done.page).toMatch(/<span>partition eu<.*sentinel[^<]*<\/span><span>[^<]*\+switch-master/s);
   expect(violations.primary?.text).toContain("both held the role");
   const holders = violations.primary?.witness?.map(({ client, fault }) => `${client} ${fault}`);
   expect(holders).toContain("eu#1 during partition eu");

@@ -15,7 +15,7 @@ import { type Judged, surpriseOf } from "./verdicts.ts";
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    parallel: { type: "string", default: "2" },
+    parallel: { type: "string", default: "1" },
     seed: { type: "string" },
     for: { type: "string" },
     out: { type: "string" },
@@ -34,7 +34,7 @@ async function judge(name: VariantName, folder: string): Promise<Judged & { read
   const flags = (["seed", "for"] as const).flatMap((it) => (options[it] === undefined ? [] : [`-${it}`, options[it]]));
   const { verdict, result, trials, seed } = await search(name, folder, flags);
   const inconclusive = trials.filter((it) => it.verdict === "error").length;
-  const where = `trial ${trials.length}, seed ${seed}${inconclusive > 0 ? `, ${inconclusive} inconclusive` : ""}`;
+  const where = `trial ${trials.at(-1)?.number}, seed ${seed}${inconclusive > 0 ? `, ${inconclusive} inconclusive` : ""}`;
   return { verdict, expectations: result?.expectations ?? [], where };
 }
 

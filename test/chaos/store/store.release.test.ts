@@ -1,4 +1,4 @@
-// Searches of the store. One takes 2 to 5 minutes for a bug and 11 for a correct variant, so only a few are made.
+// Searches of the store. One takes 1 to 3 minutes for a bug and 11 for a correct variant, so only a few are made.
 import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { newFolder } from "../databases/example.ts";

@@ -6,8 +6,10 @@ import { describeResult } from "./text.ts";
 /** Formats a result as `steppe chaos search` prints it. */
 export function describeSearch(search: SearchResult): string {
   const { finding, result, trials, seed } = search;
-  const summary = finding === undefined ? describeCoverage(search) : describeFinding(finding, trials.length, seed);
-  const text = printable(summary.join("\n"));
+  const summary =
+    finding === undefined ? describeCoverage(search) : describeFinding(finding, trials.at(-1)?.number ?? 0, seed);
+  const repeats = trials.flatMap((it) => (it.repeated ? `Trial ${it.number} was repeated alone: ${it.repeated}.` : []));
+  const text = printable([...summary, ...repeats].join("\n"));
   if (result === undefined) return text;
   // In a search that passed, an inconclusive trial is a footnote.
   return search.verdict === "passed"
@@ -41,7 +43,7 @@ function describeCoverage({ verdict, trials, seed, durationMs }: SearchResult): 
   return [
     `${heading}: ${passed.length} of ${counted(trials.length, "trial")} passed in ${inSeconds(durationMs)} (seed ${seed}).`,
     ...(passed.length === 0 ? [] : describePassed(passed)),
-    ...trials.flatMap(({ error }, n) => (error === undefined ? [] : `Trial ${n + 1} was inconclusive: ${error}`)),
+    ...trials.flatMap(({ error, number }) => (error === undefined ? [] : `Trial ${number} was inconclusive: ${error}`)),
   ];
 }
 

@@ -8,6 +8,7 @@ import { judgeWorkload, type WorkloadJudgement, workloadResult } from "../expect
 import { judgeWrites } from "../expectations/writes.ts";
 import type { SavedHistory } from "../report/history-file.ts";
 import { printable } from "../report/markup.ts";
+import type { ReportOptions } from "../report/write-report.ts";
 import { formatScenario } from "../scenario/format.ts";
 import type { Plan } from "../scenario/plan.ts";
 import {
@@ -25,12 +26,14 @@ import { unlessAborted } from "../workloads/attempt.ts";
 import type { ClientContext } from "../workloads/context.ts";
 import { Prober } from "../workloads/prober.ts";
 import { WorkloadRunner } from "../workloads/workload-runner.ts";
-import type { RunContext } from "./context.ts";
+import { PACES, type RunContext } from "./context.ts";
 import { judgeHits } from "./hits.ts";
 import { judgeComposeServices, judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
 import { recordJobs, rejectRollbacks } from "./leftovers.ts";
+import { Monitor, type TrialObserver } from "./monitor.ts";
 import { notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnReplacements, notesOnWrites } from "./notes.ts";
+import { TaskWatcher } from "./task-watcher.ts";
 import { Timeline } from "./timeline.ts";
 import { historyOf, notesOnWorkload } from "./workloads.ts";
 
@@ -42,6 +45,11 @@ export interface ExperimentOptions {
   readonly onProgress?: ((line: string) => void) | undefined;
   /** Set this if the cluster is closed after the run: an interrupted run then does not undo its faults. */
   readonly isDisposable?: boolean | undefined;
+}
+
+export interface TrialOptions extends ExperimentOptions {
+  /** Makes the run a trial of a search. */
+  readonly observer?: TrialObserver | undefined;
 }
 
 /** What a run has gathered besides its timeline and its workloads. */
@@ -65,13 +73,17 @@ export class Experiment {
   readonly #context: RunContext;
   readonly #interrupt: AbortSignal;
   readonly #isDisposable: boolean;
+  readonly #observer: TrialObserver | undefined;
   readonly #over = new AbortController();
   readonly #closed = new AbortController();
   readonly #errors: string[] = [];
   readonly #notes: string[] = [];
+  #tasks: TaskWatcher | undefined;
+  #lost: ReportOptions["lost"];
   #start: { readonly time: string; readonly clockMs: number } | undefined;
 
-  constructor(target: ChaosTarget, plan: Plan, { signal, onProgress, isDisposable = false }: ExperimentOptions) {
+  constructor(target: ChaosTarget, plan: Plan, { signal, onProgress, isDisposable = false, observer }: TrialOptions) {
+    this.#observer = observer;
     this.#interrupt = signal ?? new AbortController().signal;
     this.#isDisposable = isDisposable;
     const elapsedMs = (): number => (this.#start === undefined ? 0 : performance.now() - this.#start.clockMs);
@@ -98,17 +110,21 @@ export class Experiment {
       probers: plan.probes.map((probe) => new Prober(context, probe, plan.jobs)),
       workloads: plan.workloads.map((workload) => new WorkloadRunner(context, workload)),
       inventory: new Inventory(target),
+      pace: observer?.pace ?? PACES.run,
       note: (text) => this.#notes.push(text),
     };
-    setMaxListeners(Infinity, clients, this.#context.signal);
+    setMaxListeners(Infinity, clients, this.#closed.signal, this.#context.signal);
   }
 
   async run(): Promise<ChaosResult> {
-    const { target, workloads, programs } = this.#context;
+    const { target, workloads, programs, pace } = this.#context;
     const timeline = new Timeline(this.#context);
     const since = new Date().toISOString();
     const running = (await this.#guard(() => this.#prepare(timeline, since))) ?? [];
-    const writing = this.#start && target.ledger.startWriting();
+    const writing = this.#start && target.ledger.startWriting({ pauseMs: pace.writePauseMs });
+    if (writing && pace.logPollMs !== undefined) this.#tasks = new TaskWatcher(this.#context, this.#closed.signal);
+    const monitor = writing && this.#observer && new Monitor(this.#context, timeline, this.#observer);
+    const monitoring = monitor && this.#guard(() => monitor.run(this.#closed.signal));
     if (writing) await this.#guard(() => timeline.play());
     const seen = { startedAt: this.#start?.time ?? since, ...timeline.observations() };
     this.#over.abort();
@@ -120,18 +136,24 @@ export class Experiment {
     await Promise.all(workloads.map((it) => it.stop()));
     if (this.#isOnCourse(timeline)) await this.#guard(() => timeline.finish(this.#interrupt));
     const remaining = workloads.length > 0 && this.#isOnCourse(timeline) && (await this.#guard(() => this.#running()));
+    if (!this.#interrupt.aborted) await this.#tasks?.refresh();
     this.#closed.abort();
-    await programs.close();
+    await Promise.all([programs.close(), monitoring]);
     return await this.#conclude(timeline, { seen, ledger, ofJobs, running, remaining: remaining || [] });
   }
 
   async #conclude(timeline: Timeline, { seen, ledger, ofJobs, running, remaining }: Observed): Promise<ChaosResult> {
-    const { plan, workloads, target } = this.#context;
+    const [{ workloads, target }, { plan }] = [this.#context, timeline];
     const judged = this.#judgeWorkloads(timeline, seen.durationMs);
+    this.#lost = new Map(judged.map(({ history, lost }) => [history.name, lost]));
     const ofClients = [...judged.map(({ safety }) => safety), ...seen.expectations, ...timeline.checks];
     const ofWrites = judgeWrites(plan.expect, { ...seen, ledger });
     const ofRecovery = [...judged.flatMap(({ recovery }) => recovery ?? []), ...(await timeline.probeRecoveries())];
-    const ofHits = judgeHits(this.#context, timeline.isComplete ? timeline.injector.applied : undefined, running);
+    const ofHits = judgeHits(
+      { ...this.#context, plan },
+      timeline.isComplete ? timeline.injector.applied : undefined,
+      running,
+    );
     // A fault that lasted to the end of the test has no end in the result.
     const faults = timeline.injector.records.map((it, n) => {
       const { undoMs, endMs, error } = seen.faults[n] ?? it;
@@ -164,18 +186,19 @@ export class Experiment {
       faults,
       expectations: [...ofClients, ...ofJobs, ...ofWrites, ...ofRecovery, ...ofHits],
       ...(activity.length > 0 && { workloads: activity }),
+      tasks: this.#tasks?.timelines(timeline.injector.applied),
       ledger,
       notes,
     };
   }
 
-  /** The standard error of the workloads' clients, by the names of their logs. */
-  get clientLogs(): Map<string, string> {
-    return new Map(
-      this.#context.workloads.flatMap(({ workload, placement }) =>
-        placement.errorOutputs.map(([client, text]) => [`clients/${workload.name}/${client}.stderr`, text] as const),
-      ),
+  /** What a report has besides the result. */
+  get attachments(): ReportOptions {
+    const clientLogs = this.#context.workloads.flatMap(({ workload, placement }) =>
+      placement.errorOutputs.map(([client, text]) => [`clients/${workload.name}/${client}.stderr`, text] as const),
     );
+    const logSamples = this.#tasks?.logClock.samples;
+    return { history: this.history, lost: this.#lost, logSamples, clientLogs: new Map(clientLogs) };
   }
 
   /** Whether the test has run to its end, and nothing has gone wrong since. */

@@ -1,6 +1,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createSerial } from "@steppe/cluster";
 import { inContext } from "../errors.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
@@ -12,7 +13,7 @@ import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { type ChaosTarget, CLUSTER_IN_USE, layoutOf } from "../target/target.ts";
 import { checkComposeClients } from "./compose-services.ts";
-import { Experiment, type ExperimentOptions } from "./experiment.ts";
+import { Experiment, type ExperimentOptions, type TrialOptions } from "./experiment.ts";
 
 /** Options of `runChaos`. */
 export interface ChaosOptions extends ExperimentOptions {
@@ -20,13 +21,15 @@ export interface ChaosOptions extends ExperimentOptions {
   readonly report?: string | undefined;
 }
 
-export interface RunOptions extends ChaosOptions {
+export interface RunOptions extends ChaosOptions, TrialOptions {
   /** Decides whether the report is written. Until then, an earlier one stays in its directory. */
   readonly wantsReport?: (result: ChaosResult) => boolean;
 }
 
 /** A library's cluster has no control API, so only runs in this process can share it. */
 const inUse = new WeakSet<ChaosTarget>();
+/** The trials of a search write to one directory. */
+const inOrder = createSerial();
 
 /**
  * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the
@@ -68,16 +71,12 @@ export async function runPlan(target: ChaosTarget, plan: Plan, options: RunOptio
   const isWanted = options.wantsReport?.(result) ?? (options.report !== undefined || result.verdict !== "passed");
   if (!isWanted) return result;
   const report = options.report ?? (await temporaryReportFolder());
-  const secrets = [target.token];
-  return {
-    ...(await writeReport(result, report, {
-      saveLogs: (folder) => target.saveLogs(folder),
-      clientLogs: experiment.clientLogs,
-      history: experiment.history,
-      secrets,
-    })),
-    report,
+  const contents = {
+    ...experiment.attachments,
+    saveLogs: (it: string) => target.saveLogs(it),
+    secrets: [target.token],
   };
+  return { ...(await inOrder(() => writeReport(result, report, contents))), report };
 }
 
 export function prepareReport(folder: string, plan: Plan, token?: string): Promise<void> {

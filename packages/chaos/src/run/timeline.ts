@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";
 import { isUndecided, judgeProbe, probeResult, selectProbe, undecidedMaxMs } from "../expectations/probes.ts";
+import { endingAt, type Plan } from "../scenario/plan.ts";
 import { nameOf, type TimelineEvent, timelineOf } from "../scenario/steps.ts";
 import { type ChaosResult, type ExpectationResult, type RegionTimeline, unchecked } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
@@ -20,6 +21,8 @@ const LOG_EVERY_MS = 10_000;
 const OVERTIME_POLL_MS = 200;
 
 export class Timeline {
+  /** What is played: the run's plan, or its beginning after `endEarly`. */
+  plan: Plan;
   readonly injector: Injector;
   readonly steadyState: SteadyState;
   readonly #context: RunContext;
@@ -33,6 +36,7 @@ export class Timeline {
 
   constructor(context: RunContext) {
     this.#context = context;
+    this.plan = context.plan;
     this.injector = new Injector(context);
     this.steadyState = new SteadyState(context);
   }
@@ -42,16 +46,31 @@ export class Timeline {
     return this.#isComplete;
   }
 
+  get positionMs(): number {
+    return this.#positionMs;
+  }
+
+  /** The limits and checks that are violated already, while the test is in progress. */
+  get violated(): ExpectationResult[] {
+    const all = this.#isComplete ? [] : [...this.#probes().flatMap(judgeProbe), ...this.#checked.values()];
+    return all.filter(({ status }) => status === "violated");
+  }
+
+  /** Skips the faults that have not begun, if that is safe. The run still waits for recovery as usual. */
+  endEarly(): void {
+    this.plan = endingAt(this.plan, this.#positionMs);
+  }
+
   /** Rejects at the first step that fails. The clients of the workloads go on reading, until the caller stops them. */
   async play(): Promise<void> {
-    const { target, regions, plan, probers, workloads, signal, now } = this.#context;
-    this.#regions = regions.map((name) => watchRegion(target, name, signal, now));
+    const { target, regions, plan, probers, workloads, signal, now, pace } = this.#context;
+    this.#regions = regions.map((name) => watchRegion(target, name, signal, now, pace.regionPollMs));
     for (const it of [...probers, ...workloads]) it.start();
     try {
       for (const event of timelineOf(plan.steps, plan.checks)) {
         await this.#advanceTo(event.atMs);
         signal.throwIfAborted();
-        await this.#perform(event);
+        if (event.kind === "check" || this.plan.steps.includes(event.step)) await this.#perform(event);
       }
       await this.#advanceTo(plan.durationMs);
     } finally {
@@ -122,13 +141,13 @@ export class Timeline {
   }
 
   async #advanceTo(atMs: number): Promise<void> {
-    const { target, plan, signal } = this.#context;
-    while (this.#positionMs < atMs) {
+    const { target, signal } = this.#context;
+    while (this.#positionMs < Math.min(atMs, this.plan.durationMs)) {
       const strideMs = Math.min(atMs - this.#positionMs, REFRESH_MS - (this.#positionMs % REFRESH_MS));
       await Promise.all([sleep(strideMs, undefined, { signal }), target.refresh()]);
       this.injector.noticeChanges();
       this.#positionMs += strideMs;
-      if (this.#positionMs % LOG_EVERY_MS === 0 && this.#positionMs < plan.durationMs) this.#logProgress();
+      if (this.#positionMs % LOG_EVERY_MS === 0 && this.#positionMs < this.plan.durationMs) this.#logProgress();
     }
   }
 
@@ -150,10 +169,10 @@ export class Timeline {
   }
 
   #logProgress(): void {
-    const { plan, probers, workloads, log } = this.#context;
+    const { probers, workloads, log } = this.#context;
     const operations = workloads.reduce((sum, { history }) => sum + history.length, 0);
     const parts = [
-      `${formatDuration(plan.durationMs - this.#positionMs)} left`,
+      `${formatDuration(this.plan.durationMs - this.#positionMs)} left`,
       (probers.length > 0 || workloads.length === 0) &&
         `probes passing: ${probers.filter(({ isPassing }) => isPassing).length} of ${probers.length}`,
       workloads.length > 0 && `operations: ${operations}`,

@@ -229,3 +229,31 @@ test.each<[string, string, boolean | undefined, number]>([
   const checks = [{ atMs: 10, job: "shop", running, ...(live !== undefined && { live }) }];
   expect((await cluster.run({ steps: [step], checks })).expectations[0]).toMatchObject({ status: "held" });
 });
+
+test("the result has the starts, exits and replacements of the tasks, and a crash as an exit", async () => {
+  const cluster = await ShopCluster.start("eu/client-1", "eu/client-2");
+  const Time = (Date.now() - 5_000) * 1e6;
+  const Events = [
+    { Type: "Started", Time },
+    { Type: "Terminated", Time: Time + 1e9, DisplayMessage: "Exit Code: 2" },
+    { Type: "Restarting", Time: Time + 1e9 },
+    { Type: "Started", Time: Time + 2e9 },
+  ];
+  const run = () => {
+    cluster.stubs.set("eu/client-1", {
+      TaskStates: { app: { State: "running", Events } },
+      NextAllocation: "eu/client-2",
+    });
+    cluster.stubs.set("eu/client-2", { CreateTime: Time + 3600e9 });
+  };
+  const { tasks } = await cluster.run({ steps: [{ run }, "crash eu/client-1"] });
+  expect(tasks?.map(({ changes }) => changes.map(({ text }) => text))).toEqual([
+    [
+      "started",
+      "exited: Exit Code: 2",
+      "started",
+      "killed by crash eu/client-1",
+      "replaced by eu/clien on eu/client-2",
+    ],
+  ]);
+});

@@ -1,5 +1,6 @@
 // Before the faults, a workload shows that it can see: its writes are acknowledged, and reads return them as written.
 import type { ModelName } from "@steppe/checkers";
+import { instanceOf } from "../expectations/workloads.ts";
 import { instanceVariables } from "../target/services.ts";
 import { attemptWithin } from "../workloads/attempt.ts";
 import { COMMAND_TIMEOUT_MS, cannotStart } from "../workloads/command.ts";
@@ -174,10 +175,6 @@ export class WarmUp {
       ...(lines.length > shown.length ? [`  (${shown.length} of ${lines.length} lines)`] : []),
     ].join("\n    ");
   }
-}
-
-export function instanceOf({ call, region, client }: Recorded): string {
-  return call.instance ?? region ?? client;
 }
 
 export function describeFailure({ call, client, error }: Recorded): string {

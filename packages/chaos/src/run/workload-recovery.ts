@@ -2,10 +2,11 @@
 // to agree. Each of the two gets the whole `recovery_timeout`. Every attempt is recorded, and those that decide are
 // marked final.
 import { setTimeout as sleep } from "node:timers/promises";
+import { instanceOf } from "../expectations/workloads.ts";
 import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
-import { describeFailure, instanceOf } from "./warm-up.ts";
+import { describeFailure } from "./warm-up.ts";
 
 const PAUSE_MS = 500;
 /** The pause between reads of a large set doubles up to this, so that they do not fill the history. */

@@ -35,7 +35,7 @@ function whyIncomplete(
 }
 
 export function notesOnWorkload({ workload: { name }, values }: WorkloadRunner): string[] {
-  return values.hasSeenOthers
+  return values.otherPrefixes.size > 0
     ? [`Workload ${name} read values of an earlier run or another workload, and took them as absent.`]
     : [];
 }

@@ -39,7 +39,7 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
 
 const DURATION_MS = 30_000;
 /** Time to see what the last step does. */
-export const TAIL_MS = 10_000;
+const TAIL_MS = 10_000;
 /** Enough to pull a small image. */
 const READY_TIMEOUT_MS = 120_000;
 export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "transaction", "client"];
@@ -92,6 +92,29 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
     checks,
     expect,
   };
+}
+
+/** The plan with these steps, and only as long as they and its checks need. */
+export function withSteps(plan: Plan, steps: readonly PlannedStep[]): Plan {
+  const ends = [...steps.map(({ atMs, forMs = 0 }) => atMs + forMs), ...plan.checks.map(({ atMs }) => atMs)];
+  const durationMs = Math.max(0, ...ends.filter((it) => it !== Infinity)) + TAIL_MS;
+  return { ...plan, durationMs, steps: steps.toSorted((a, b) => a.atMs - b.atMs || 0) };
+}
+
+/**
+ * The plan without the faults that begin after `positionMs`. Returns the plan itself if dropping them could cause a
+ * violation: a later step may repair the service, a check may expect a fault, and some limits are shares of the whole run.
+ */
+export function endingAt(plan: Plan, positionMs: number): Plan {
+  const isLater = ({ atMs }: { readonly atMs: number }): boolean => atMs > positionMs && atMs !== Infinity;
+  const later = plan.steps.filter(isLater);
+  const hasShares = PROBE_EXPECTATIONS.some(
+    ({ needsWholeRun, field: [property] }) =>
+      needsWholeRun && [plan.expect, ...plan.probes].some((it) => it[property] !== undefined),
+  );
+  const isSafe = later.every((it) => it.do && it.forMs) && !plan.checks.some(isLater) && !hasShares;
+  const kept = plan.steps.filter((it) => !isLater(it));
+  return later.length > 0 && isSafe ? withSteps(plan, kept) : plan;
 }
 
 function checkCommands(item: Located & { readonly dir?: string | undefined }): void {

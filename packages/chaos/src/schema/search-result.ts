@@ -6,7 +6,9 @@ export interface SearchResult {
   readonly verdict: Verdict;
   readonly seed: number;
   readonly durationMs: number;
-  /** Up to the first that was violated. */
+  /** The most trials that ran at once. */
+  readonly parallel: number;
+  /** Those that ran to their end, by number. One that was violated comes last. */
   readonly trials: readonly Trial[];
   readonly finding: Finding | undefined;
   /** Of the trial whose report was kept. */
@@ -14,6 +16,8 @@ export interface SearchResult {
 }
 
 export interface Trial {
+  /** Counted from 1. With the seed, it determines the faults. */
+  readonly number: number;
   readonly verdict: Verdict;
   readonly error: string | undefined;
   /** `hasHit` is false for a step that is known to have hit nothing under test. */
@@ -24,11 +28,15 @@ export interface Trial {
   readonly holderChanges: number | undefined;
   /** Whether the test began, but a workload could not be checked. */
   readonly isUnchecked: boolean;
+  /** Why it was repeated alone, if it was. The other fields are those of the repetition. */
+  readonly repeated: string | undefined;
 }
 
 export interface Finding {
   /** The name of the expectation that was violated. */
   readonly expectation: string;
+  /** When shrinking began. That is before `foundAfterMs` if the service might still have recovered. */
+  readonly suspectedAfterMs: number;
   readonly foundAfterMs: number;
   /** The steps before and after shrinking, such as `crash eu -at 2s -for 8s`. */
   readonly found: readonly string[];

@@ -1,63 +1,111 @@
-// Searches against made-up systems, whose trials take no time but advance the clock.
-import { expect, test } from "vitest";
+// Searches against made-up systems, on a made-up machine, in virtual time.
+
+import { expect, onTestFinished, test, vi } from "vitest";
 import { describeSearch } from "../report/search-text.ts";
 import { resultWith } from "../report/testing/results.ts";
+import type { Alarm } from "../run/monitor.ts";
 import { fitPlan } from "../scenario/fit.ts";
-import { type Plan, planScenario } from "../scenario/plan.ts";
+import { endingAt, type Plan, planScenario } from "../scenario/plan.ts";
 import { formatTiming, nameOf } from "../scenario/steps.ts";
-import type { ChaosResult, ExpectationResult } from "../schema/result.ts";
+import type { ChaosResult } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
 import { Search, type SearchOptions } from "./search.ts";
+import { sharedResource } from "./shared-resources.ts";
 import { planTrials } from "./trials.ts";
 
 const Regions = ["us", "eu", "ap"].map((Name) => ({ Name }));
 const SCENARIO: Scenario = {
   jobs: [{ job: { ID: "db", Multiregion: { Regions }, TaskGroups: [{}] } }],
   probes: ["true"],
+  workloads: [{ name: "orders", model: "set", write: "true", read: "true" }],
 };
+const LOST = "orders: no value is lost, doubled or made up";
 
 /** Returns the name of the violated expectation, or what else the result has. */
-type System = (plan: Plan, trial: number) => string | Partial<ChaosResult> | false;
+type System = (plan: Plan, trial: number, isShared: boolean) => string | Partial<ChaosResult> | false;
 
 const has = ({ steps }: Plan, name: string, minMs = 0): boolean =>
   steps.some((it) => nameOf(it) === name && (it.forMs ?? 0) >= minMs);
 
-async function search(system: System, scenario: Scenario = {}, options: Partial<SearchOptions> = {}) {
-  let [clockMs, trials] = [0, 0];
+interface World extends Partial<SearchOptions> {
+  /** Raised once `partition eu` has lasted 4 s, or has ended. */
+  readonly alarm?: (plan: Plan) => Alarm["kind"] | false;
+  /** The processors that a trial keeps busy, of four. */
+  readonly load?: number;
+  readonly freeBytes?: number;
+  /** How long processes have waited for a processor by then. */
+  readonly waitMs?: (nowMs: number) => number;
+  readonly sharesData?: boolean;
+  readonly interruptAtMs?: number;
+}
+
+/** Virtual time passes this much faster than the timers do, which saves most ticks of the pool. */
+const SPEED = 20;
+
+function violated(name: string): Partial<ChaosResult> {
+  return { verdict: "violated", expectations: [{ name, status: "violated", observed: "", violations: [] }] };
+}
+
+async function search(system: System, scenario: Scenario = {}, world: World = {}) {
+  const planOf = planTrials(await planScenario({ ...SCENARIO, ...scenario }), world.seed ?? 1);
+  vi.useFakeTimers({ now: 0, loopLimit: 100_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  const now = () => Date.now() * SPEED;
+  const spans: { startMs: number; endMs?: number }[] = [];
   let reported: string[] = [];
-  const run: SearchOptions["run"] = async (plan, { wantsReport }) => {
-    fitPlan(plan, expectedLayout(plan.cluster));
-    clockMs += plan.durationMs;
-    const outcome = system(plan, trials++);
+  const run: SearchOptions["run"] = async (given, { wantsReport, observer, signal }) => {
+    const wait = (ms: number) =>
+      new Promise((resolve) => {
+        setTimeout(resolve, signal?.aborted ? 0 : ms / SPEED);
+        signal?.addEventListener("abort", resolve);
+      });
+    fitPlan(given, expectedLayout(given.cluster));
+    const span: (typeof spans)[number] = { startMs: now() };
+    const trial = spans.push(span) - 1;
+    const isShared = () => spans.some((it) => it !== span && (it.endMs ?? Infinity) > span.startMs);
+    await wait(3_000);
+    observer?.onBegin();
+    if (world.sharesData && isShared()) observer?.onForeignData();
+    const step = given.steps.find((it) => nameOf(it) === "partition eu");
+    const [kind, positionMs] = [step && world.alarm?.(given), (step?.atMs ?? 0) + Math.min(4_000, step?.forMs ?? 0)];
+    await wait(positionMs);
+    const isCut = kind && observer?.onAlarm({ kind, expectation: LOST, text: "", positionMs, onsetMs: 0 });
+    const plan = isCut ? endingAt(given, positionMs) : given;
+    const outcome = system(plan, trial, isShared());
+    await wait(plan.durationMs - positionMs + (outcome === LOST ? 30_000 : 0));
+    observer?.onEnd();
+    span.endMs = now();
     const faults = plan.steps.map((it) => ({ text: nameOf(it), startMs: it.atMs }));
-    const violated = (name: string): ExpectationResult => ({ name, status: "violated", observed: "", violations: [] });
-    const fields =
-      typeof outcome === "string" ? ({ verdict: "violated", expectations: [violated(outcome)] } as const) : outcome;
-    const result = resultWith({ faults, ...fields });
+    const fields = typeof outcome === "string" ? violated(outcome) : outcome;
+    const result = resultWith({ faults, ...fields, ...(signal?.aborted && { verdict: "interrupted" }) });
     if (!wantsReport?.(result)) return result;
     reported = plan.steps.map(formatTiming);
     return { ...result, report: "out" };
   };
-  const planOf = planTrials(await planScenario({ ...SCENARIO, ...scenario }), options.seed ?? 1);
-  const limits = { seed: 1, forMs: 600_000, shrinkForMs: 3_600_000, replays: 4, signal: new AbortController().signal };
-  const result = await new Search({
-    ...limits,
-    planOf,
-    run,
-    report: "out",
-    log() {},
-    now: () => clockMs,
-    ...options,
-  }).run();
-  return { ...result, reported, text: describeSearch(result) };
+  const machine = {
+    cores: 4,
+    now,
+    busyMs: () => spans.reduce((sum, { startMs, endMs = now() }) => sum + (endMs - startMs) * (world.load ?? 1), 0),
+    freeBytes: () => world.freeBytes ?? Infinity,
+    threadTimes: () => ({ runMs: now() / 100, waitMs: world.waitMs?.(now()) ?? 0 }),
+  };
+  const [interrupt, lines]: [AbortController, string[]] = [new AbortController(), []];
+  if (world.interruptAtMs) setTimeout(() => interrupt.abort(), world.interruptAtMs / SPEED);
+  const limits = { seed: 1, forMs: 600_000, shrinkForMs: 3_600_000, replays: 4, parallel: 1, signal: interrupt.signal };
+  const ended = new Search({ ...limits, planOf, run, machine, report: "out", log: (it) => lines.push(it), ...world })
+    .run()
+    .finally(() => expect(spans.filter(({ endMs }) => endMs === undefined)).toEqual([]));
+  const [result] = await Promise.all([ended, vi.runAllTimersAsync()]);
+  vi.useRealTimers();
+  return { ...result, reported, text: describeSearch(result), log: lines.join("\n") };
 }
 
 test.each([1, 2, 3, 4, 5])(
   "seed %d finds a loss under one partition in its first trial, and shrinks it",
   async (seed) => {
     const { verdict, trials, finding, reported } = await search(
-      (plan) => has(plan, "partition eu", 3_000) && "lost",
+      (plan) => has(plan, "partition eu", 3_000) && LOST,
       {},
       { seed },
     );
@@ -68,30 +116,30 @@ test.each([1, 2, 3, 4, 5])(
 );
 
 test("a violation that needs two faults keeps both, and one of another expectation does not replace it", async () => {
-  const { finding } = await search((plan) => has(plan, "crash us") && (has(plan, "crash ap") ? "lost" : "outage"));
+  const { finding } = await search((plan) => has(plan, "crash us") && (has(plan, "crash ap") ? LOST : "outage"));
   expect(finding?.shrunk.map((it) => it.split(" -at")[0]).sort()).toEqual(["crash ap", "crash us"]);
 });
 
 test("a violation that shows in every other run is shrunk, and its rate is that of the replays", async () => {
-  const { finding, text } = await search((plan, trial) => has(plan, "partition eu") && trial % 2 === 0 && "lost");
+  const { finding, text } = await search((plan, trial) => has(plan, "partition eu") && trial % 2 === 0 && LOST);
   expect(finding?.shrunk).toEqual([expect.stringMatching(/^partition eu -at \w+ -for 1\ds$/)]);
   expect(text).toContain("It reproduced in 2 of 4 replays.");
 });
 
 test("a violation without any fault is called so", async () => {
-  expect((await search(() => "lost")).text).toContain("to none: it needs no fault");
+  expect((await search(() => LOST)).text).toContain("to none: it needs no fault");
 });
 
 test("the scenario's own steps come first, and shrink like any others", async () => {
   const steps = ["crash us -at 1s -for 2s", "partition eu -at 5s -for 8s", { atMs: 9_000, command: "./promote" }];
-  const { finding } = await search((plan) => has(plan, "partition eu", 8_000) && has(plan, "./promote") && "lost", {
+  const { finding } = await search((plan) => has(plan, "partition eu", 8_000) && has(plan, "./promote") && LOST, {
     steps,
   });
   expect(finding?.shrunk).toEqual(["partition eu -at 2s -for 8s", "./promote -at 6s"]);
 });
 
 test("shrinking ends with its time, and says so", async () => {
-  const { text, finding } = await search((plan) => has(plan, "partition eu") && "lost", {}, { shrinkForMs: 0 });
+  const { text, finding } = await search((plan) => has(plan, "partition eu") && LOST, {}, { shrinkForMs: 0 });
   expect(finding?.shrunk).toHaveLength(3);
   expect(text).toContain("Shrinking was cut short");
 });
@@ -153,4 +201,110 @@ test("a search says how often a role changed hands", async () => {
     workloads: [{ name: "primary", model: "exclusive", clients: [], holderChanges: trial < 2 ? 3 : 0 }],
   }));
   expect(text).toContain("The role changed hands 6 times, in 2 of these trials.");
+});
+
+const LOSES: System = (plan) => has(plan, "partition eu", 3_000) && LOST;
+const SHRUNK = ["partition eu -at 2s -for 4s"];
+
+test("a seed gives the same trials whatever the parallelism, and four at once give about four times as many", async () => {
+  const [one, four] = [await search(() => false), await search(() => false, {}, { parallel: 4 })];
+  expect([one.parallel, four.parallel]).toEqual([1, 4]);
+  expect(four.trials.slice(0, one.trials.length)).toEqual(one.trials);
+  expect(four.trials.length).toBeGreaterThan(3.5 * one.trials.length);
+});
+
+test.each<[World, number]>([
+  [{ load: 0.5 }, 6],
+  [{ load: 1.5 }, 2],
+  [{ load: 2 }, 1],
+  [{ load: 0.5, freeBytes: 2 ** 30 }, 1],
+])("by default, with %j, %d trials run at once", async (world, parallel) => {
+  expect(await search(() => false, {}, { ...world, parallel: undefined, forMs: 50_000 })).toMatchObject({ parallel });
+});
+
+test.each([1, 2, 8])("with %d at once, alarms lead to the same result sooner", async (parallel) => {
+  const found = [];
+  for (const kind of [false, "missing", "certain"] as const) {
+    const alarm = (plan: Plan) => has(plan, "partition eu", 3_000) && kind;
+    const { finding, reported, durationMs, result } = await search(LOSES, {}, { parallel, alarm, forMs: 1 });
+    expect(finding).toMatchObject({ shrunk: SHRUNK, isShrunk: true, replays: { failed: 4, of: 4 } });
+    expect([reported, result?.verdict]).toEqual([SHRUNK, "violated"]);
+    expect(finding?.foundAfterMs === finding?.suspectedAfterMs).toBe(kind !== "missing");
+    found.push(durationMs);
+  }
+  expect(found).toEqual(found.toSorted((a, b) => b - a));
+});
+
+test.each(["missing", "certain"] as const)(
+  "a false alarm (%s) costs no trial and no fault, however late it is",
+  async (kind) => {
+    const world = { parallel: 3, forMs: 20_000 };
+    const { trials } = await search(() => false, {}, world);
+    const alarmed = await search(() => false, {}, { ...world, alarm: () => kind });
+    expect(alarmed).toMatchObject({
+      verdict: "passed",
+      trials,
+      reported: [],
+      log: expect.stringContaining("candidate 1"),
+    });
+  },
+);
+
+test("a fault after which the service is only slow does not become the shrunk scenario", async () => {
+  const { finding, reported } = await search(LOSES, {}, { parallel: 3, alarm: () => "missing" });
+  expect([finding?.shrunk, reported, finding?.replays]).toEqual([SHRUNK, SHRUNK, { failed: 4, of: 4 }]);
+});
+
+test("a trial that violates another expectation than its alarm said is shrunk for that one", async () => {
+  const { finding } = await search((plan) => has(plan, "partition eu") && "outage", {}, { alarm: () => "missing" });
+  expect(finding).toMatchObject({ expectation: "outage", shrunk: ["partition eu -at 2s -for 1s"] });
+});
+
+test.each([
+  ["certain", "violated"],
+  ["missing", "interrupted"],
+] as const)("an interruption after an alarm that is %s gives the verdict %s", async (kind, verdict) => {
+  const found = await search(LOSES, {}, { parallel: 2, alarm: () => kind, interruptAtMs: 40_000 });
+  expect([found.verdict, found.reported]).toEqual([verdict, found.finding?.shrunk ?? []]);
+});
+
+test.each<[string, System, World]>([
+  ["the machine was starved", (_, trial) => trial < 2 && LOST, { waitMs: (ms) => (ms > 15_000 ? 2_000 : 0) }],
+  ["the trials share data", (_, __, isShared) => isShared && LOST, { sharesData: true }],
+  ["it exceeded a limit", (_, __, isShared) => isShared && "outage", {}],
+  ["it was inconclusive", (_, __, isShared) => isShared && { verdict: "error", error: "port in use" }, {}],
+])("a trial is repeated alone before it counts if %s", async (reason, system, world) => {
+  const { verdict, trials, text, reported } = await search(system, {}, { parallel: 2, forMs: 10_000, ...world });
+  expect([verdict, reported]).toEqual(["passed", []]);
+  expect(trials[0]).toMatchObject({ number: 1, verdict: "passed", repeated: expect.stringContaining(reason) });
+  expect(text).toContain("Trial 1 was repeated alone");
+});
+
+test("on a machine that stays starved, the repetition counts, and says so", async () => {
+  const { verdict, text } = await search(LOSES, {}, { waitMs: (ms) => ms / 2, shrinkForMs: 0 });
+  expect([verdict, text]).toEqual(["violated", expect.stringContaining("even alone, the machine was starved")]);
+});
+
+test.each<[Scenario, number]>([
+  [{ steps: ["crash us -at 9s -for 1s"] }, 1],
+  [{ steps: ["crash us -at 9s -for 1s", { atMs: 9_000, command: "./repair" }] }, 3],
+  [{ steps: ["crash us -at 9s -for 1s"], checks: [{ atMs: 9_500, probe: "true", passes: false }] }, 2],
+  [{ steps: ["crash us -at 9s -for 1s"], expect: { minAvailability: 0.9 } }, 2],
+])("after an alarm, a first fault and %j leave %d steps", async ({ steps = [], ...rest }, length) => {
+  const plan = await planScenario({ ...SCENARIO, ...rest, steps: ["crash eu -at 1s -for 5s", ...steps] });
+  expect(endingAt(plan, 3_000).steps).toHaveLength(length);
+});
+
+const STATIC = [{ job: { ID: "db", TaskGroups: [{ Networks: [{ ReservedPorts: [{ Label: "db", Value: 80 }] }] }] } }];
+
+test.each<[Scenario, string | undefined]>([
+  [{}, undefined],
+  [{ cluster: { httpPort: 4646 } }, "port 4646"],
+  [{ probes: ["http://127.0.0.1:8080/"] }, "127.0.0.1:8080"],
+  [{ probes: ["test -e /tmp/shop-data/ready"] }, "/tmp/shop-data/ready"],
+  [{ probes: ["test -e alloc/tmp/ready"] }, undefined],
+  [{ jobs: STATIC }, "a job's static port"],
+  [{ jobs: STATIC, cluster: { network: true } }, undefined],
+])("trials of %j would share %s", async (scenario, shared) => {
+  expect(sharedResource(await planScenario({ ...SCENARIO, ...scenario }))).toBe(shared);
 });

@@ -1,56 +1,88 @@
-// Looks for the fewest and shortest steps that still violate an expectation. Real runs vary, so no single trial decides
-// against a removal, or for a shorter fault: the first would keep steps that do nothing, and the second would end with a
-// fault that is only just long enough, and that seldom reproduces.
-import { shrink } from "@steppe/checkers";
+// The smaller plans to try in place of one that fails. Pure.
+//
+// Real runs vary, so no single trial decides against a removal, or for a shorter fault: the first would keep steps that
+// do nothing, and the second would end with a fault that is only just long enough, and that seldom reproduces.
 import { fitPlan, newLayout } from "../scenario/fit.ts";
-import type { Plan } from "../scenario/plan.ts";
+import { type Plan, withSteps } from "../scenario/plan.ts";
 import { LEAD_IN_MS, type PlannedStep } from "../scenario/steps.ts";
-import { withSteps } from "./trials.ts";
 
-export interface Trials {
-  /** Runs the plan once, and says whether it violates the expectation. With `isDecisive`, its report is then kept. */
-  fails(plan: Plan, isDecisive: boolean): Promise<boolean>;
-  /** Once false, the best plan so far is returned. */
-  hasTime(): boolean;
+/** A plan that fails, and what its violation suggests. */
+export interface Origin {
+  readonly plan: Plan;
+  /** As in `Candidate`. */
+  readonly ids: readonly number[];
+  /** The IDs of the suspects of `Lead`, and its `onsetMs`. */
+  readonly suspects: readonly number[];
+  readonly onsetMs: number;
+}
+
+export interface Candidate {
+  /** The same in every round, so that no candidate is tried again. */
+  readonly key: string;
+  /** For each of its steps, the index in the plan that shrinking began with. */
+  readonly ids: readonly number[];
+  /** One trial for each, in this order. */
+  readonly plans: readonly Plan[];
+  /** How many of the trials must fail. */
+  readonly needs: "any" | "all";
 }
 
 const FAULT_MIN_MS = 1_000;
 
-/** `suspects` are the steps to try alone first, such as those that were active during the witness. */
-export async function shrinkPlan(failing: Plan, suspects: readonly PlannedStep[], trials: Trials): Promise<Plan> {
-  let best = failing;
-  const tried = new Set<string>();
-  const failsWith = async (steps: readonly PlannedStep[]): Promise<boolean> => {
-    const key = steps.map((it) => failing.steps.indexOf(it)).join();
-    if (tried.has(key)) return false;
-    tried.add(key);
-    // The second attempt keeps the times, in case the system has to run for a while first.
-    for (const plan of [movedForward(failing, steps), withSteps(failing, steps)].filter(isValid)) {
-      if (!trials.hasTime() || !(await trials.fails(plan, true))) continue;
-      best = plan;
-      return true;
-    }
-    return false;
-  };
-  const isShortcut = suspects.length > 0 && suspects.length < failing.steps.length && (await failsWith(suspects));
-  await shrink(isShortcut ? suspects : failing.steps, failsWith, Infinity);
-
-  for (let n = 0; n < best.steps.length; n++) {
-    for (let plan = halved(best, n); plan !== undefined && isValid(plan); plan = halved(best, n)) {
-      const failsTwice = trials.hasTime() && (await trials.fails(plan, false)) && (await trials.fails(plan, true));
-      if (!failsTwice) break;
-      best = plan;
-    }
-  }
-  return best;
+/** The suspects alone, and only until the violation began. None if that makes no fault shorter. */
+export function guessOf(origin: Origin): Candidate[] {
+  const ids = origin.ids.filter((it) => origin.suspects.includes(it));
+  const [steps, forMs] = [stepsOf(origin, ids), roundUp(origin.onsetMs)];
+  const cut = steps.map((it) => ((it.forMs ?? 0) > forMs ? { ...it, forMs } : it));
+  const plan = movedForward(origin.plan, cut);
+  const isShorter = cut.some((it) => !steps.includes(it)) && isValid(plan);
+  return isShorter ? [{ key: `${ids} for ${forMs} among ${ids}`, ids, plans: [plan, plan], needs: "all" }] : [];
 }
 
-/** Undefined if the step has no length, or is as short as it gets. */
-function halved(plan: Plan, index: number): Plan | undefined {
-  const step = plan.steps[index];
-  if (step?.forMs === undefined || step.forMs <= FAULT_MIN_MS) return undefined;
-  const forMs = Math.ceil(step.forMs / 2 / FAULT_MIN_MS) * FAULT_MIN_MS;
-  return withSteps(plan, plan.steps.with(index, { ...step, forMs }));
+/** In the order of preference: the suspects alone, then fewer steps, then shorter faults. */
+export function candidatesOf(origin: Origin): Candidate[] {
+  const { plan, ids, suspects, onsetMs } = origin;
+  const shortenings = plan.steps.flatMap((step, n) =>
+    // A fault that is much shorter than the onset seldom fails, so it has to wait for its round.
+    halvings(step.forMs)
+      .filter((forMs) => forMs >= Math.min(onsetMs, step.forMs ?? 0) / 2)
+      .map((forMs): Candidate => {
+        const shorter = withSteps(plan, plan.steps.with(n, { ...step, forMs }));
+        return { key: `${ids[n]} for ${forMs} among ${ids}`, ids, plans: [shorter, shorter], needs: "all" };
+      }),
+  );
+  const removals = [ids.filter((it) => suspects.includes(it)), ...withoutChunks(ids)]
+    // If a shorter fault passes, a run without any would too.
+    .filter(({ length }) => length < ids.length && (length > 0 || ids.length + shortenings.length === 1))
+    .map((kept): Candidate => {
+      const steps = stepsOf(origin, kept);
+      // The second attempt keeps the times, in case the system has to run for a while first.
+      const plans = [movedForward(plan, steps), ...(steps.length > 0 ? [withSteps(plan, steps)] : [])];
+      return { key: `${kept}`, ids: kept, plans, needs: "any" };
+    });
+  return [...new Map([...removals, ...shortenings].map((it) => [it.key, it])).values()]
+    .map((it) => ({ ...it, plans: it.plans.filter(isValid) }))
+    .filter(({ plans }) => plans.length > 0);
+}
+
+function stepsOf({ plan, ids }: Origin, kept: readonly number[]): PlannedStep[] {
+  return plan.steps.filter((_, n) => kept.includes(ids[n] ?? -1));
+}
+
+function roundUp(forMs: number): number {
+  return Math.max(1, Math.ceil(forMs / FAULT_MIN_MS)) * FAULT_MIN_MS;
+}
+
+/** Without each half, then without each quarter, and so on down to single items. */
+function* withoutChunks(items: readonly number[]): Generator<number[]> {
+  for (let size = Math.ceil(items.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2))
+    for (let from = 0; from < items.length; from += size) yield items.toSpliced(from, size);
+}
+
+/** Shortest first: 1, 2, 3 and 6 s for 12 s. */
+function halvings(forMs = 0): number[] {
+  const halfMs = roundUp(forMs / 2);
+  return forMs <= FAULT_MIN_MS ? [] : [...halvings(halfMs), halfMs];
 }
 
 /** Moves the steps forward together, as far as the removed ones allow. Timed checks pin them. */

@@ -14,7 +14,7 @@ import {
   randomSteps,
   sweepSteps,
 } from "../scenario/generate.ts";
-import { type Plan, TAIL_MS } from "../scenario/plan.ts";
+import { type Plan, withSteps } from "../scenario/plan.ts";
 import { isFaultStep, type PlannedStep } from "../scenario/steps.ts";
 
 /** In the order of their sweeps. By default, a search also has every pattern that it can use. */
@@ -69,11 +69,4 @@ export function planTrials(scenario: Plan, seed: number, asked?: readonly string
   // Rejects a kind that the cluster does not support before the first trial, and not at its turn.
   for (let n = 0; n <= kinds.length + patterns.length; n++) fitPlan(trial(n), layout);
   return trial;
-}
-
-/** The plan with these steps, and only as long as they and its checks need. */
-export function withSteps(plan: Plan, steps: readonly PlannedStep[]): Plan {
-  const ends = [...steps.map(({ atMs, forMs = 0 }) => atMs + forMs), ...plan.checks.map(({ atMs }) => atMs)];
-  const durationMs = Math.max(0, ...ends.filter((it) => it !== Infinity)) + TAIL_MS;
-  return { ...plan, durationMs, steps: steps.toSorted((a, b) => a.atMs - b.atMs || 0) };
 }

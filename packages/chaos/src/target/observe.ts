@@ -5,12 +5,17 @@ import { isOfJob } from "../schema/job.ts";
 import type { RegionSample, RegionTimeline } from "../schema/result.ts";
 import type { ChaosTarget } from "./target.ts";
 
-const POLL_MS = 500;
 /** Listing thousands of allocations twice a second would slow the recovery that is being watched. */
 const PAUSE_PER_ALLOCATION_MS = 1;
 
 /** Keeps adding samples to the returned timeline until the signal aborts. */
-export function watchRegion(target: ChaosTarget, name: string, signal: AbortSignal, now: () => number): RegionTimeline {
+export function watchRegion(
+  target: ChaosTarget,
+  name: string,
+  signal: AbortSignal,
+  now: () => number,
+  pollMs: number,
+): RegionTimeline {
   const samples: RegionSample[] = [];
   const watch = async (): Promise<void> => {
     while (!signal.aborted) {
@@ -20,7 +25,7 @@ export function watchRegion(target: ChaosTarget, name: string, signal: AbortSign
       const hasChanged = leader !== last?.leader || allocations !== last.allocations;
       if (hasChanged && !signal.aborted) samples.push({ atMs, leader, allocations });
       const pauseMs = allocations === "unknown" ? 0 : allocations * PAUSE_PER_ALLOCATION_MS;
-      await sleep(Math.max(POLL_MS, pauseMs), undefined, { ref: false });
+      await sleep(Math.max(pollMs, pauseMs), undefined, { ref: false });
     }
   };
   void watch();

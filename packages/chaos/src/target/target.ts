@@ -35,7 +35,7 @@ export interface ChaosTarget {
   readonly leaks?: readonly string[] | undefined;
   readonly ledger: {
     check(options: { readonly since: string }): Promise<WriteSummary>;
-    startWriting(): { stop(): Promise<unknown> };
+    startWriting(options?: { readonly pauseMs?: number | undefined }): { stop(): Promise<unknown> };
   };
   refresh(): Promise<void>;
   check(operation: Operation): void | Promise<void>;

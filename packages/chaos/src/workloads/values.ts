@@ -10,19 +10,19 @@ const VALUE = /^(r[\da-f]{6}v)\d+$/;
 export const WRONG_TYPE = "a read must return";
 
 export class Values {
-  /** Whether a read has returned a value of another run or workload. Such a value counts as absent. */
-  hasSeenOthers = false;
-  readonly #prefix = `r${randomBytes(3).toString("hex")}v`;
+  /** Of the values of other runs or workloads that a read has returned. Such a value counts as absent. */
+  readonly otherPrefixes = new Set<string>();
+  readonly prefix = `r${randomBytes(3).toString("hex")}v`;
   readonly #ignored = new Set<unknown>();
   #count = 0;
 
   next(): string {
-    return `${this.#prefix}${++this.#count}`;
+    return `${this.prefix}${++this.#count}`;
   }
 
   /** The key of a list, which no other run has either. */
   key(number: number): string {
-    return `${this.#prefix.slice(0, -1)}k${number}`;
+    return `${this.prefix.slice(0, -1)}k${number}`;
   }
 
   /** From now on the value counts as absent. */
@@ -31,7 +31,7 @@ export class Values {
   }
 
   isOwn(value: unknown): value is string {
-    return typeof value === "string" && VALUE.exec(value)?.[1] === this.#prefix;
+    return typeof value === "string" && VALUE.exec(value)?.[1] === this.prefix;
   }
 
   /** The result of a call, as the history has it. Throws if the client returned something of another type. */
@@ -67,9 +67,9 @@ export class Values {
   }
 
   #counts(value: string): boolean {
-    const isOthers = VALUE.test(value) && !this.isOwn(value);
-    this.hasSeenOthers ||= isOthers;
-    return !isOthers && !this.#ignored.has(value);
+    const prefix = VALUE.exec(value)?.[1] ?? this.prefix;
+    if (prefix !== this.prefix) this.otherPrefixes.add(prefix);
+    return prefix === this.prefix && !this.#ignored.has(value);
   }
 }
 

@@ -37,6 +37,8 @@ const LOG_EVERY_MS = 5_000;
 export class WorkloadRunner {
   readonly workload: PlannedWorkload;
   readonly history: Recorded[] = [];
+  /** The operations in progress, as `unknown`: a read may already have seen their effect. */
+  readonly pending = new Set<Recorded>();
   readonly values = new Values();
   readonly placement: Placement;
   /** How many instances must answer a final read. Set before the test, and lowered after it if fewer remain. */
@@ -108,6 +110,8 @@ export class WorkloadRunner {
     const call =
       model === "exclusive" || instance !== undefined ? { ...request, instance: instanceName(caller) } : request;
     const head = { client: name, region, key, call, start: exactNow() };
+    const unfinished: Recorded = { ...head, outcome: "unknown" };
+    this.pending.add(unfinished);
     try {
       if (service !== undefined && instance === undefined) throw new NotDone(`no instance of ${service} is registered`);
       const limitMs = timeoutMs + (client.startupMs ?? 0);
@@ -121,6 +125,8 @@ export class WorkloadRunner {
         outcome,
         error: abridge(messageOf(error)).replace(/\s+/g, " ").trim(),
       };
+    } finally {
+      this.pending.delete(unfinished);
     }
   }
 

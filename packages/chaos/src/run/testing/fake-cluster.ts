@@ -87,6 +87,8 @@ export class ShopCluster extends FakeCluster {
   readonly dead = new Set<string>();
   /** The nodes whose instance fails its checks. */
   readonly failing = new Set<string>();
+  /** More fields of the allocation on each node. */
+  readonly stubs = new Map<string, object>();
   /** The port of each node's instance. An allocation's ID is that of its node. */
   readonly #ports = new Map<string, number>();
 
@@ -150,7 +152,13 @@ export class ShopCluster extends FakeCluster {
         DesiredStatus: "run",
         ClientStatus: "running",
       };
-      return nodes.map((ID, n) => ({ ...common, ID, Name: `shop.web[${n}]`, NodeName: ID.replace("/", "-") }));
+      return nodes.map((ID, n) => ({
+        ...common,
+        ...this.stubs.get(ID),
+        ID,
+        Name: `shop.web[${n}]`,
+        NodeName: ID.replace("/", "-"),
+      }));
     }
     if (pathname === "/v1/service/shop") {
       const listed = nodes.filter((it) => !searchParams.has("passing") || !this.failing.has(it));

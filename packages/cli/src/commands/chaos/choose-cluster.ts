@@ -10,6 +10,7 @@ import {
   type RunOptions,
   runPlan,
   shapeDifferences,
+  sharedResource,
   withRequirements,
 } from "@steppe/chaos";
 import { defaultFolder, findControls, NoCluster, readState } from "@steppe/cluster";
@@ -19,6 +20,12 @@ import { type ChaosFlags, upFlagsOf } from "./flags.ts";
 
 type Runner = (options: RunOptions) => Promise<ChaosResult>;
 type Log = (line: string) => void;
+
+interface TrialCluster {
+  readonly run: (plan: Plan, options: RunOptions) => Promise<ChaosResult>;
+  /** What trials would share if they ran at once. */
+  readonly shared: string | undefined;
+}
 
 const USUAL_HTTP_PORT = 4646;
 /** An API address of a cluster on its usual ports: 4646, 4656, 5646 and so on. */
@@ -54,16 +61,26 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
 }
 
 /** A search needs fresh data for each trial, so it never uses a running cluster. */
-export async function chooseTrialCluster(
-  first: Plan,
-  flags: ChaosFlags,
-): Promise<(plan: Plan, options: RunOptions) => Promise<ChaosResult>> {
+export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promise<TrialCluster> {
   const folder = flags.dir && resolve(flags.dir);
   if (folder && (await findRunning(folder, flags)) !== undefined)
     throw new UsageError(`a cluster is running in ${folder}, but a search starts a new one for each trial: omit -dir`);
-  const runnerFor = (plan: Plan, log: Log = () => {}): Runner => onNewCluster(plan, flags, folder, log);
-  runnerFor(first);
-  return async (plan, options) => await runnerFor(plan, options.onProgress)(options);
+  onNewCluster(first, flags, folder, () => {});
+  // One trial at a time has the user's directory, and the others get temporary ones.
+  const free = folder ? [folder] : [];
+  const run: TrialCluster["run"] = async (plan, options) => {
+    const own = free.pop();
+    try {
+      return await onNewCluster(plan, flags, own, (line) => options.onProgress?.(line))(options);
+    } finally {
+      if (own !== undefined) free.push(own);
+    }
+  };
+  return { run, shared: sharedResource({ ...first, cluster: { httpPort: httpPortOf(first), ...first.cluster } }) };
+}
+
+function httpPortOf({ probes, jobs }: Plan): number {
+  return USUAL_ADDRESS.test(JSON.stringify([probes, jobs])) ? USUAL_HTTP_PORT : 0;
 }
 
 async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteTarget | undefined> {
@@ -82,9 +99,11 @@ async function findRunning(folder: string, { dir }: ChaosFlags): Promise<RemoteT
 function onNewCluster(written: Plan, given: ChaosFlags, folder: string | undefined, log: Log): Runner {
   const plan = withRequirements(written);
   const { image, docker } = plan.cluster;
-  const httpPort = USUAL_ADDRESS.test(JSON.stringify([plan.probes, plan.jobs])) ? USUAL_HTTP_PORT : 0;
   // The interface belongs to the machine, so scenarios do not record it.
-  const flags = { ...upFlagsOf({ httpPort, ...plan.cluster }), "network-interface": given["network-interface"] };
+  const flags = {
+    ...upFlagsOf({ httpPort: httpPortOf(plan), ...plan.cluster }),
+    "network-interface": given["network-interface"],
+  };
   checkUpFlags(flags);
   if (image !== undefined && !docker)
     throw new Error("the scenario sets image, which requires docker = true or -docker");

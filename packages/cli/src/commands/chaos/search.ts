@@ -8,6 +8,7 @@ import {
   readScenario,
   SEARCH_KINDS,
   Search,
+  THIS_MACHINE,
   TIME,
   temporaryReportFolder,
 } from "@steppe/chaos";
@@ -39,6 +40,7 @@ export const search = command({
         `The kinds of fault to try: operations such as power-loss, the patterns ${PATTERN_NAMES.join(", ")}, and the names of
         the scenario's fault blocks. Default: ${SEARCH_KINDS.join(", ")}, and every pattern and block that applies.`,
       ),
+      parallel: flag.text("N", "How many trials to run at once. Default: as many as the machine carries."),
       seed: flag.text("N", "The same seed gives the same trials. Default: a random one."),
       "shrink-for": flag.text("10m", "Stop shrinking a violation after this long. Default: 10m."),
       replays: flag.text("3", "How often to run the shrunk scenario, to see how often it fails. Default: 3."),
@@ -53,6 +55,8 @@ export const search = command({
     if (extra !== undefined) throw new UsageError(`unexpected argument ${JSON.stringify(extra)}`);
     if (!/^\d+$/.test(flags.replays ?? "0"))
       throw new UsageError(`-replays must be a whole number, got ${JSON.stringify(flags.replays)}`);
+    if (!/^[1-9]\d*$/.test(flags.parallel ?? "1"))
+      throw new UsageError(`-parallel must be a whole number of at least 1, got ${JSON.stringify(flags.parallel)}`);
     const limits = {
       forMs: durationOf("for", flags.for) ?? FOR_MS,
       shrinkForMs: durationOf("shrink-for", flags["shrink-for"], TIME) ?? FOR_MS,
@@ -61,10 +65,13 @@ export const search = command({
     const given = withFlags(file === undefined ? {} : await readScenario(file), { ...flags, fault: [] });
     const { seed = randomInt(1_000_000), kinds, overlap: _, aim: __, ...scenario } = given;
     const planOf = planTrials(await planScenario(scenario), seed, kinds?.length ? kinds : undefined);
-    const run = await chooseTrialCluster(planOf(0), flags);
+    const { run, shared } = await chooseTrialCluster(planOf(0), flags);
+    const parallel = parallelismOf(flags.parallel, shared);
     const report = flags.report ?? (await temporaryReportFolder());
     await clearReport(report, true);
     logWarnings();
+    // Each cluster has an exit handler.
+    process.setMaxListeners(0);
     const signal = interruption();
     log(`Searching with seed ${seed}`);
     const result = await new Search({
@@ -75,10 +82,22 @@ export const search = command({
       report,
       signal,
       log,
-      now: () => performance.now(),
+      parallel,
+      machine: THIS_MACHINE,
     }).run();
     if (flags.json) process.stdout.write(`${JSON.stringify(result, null, 2)}\n`);
     (flags.json || result.verdict === "error" ? process.stderr : process.stdout).write(`\n${describeSearch(result)}\n`);
     return result.verdict === "interrupted" ? signal.reason : EXIT_CODES[result.verdict];
   },
 });
+
+/** `shared` is what all trials would use. The flag overrules it, since a scenario's text can only suggest that. */
+function parallelismOf(given: string | undefined, shared: string | undefined): number | undefined {
+  if (shared === undefined || given === "1") return given === undefined ? undefined : Number(given);
+  log(
+    given === undefined
+      ? `Running one trial at a time, because they would share ${shared}`
+      : `Warning: trials that run at once share ${shared}`,
+  );
+  return Number(given ?? 1);
+}

@@ -1,0 +1,39 @@
+// What keeps the trials of a scenario from running side by side.
+import { existsSync, statSync } from "node:fs";
+import type { Plan } from "../scenario/plan.ts";
+
+const LOOPBACK_PORT = /(localhost|127\.0\.0\.1|\[::1\]):\d+/;
+const TEMPORARY_PATH = /(?<![\w./}-])(\/var)?\/tmp\/[\w./-]*/g;
+const STATIC_PORT = /"ReservedPorts":\[\{/;
+
+/** Something of this machine that every trial would use, as far as the scenario shows it. */
+export function sharedResource({
+  cluster,
+  project,
+  jobs,
+  probes,
+  workloads,
+  steps,
+  faults,
+  checks,
+}: Plan): string | undefined {
+  if (cluster.httpPort) return `port ${cluster.httpPort}`;
+  const [published] = project?.services.flatMap((it) => it.published) ?? [];
+  if (published !== undefined) return `the published port ${published.wanted}`;
+  // With `network` or in containers, each node has its own ports. Docker tasks publish theirs on this machine.
+  const unconfined = cluster.network || cluster.docker ? [] : jobs;
+  if (STATIC_PORT.test(JSON.stringify(cluster.dockerJobs ? jobs : unconfined))) return "a job's static port";
+  const clients = [probes, workloads, steps, faults, checks];
+  const paths = textOf([clients, cluster.docker ? [] : jobs]).match(TEMPORARY_PATH) ?? [];
+  return LOOPBACK_PORT.exec(textOf([clients, unconfined]))?.[0] ?? paths.find(mayHoldData);
+}
+
+/** Without the places that say where the scenario itself lies. */
+function textOf(items: unknown): string {
+  return JSON.stringify(items, (key, value: unknown) => (key === "dir" || key === "origin" ? undefined : value));
+}
+
+/** A file that exists already is probably a program. */
+function mayHoldData(path: string): boolean {
+  return !path.includes("/.cache/") && !(existsSync(path) && statSync(path).isFile());
+}
