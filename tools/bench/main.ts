@@ -32,8 +32,10 @@ import { partition } from "./partition.ts";
 import { pauses } from "./pauses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
+import { report } from "./report.ts";
 import { markdown, type Scenario, type Table } from "./scenario.ts";
 import { scheduler } from "./scheduler.ts";
+import { search } from "./search.ts";
 import { singleton } from "./singleton.ts";
 import { sizing } from "./sizing.ts";
 import { snapshot } from "./snapshot.ts";
@@ -56,6 +58,8 @@ const SCENARIOS: readonly Scenario[] = [
   start,
   cluster,
   compose,
+  search,
+  report,
   soak,
   growth,
   scheduler,
