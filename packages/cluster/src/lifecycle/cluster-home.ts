@@ -62,7 +62,8 @@ export class ClusterHome {
 
   /** Ends the tasks, and removes data and logs. It leaves the event loop to the other clusters of this process. */
   async erase(keepLogs: boolean): Promise<void> {
-    await this.#erase(keepLogs, removeTree);
+    // Only the synchronous form goes on if `umount` fails.
+    await this.#erase(keepLogs, (path) => removeTree(path).catch(() => removeTreeSync(path)));
     this.#dismiss?.();
   }
 
