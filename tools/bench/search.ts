@@ -27,8 +27,6 @@ interface Case {
 
 const CASES: readonly Case[] = [
   { rows: ["cluster up, three regions, s"], rounds: STARTS, measure: (steppe) => [startCluster(steppe)] },
-  violation("two-member store", "-kinds", "partition", PAIR),
-  violation("Redis", "-kinds", KINDS, join(ROOT, "examples/redis/scenario.hcl")),
   {
     rows: [`correct two-member store: trials that pass with -for ${SECONDS}s`],
     rounds: ROUNDS,
@@ -45,17 +43,19 @@ const CASES: readonly Case[] = [
       return [trials.filter(({ verdict }) => verdict === "passed").length];
     },
   },
+  violation("two-member store", "-kinds", "partition", PAIR),
+  violation("Redis", "-kinds", KINDS, join(ROOT, "examples/redis/scenario.hcl")),
 ];
 
 export const search: Scenario = {
   name: "search",
   summary: "the time to a chaos search's verdict, in turns with BENCH_AGAINST (default: 5872c5fc); requires Redis",
   async run() {
-    const commands = [releaseCommand(RELEASE), CURRENT];
+    const commands = [CURRENT, releaseCommand(RELEASE)];
     // The first start builds the bundle, and fills the compile cache.
     commands.forEach(startCluster);
     const rows = CASES.filter((it) => it.rows.some((row) => WANTED.test(row))).flatMap((it) => compare(it, commands));
-    return [{ title: "Time to a verdict", columns: ["what", RELEASE, "this checkout", "ratio"], rows }];
+    return [{ title: "Time to a verdict", columns: ["what", "this checkout", RELEASE, "ratio"], rows }];
   },
 };
 
@@ -64,8 +64,8 @@ function compare({ rows, rounds, measure }: Case, commands: readonly string[]): 
   const cell = (values: number[]): Cell => (rounds === 1 ? figure(median(values).median) : median(values));
   return rows.map((row, n) => {
     const pairs = turns.map((turn) => turn.map((figures) => figures[n]) as [number, number]);
-    console.error(`${row}: ${pairs.map((it) => it.map(figure).join(" to ")).join(", ")}`);
-    return [row, cell(pairs.map(([a]) => a)), cell(pairs.map(([, b]) => b)), cell(pairs.map(([a, b]) => b / a))];
+    console.error(`${row}: ${pairs.map((it) => it.map(figure).join(" against ")).join(", ")}`);
+    return [row, cell(pairs.map(([a]) => a)), cell(pairs.map(([, b]) => b)), cell(pairs.map(([a, b]) => a / b))];
   });
 }
 
