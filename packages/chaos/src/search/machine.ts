@@ -37,17 +37,18 @@ export const THIS_MACHINE: Machine = {
 
 /** A service may take a stall of this length for a fault. */
 const STALL_MS = 1_000;
-/** The start of a cluster makes other processes wait up to about three times as long as they run. */
-const WAIT_RATIO_MAX = 5;
+/** The start of a cluster makes other processes wait up to about four times as long as they run. */
+const WAIT_RATIO_MAX = 6;
 /** A thread that hardly runs has a high ratio after a few short waits. */
-const WAIT_MIN_MS = 1_500;
-const WINDOW_MS = 5_000;
+const WAIT_MIN_MS = 3_000;
+/** Longer than a start, whose burst delays each wakeup by only milliseconds. */
+const WINDOW_MS = 10_000;
 const SAMPLE_MS = 500;
 
 /**
  * Takes this thread, which runs the clients of all trials, as a sample of the machine's processes. The machine is starved:
  * 1. if a timer is a second late, for whatever reason: a CPU quota, swapping, a paused machine, or work on this thread;
- * 2. if within five seconds the thread has waited 1.5 s for a processor, and five times as long as it has run.
+ * 2. if within 10 s the thread has waited 3 s for a processor, and six times as long as it has run.
  */
 export class StarvationDetector {
   readonly #machine: Machine;

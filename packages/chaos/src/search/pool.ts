@@ -36,7 +36,7 @@ const TICK_MS = 20;
 const SAMPLE_MS = 1_000;
 const CORES_PER_START = 2;
 /** The share of the processors that the trials may fill. The rest is for starts, and for restarts after faults. */
-const LOAD_MAX = 0.8;
+const LOAD_MAX = 0.75;
 /** About twice what a cluster of three regions takes. */
 const FREE_BYTES_MIN = 2 * 2 ** 30;
 

@@ -214,8 +214,8 @@ test("a seed gives the same trials whatever the parallelism, and four at once gi
 });
 
 test.each<[World, number]>([
-  [{ load: 0.5 }, 6],
-  [{ load: 1.5 }, 2],
+  [{ load: 0.55 }, 5],
+  [{ load: 1.2 }, 2],
   [{ load: 2 }, 1],
   [{ load: 0.5, freeBytes: 2 ** 30 }, 1],
 ])("by default, with %j, %d trials run at once", async (world, parallel) => {
@@ -269,7 +269,7 @@ test.each([
 });
 
 test.each<[string, System, World]>([
-  ["the machine was starved", (_, trial) => trial < 2 && LOST, { waitMs: (ms) => (ms > 15_000 ? 2_000 : 0) }],
+  ["the machine was starved", (_, trial) => trial < 2 && LOST, { waitMs: (ms) => (ms > 15_000 ? 4_000 : 0) }],
   ["the trials share data", (_, __, isShared) => isShared && LOST, { sharesData: true }],
   ["it exceeded a limit", (_, __, isShared) => isShared && "outage", {}],
   ["it was inconclusive", (_, __, isShared) => isShared && { verdict: "error", error: "port in use" }, {}],
