@@ -28,10 +28,10 @@ interface Case {
 const CASES: readonly Case[] = [
   { rows: ["cluster up, three regions, s"], rounds: STARTS, measure: (steppe) => [startCluster(steppe)] },
   {
-    rows: [`correct two-member store: trials that pass with -for ${SECONDS}s`],
+    rows: ["correct two-member store: trials that pass per ten minutes"],
     rounds: ROUNDS,
     measure(steppe, seed) {
-      const { trials } = runSearch(steppe, seed, 0, [
+      const { trials, durationMs } = runSearch(steppe, seed, 0, [
         "-kinds",
         KINDS,
         "-for",
@@ -40,7 +40,8 @@ const CASES: readonly Case[] = [
         "variant=correct",
         PAIR,
       ]);
-      return [trials.filter(({ verdict }) => verdict === "passed").length];
+      // The trials in progress at the end, and their repetitions, make a search longer than it was asked to be.
+      return [(trials.filter(({ verdict }) => verdict === "passed").length * 600_000) / durationMs];
     },
   },
   violation("two-member store", "-kinds", "partition", PAIR),
