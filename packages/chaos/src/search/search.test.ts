@@ -42,6 +42,7 @@ interface World extends Partial<SearchOptions> {
 
 /** Virtual time passes this much faster than the timers do, which saves most ticks of the pool. */
 const SPEED = 20;
+const SEARCH_MAX_MS = 7_200_000;
 
 function violated(name: string): Partial<ChaosResult> {
   return { verdict: "violated", expectations: [{ name, status: "violated", observed: "", violations: [] }] };
@@ -49,7 +50,7 @@ function violated(name: string): Partial<ChaosResult> {
 
 async function search(system: System, scenario: Scenario = {}, world: World = {}) {
   const planOf = planTrials(await planScenario({ ...SCENARIO, ...scenario }), world.seed ?? 1);
-  vi.useFakeTimers({ now: 0, loopLimit: 100_000 });
+  vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   const now = () => Date.now() * SPEED;
   const spans: { startMs: number; endMs?: number }[] = [];
@@ -93,10 +94,23 @@ async function search(system: System, scenario: Scenario = {}, world: World = {}
   const [interrupt, lines]: [AbortController, string[]] = [new AbortController(), []];
   if (world.interruptAtMs) setTimeout(() => interrupt.abort(), world.interruptAtMs / SPEED);
   const limits = { seed: 1, forMs: 600_000, shrinkForMs: 3_600_000, replays: 4, parallel: 1, signal: interrupt.signal };
-  const ended = new Search({ ...limits, planOf, run, machine, report: "out", log: (it) => lines.push(it), ...world })
-    .run()
-    .finally(() => expect(spans.filter(({ endMs }) => endMs === undefined)).toEqual([]));
-  const [result] = await Promise.all([ended, vi.runAllTimersAsync()]);
+  const ended = new Search({
+    ...limits,
+    planOf,
+    run,
+    machine,
+    report: "out",
+    log: (it) => lines.push(it),
+    ...world,
+  }).run();
+  let running: typeof spans | undefined;
+  void ended.finally(() => {
+    running = spans.filter(({ endMs }) => endMs === undefined);
+  });
+  // Not until no timer is left: test files share their process, and an earlier one may have left a loop behind.
+  while (running === undefined && now() < SEARCH_MAX_MS) await vi.advanceTimersByTimeAsync(1_000);
+  expect(running, lines.join("\n")).toEqual([]);
+  const result = await ended;
   vi.useRealTimers();
   return { ...result, reported, text: describeSearch(result), log: lines.join("\n") };
 }
