@@ -4,6 +4,7 @@ import type { Inventory } from "../target/inventory.ts";
 import type { ClientContext } from "../workloads/context.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";
+import type { Pace } from "./trial.ts";
 
 /** What the components of one run share. */
 export interface RunContext extends ClientContext {
@@ -15,24 +16,6 @@ export interface RunContext extends ClientContext {
   /** Adds a sentence to the result's notes. */
   note(text: string): void;
 }
-
-/** How often a run looks at what only its report shows, and at Steppe itself. */
-export interface Pace {
-  readonly regionPollMs: number;
-  /** Undefined: neither the logs nor the tasks are watched. */
-  readonly logPollMs: number | undefined;
-  /** Between the test writes to Steppe's own state. Default: that of a fault command. */
-  readonly writePauseMs?: number;
-}
-
-/** At the pace of a single run, watching would take half of a trial's processor time. */
-export const PACES = {
-  run: { regionPollMs: 500, logPollMs: 250 },
-  /** A trial whose report is likely to be read. */
-  reported: { regionPollMs: 2_000, logPollMs: 250, writePauseMs: 2_000 },
-  exploring: { regionPollMs: 5_000, logPollMs: 2_000, writePauseMs: 2_000 },
-  unreported: { regionPollMs: 60_000, logPollMs: undefined, writePauseMs: 2_000 },
-} as const satisfies Record<string, Pace>;
 
 /** Why a job, probe or workload is not up. */
 export interface Problem {

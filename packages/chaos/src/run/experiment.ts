@@ -26,15 +26,16 @@ import { unlessAborted } from "../workloads/attempt.ts";
 import type { ClientContext } from "../workloads/context.ts";
 import { Prober } from "../workloads/prober.ts";
 import { WorkloadRunner } from "../workloads/workload-runner.ts";
-import { PACES, type RunContext } from "./context.ts";
+import type { RunContext } from "./context.ts";
 import { judgeHits } from "./hits.ts";
 import { judgeComposeServices, judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
 import { recordJobs, rejectRollbacks } from "./leftovers.ts";
-import { Monitor, type TrialObserver } from "./monitor.ts";
+import { Monitor } from "./monitor.ts";
 import { notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnReplacements, notesOnWrites } from "./notes.ts";
 import { TaskWatcher } from "./task-watcher.ts";
 import { Timeline } from "./timeline.ts";
+import { PACES, type TrialObserver } from "./trial.ts";
 import { historyOf, notesOnWorkload } from "./workloads.ts";
 
 /** The options that control a run while it is in progress. */

@@ -5,39 +5,9 @@ import { checkModel, isRead } from "@steppe/checkers";
 import { instanceOf, recoveryName, safetyName } from "../expectations/workloads.ts";
 import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
-import type { Pace, RunContext } from "./context.ts";
+import type { RunContext } from "./context.ts";
 import type { Timeline } from "./timeline.ts";
-
-export interface Alarm {
-  /** The name of the expectation. */
-  readonly expectation: string;
-  readonly text: string;
-  /**
-   * - `certain`: the history violates its model, whatever operations follow.
-   * - `limit`: a probe has exceeded a limit, or a check has failed.
-   * - `missing`, `unavailable`: the faults have ended, but values or writes are not back yet.
-   */
-  readonly kind: "certain" | "limit" | "missing" | "unavailable";
-  /** How far the plan's schedule had come. */
-  readonly positionMs: number;
-  /** How long after the start of the latest step the violation began. */
-  readonly onsetMs: number;
-}
-
-/** What a search learns of a trial in progress. */
-export interface TrialObserver {
-  readonly pace: Pace;
-  /** The test has begun. */
-  onBegin(): void;
-  /** The clients have finished, and only checking and cleanup remain. */
-  onEnd(): void;
-  /** Called for as long as the alarm lasts. With `true`, the run skips the faults that `endingAt` drops. */
-  onAlarm(alarm: Alarm): boolean;
-  /** A read has returned a value that no workload of this run wrote. */
-  onForeignData(): void;
-  /** By expectation, the longest that the service has needed to recover. All trials read and update it. */
-  readonly recoveryMs: Map<string, number>;
-}
+import type { Alarm, TrialObserver } from "./trial.ts";
 
 interface Symptom extends Pick<Alarm, "expectation" | "text" | "kind"> {
   /** When it began. */

@@ -1,5 +1,5 @@
 // A violation that a search follows up, perhaps before the trial that shows it has ended.
-import type { Alarm } from "../run/monitor.ts";
+import type { Alarm } from "../run/trial.ts";
 import { endingAt, type Plan } from "../scenario/plan.ts";
 import { isFaultStep, type PlannedStep, timelineOf } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";

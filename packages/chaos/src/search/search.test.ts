@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { describeSearch } from "../report/search-text.ts";
 import { resultWith } from "../report/testing/results.ts";
-import type { Alarm } from "../run/monitor.ts";
+import type { Alarm } from "../run/trial.ts";
 import { fitPlan } from "../scenario/fit.ts";
 import { endingAt, type Plan, planScenario } from "../scenario/plan.ts";
 import { formatTiming, nameOf } from "../scenario/steps.ts";

@@ -2,7 +2,7 @@
 //
 // The search does not wait for a trial that has raised an alarm: it cancels the others, and starts shrinking. If that trial
 // then passes, it is run again in full with the cancelled ones, and only certain alarms are followed from then on.
-import type { Alarm } from "../run/monitor.ts";
+import type { Alarm } from "../run/trial.ts";
 import type { Plan } from "../scenario/plan.ts";
 import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
