@@ -34,6 +34,8 @@ interface Sample {
 
 const TICK_MS = 20;
 const SAMPLE_MS = 1_000;
+/** Checking a history and killing tasks block this thread. That pauses the clients of other trials, but starves no service. */
+const CLEANUP_MS = 3_000;
 const CORES_PER_START = 2;
 /** The share of the processors that the trials may fill. The rest is for starts, and for restarts after faults. */
 const LOAD_MAX = 0.75;
@@ -91,9 +93,10 @@ export class Pool {
 
   #tick(dueMs: number): void {
     const nowMs = this.#machine.now();
+    const isCleaningUp = this.#slots.some(({ phase }) => phase === "ending" || phase === "released");
     this.#slots = this.#slots.filter(({ phase }) => phase !== "released");
     this.#hasTested ||= this.#inPhase("testing").length > 0;
-    this.#detectStarvation(nowMs - dueMs);
+    this.#detectStarvation(nowMs - dueMs - (isCleaningUp ? CLEANUP_MS : 0));
     this.#measureLoad(nowMs);
     this.#admit();
     this.#timer = undefined;
