@@ -36,6 +36,8 @@ interface World extends Partial<SearchOptions> {
   readonly freeBytes?: number;
   /** How long processes have waited for a processor by then. */
   readonly waitMs?: (nowMs: number) => number;
+  readonly onsetMs?: number;
+  readonly isDiskFull?: boolean;
   readonly sharesData?: boolean;
   readonly interruptAtMs?: number;
 }
@@ -71,7 +73,8 @@ async function search(system: System, scenario: Scenario = {}, world: World = {}
     const step = given.steps.find((it) => nameOf(it) === "partition eu");
     const [kind, positionMs] = [step && world.alarm?.(given), (step?.atMs ?? 0) + Math.min(4_000, step?.forMs ?? 0)];
     await wait(positionMs);
-    const isCut = kind && observer?.onAlarm({ kind, expectation: LOST, text: "", positionMs, onsetMs: 0 });
+    const isCut =
+      kind && observer?.onAlarm({ kind, expectation: LOST, text: "", positionMs, onsetMs: world.onsetMs ?? 0 });
     const plan = isCut ? endingAt(given, positionMs) : given;
     const outcome = system(plan, trial, isShared());
     await wait(plan.durationMs - positionMs + (outcome === LOST ? 30_000 : 0));
@@ -81,6 +84,7 @@ async function search(system: System, scenario: Scenario = {}, world: World = {}
     const fields = typeof outcome === "string" ? violated(outcome) : outcome;
     const result = resultWith({ faults, ...fields, ...(signal?.aborted && { verdict: "interrupted" }) });
     if (!wantsReport?.(result)) return result;
+    if (world.isDiskFull) throw new Error("no space left on device");
     reported = plan.steps.map(formatTiming);
     return { ...result, report: "out" };
   };
@@ -267,6 +271,20 @@ test.each(["missing", "certain"] as const)(
 test("a fault after which the service is only slow does not become the shrunk scenario", async () => {
   const { finding, reported } = await search(LOSES, {}, { parallel: 3, alarm: () => "missing" });
   expect([finding?.shrunk, reported, finding?.replays]).toEqual([SHRUNK, SHRUNK, { failed: 4, of: 4 }]);
+});
+
+test("a fault is not made shorter than the violation took to begin", async () => {
+  const world = { alarm: () => "certain" as const, onsetMs: 3_500 };
+  expect((await search((plan) => has(plan, "partition eu") && LOST, {}, world)).finding?.shrunk).toEqual(SHRUNK);
+});
+
+test("a violation stands if its report cannot be written", async () => {
+  expect(await search(LOSES, {}, { isDiskFull: true })).toMatchObject({
+    verdict: "violated",
+    finding: { shrunk: SHRUNK },
+    result: { verdict: "violated" },
+    log: expect.stringContaining("no space left on device"),
+  });
 });
 
 test("a trial that violates another expectation than its alarm said is shrunk for that one", async () => {

@@ -98,7 +98,6 @@ export class Search {
     const { planOf, forMs, signal } = this.#options;
     const [plan, runner] = [planOf(index), this.#runner];
     const started = Promise.withResolvers<boolean>();
-    let accepted: Alarm | undefined;
     const discover = (lead: Lead): void => end({ index, lead, outcome, atMs: runner.elapsedMs });
     const outcome: Promise<Outcome> = runner.run({
       name: () => `trial ${index + 1}`,
@@ -115,15 +114,14 @@ export class Search {
         // Correct services are often unavailable for a while after a fault.
         const isTrusted = alarm.kind === "certain" || (this.#trustsAlarms && alarm.kind !== "unavailable");
         if (!isTrusted || this.#refuted.has(index)) return false;
-        accepted = alarm;
         discover(leadOfAlarm(plan, alarm));
         return true;
       },
       afterAlarm: "skip later faults",
-      weigh: (result) => {
+      weigh: (result, alarm) => {
         if (cancelled.aborted) return 0;
         if (result.verdict === "violated") discover(leadOfResult(plan, result));
-        return weightOf(result, accepted);
+        return weightOf(result, alarm);
       },
     });
     const ended = outcome.then((it) => {

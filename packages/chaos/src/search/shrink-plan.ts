@@ -43,9 +43,9 @@ export function guessOf(origin: Origin): Candidate[] {
 export function candidatesOf(origin: Origin): Candidate[] {
   const { plan, ids, suspects, onsetMs } = origin;
   const shortenings = plan.steps.flatMap((step, n) =>
-    // A fault that is much shorter than the onset seldom fails, so it has to wait for its round.
+    // A suspect that ends before the onset fails only by luck, and would make a scenario that seldom reproduces.
     halvings(step.forMs)
-      .filter((forMs) => forMs >= Math.min(onsetMs, step.forMs ?? 0) / 2)
+      .filter((forMs) => forMs >= onsetMs || !suspects.includes(ids[n] ?? -1))
       .map((forMs): Candidate => {
         const shorter = withSteps(plan, plan.steps.with(n, { ...step, forMs }));
         return { key: `${ids[n]} for ${forMs} among ${ids}`, ids, plans: [shorter, shorter], needs: "all" };

@@ -38,7 +38,7 @@ export interface TrialRequest extends SlotRequest {
   /** What the trial does then. */
   readonly afterAlarm: "stop" | "skip later faults" | "continue";
   /** The report replaces one of less weight. 0, and the default, is for no report. */
-  weigh?(result: ChaosResult): number;
+  weigh?(result: ChaosResult, alarm: Alarm | undefined): number;
 }
 
 export interface Outcome {
@@ -63,14 +63,14 @@ interface TrialState {
 const LOG_EVERY_MS = 15_000;
 
 export class TrialRunner {
-  /** The trial whose report is in the directory. */
+  /** The trial whose report is in the directory, unless writing it failed. */
   kept: Outcome | undefined;
   readonly #options: RunnerOptions;
   readonly #pool: Pool;
   readonly #startMs: number;
   readonly #recoveryMs = new Map<string, number>();
   readonly #running = new Set<Promise<unknown>>();
-  #keptWeight = 0;
+  #heaviest: { readonly state: TrialState; readonly weight: number } | undefined;
   #loggedMs = 0;
 
   constructor(options: RunnerOptions) {
@@ -112,7 +112,7 @@ export class TrialRunner {
     state.name ??= request.name();
     const { name } = state;
     this.log(`${name}${isAlone ? ", alone" : ""}: ${state.plan.steps.map(formatTiming).join("; ") || "no fault"}`);
-    const { result, doubt, weight } = await this.#play(request, state, slot);
+    const { result, doubt } = await this.#play(request, state, slot);
     slot.phase = "released";
     if (doubt !== undefined && !isAlone) {
       this.log(`  ${name} will be repeated alone: ${doubt}`);
@@ -124,7 +124,7 @@ export class TrialRunner {
     if (state.alarm === undefined || result.verdict !== "interrupted")
       this.log(`  ${name} ${describeOutcome(result)}${remark}`);
     const outcome = { ...state, result, repeated: state.repeated && state.repeated + remark };
-    if (result.report !== undefined && weight === this.#keptWeight) this.kept = outcome;
+    if (this.#heaviest?.state === state) this.kept = outcome;
     return outcome;
   }
 
@@ -135,6 +135,7 @@ export class TrialRunner {
     const stop = new AbortController();
     const signal = AbortSignal.any([request.signal, stop.signal]);
     let disturbance: string | undefined;
+    let judged: ChaosResult | undefined;
     let weight = 0;
     slot.onDisturbance = (reason) => {
       if (state.alarm?.kind === "certain" || signal.aborted || slot.phase === "ending") return;
@@ -145,9 +146,10 @@ export class TrialRunner {
       disturbance ??
       (slot.isShared && state.alarm?.kind !== "certain" ? doubtBesideOthers(request, result) : undefined);
     const wantsReport = (result: ChaosResult): boolean => {
-      weight = isFirst && doubtOf(result) !== undefined ? 0 : (request.weigh?.(result) ?? 0);
-      const isHeavier = weight > this.#keptWeight;
-      if (isHeavier) this.#keptWeight = weight;
+      judged = result;
+      weight = isFirst && doubtOf(result) !== undefined ? 0 : (request.weigh?.(result, state.alarm) ?? 0);
+      const isHeavier = weight > (this.#heaviest?.weight ?? 0);
+      if (isHeavier) this.#heaviest = { state, weight };
       return isHeavier;
     };
     const onProgress = (line: string): void => {
@@ -155,10 +157,16 @@ export class TrialRunner {
         this.log(`  ${state.name} at work: ${line.replace(/^ *[\d.]+s {2}/, "")}`);
     };
     const observer = this.#observer(request, state, slot, stop);
-    const result = await run(state.plan, { report, wantsReport, signal, onProgress, observer }).catch((error) =>
-      signal.aborted ? emptyResult(state.plan, "interrupted") : emptyResult(state.plan, "error", messageOf(error)),
-    );
-    return { result, weight, doubt: weight > 0 && isFirst ? undefined : doubtOf(result) };
+    const result = await run(state.plan, { report, wantsReport, signal, onProgress, observer }).catch((error) => {
+      if (judged === undefined)
+        return signal.aborted
+          ? emptyResult(state.plan, "interrupted")
+          : emptyResult(state.plan, "error", messageOf(error));
+      // The verdict stands without its report.
+      this.log(`  ${state.name} could not write its report or remove its cluster: ${messageOf(error)}`);
+      return judged;
+    });
+    return { result, doubt: weight > 0 && isFirst ? undefined : doubtOf(result) };
   }
 
   #observer(request: TrialRequest, state: TrialState, slot: Slot, stop: AbortController): TrialObserver {
