@@ -9,6 +9,7 @@ export {
   type Anomaly,
   type Dependency,
   type Guarantees,
+  groupBy,
   ISOLATIONS,
   type Isolation,
   type Judgement,

@@ -1,5 +1,5 @@
 // A workload's history, reduced to what the page draws. Apart from the lost values, its size does not grow with the history.
-import { isRead, type LostValue, type Operation, type Outcome } from "@steppe/checkers";
+import { groupBy, isRead, type LostValue, type Operation, type Outcome } from "@steppe/checkers";
 import { instanceOf, type WorkloadHistory } from "../expectations/workloads.ts";
 
 export interface Activity {
@@ -107,11 +107,8 @@ function seriesOf(kind: Series["kind"], operations: readonly Operation[], column
 }
 
 function lossesOf(lost: readonly LostValue[], column: Column): Loss[] {
-  const groups = new Map<string, LostValue[]>();
-  for (const it of lost.toSorted((a, b) => a.write.start - b.write.start)) {
-    const key = `${column(it.write.start)} ${instanceOf(it.write)}`;
-    groups.get(key)?.push(it) ?? groups.set(key, [it]);
-  }
+  const inOrder = lost.toSorted((a, b) => a.write.start - b.write.start);
+  const groups = groupBy(inOrder, ({ write }) => `${column(write.start)} ${instanceOf(write)}`);
   return [...groups.values()].map((group) => {
     const { write } = group[0] as LostValue;
     const values = group.map(({ value }) => value).join(" ");
@@ -119,11 +116,14 @@ function lossesOf(lost: readonly LostValue[], column: Column): Loss[] {
   });
 }
 
+/** Values, ports and IDs differ between errors of one kind. Exit codes and statuses do not. */
+const VARYING_WORDS = /(?<!(?:code|status|HTTP):? )\b\w*\d\w*/gi;
+
 function errorsOf(failures: readonly Operation[], widthMs: number): ErrorPeriod[][] {
   const gapMs = Math.max(ERROR_GAP_MS, widthMs / ERROR_PERIODS_MAX);
   const kinds = new Map<string, ErrorPeriod[]>();
   for (const { client, error: text = "", start: startMs, end: endMs = startMs } of failures) {
-    const kind = `${text.match(/\b[a-z]+\b/gi)}`;
+    const kind = text.replace(VARYING_WORDS, "");
     const periods = kinds.get(kind) ?? [];
     kinds.set(kind, periods);
     const last = periods.findLast((it) => it.client === client);

@@ -11,10 +11,9 @@ export function describeSearch(search: SearchResult): string {
   const repeats = trials.flatMap((it) => (it.repeated ? `Trial ${it.number} was repeated alone: ${it.repeated}.` : []));
   const text = printable([...summary, ...repeats].join("\n"));
   if (result === undefined) return text;
+  if (search.verdict !== "passed") return `${describeResult(result)}\n\n${text}`;
   // In a search that passed, an inconclusive trial is a footnote.
-  return search.verdict === "passed"
-    ? `${text}\nThe report of the first: ${result.report}`
-    : `${describeResult(result)}\n\n${text}`;
+  return result.report === undefined ? text : `${text}\nThe report of the first: ${result.report}`;
 }
 
 function describeFinding(

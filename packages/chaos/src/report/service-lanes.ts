@@ -1,4 +1,5 @@
 // The service's tasks and logs on the timeline.
+import { groupBy } from "@steppe/checkers";
 import type { TaskTimeline } from "../schema/result.ts";
 import type { Details } from "./details.ts";
 import { drawSpans, drawTicks, group, lane, type Span } from "./lanes.ts";
@@ -37,11 +38,12 @@ function taskSpans({ changes }: TaskTimeline, widthMs: number): Span[] {
 }
 
 export function logGroup({ serviceLogs, widthMs }: Details): Content {
-  const lanes = [...new Set(serviceLogs.map(({ source }) => source))].map((source) => {
-    const byTime = new Map<number, string[]>();
-    for (const { atMs, text } of serviceLogs.flatMap((it) => (it.source === source ? it.lines : [])))
-      byTime.set(atMs, [...(byTime.get(atMs) ?? []), text]);
-    const ticks = [...byTime].map(([atMs, texts]) => ({ atMs, text: texts.join("\n") }));
+  const lanes = [...groupBy(serviceLogs, (it) => it.source)].map(([source, logs]) => {
+    const all = logs.flatMap((it) => it.lines);
+    const ticks = [...groupBy(all, (it) => it.atMs)].map(([atMs, lines]) => ({
+      atMs,
+      text: lines.map((it) => it.text).join("\n"),
+    }));
     return lane(source, drawTicks("line", ticks, widthMs));
   });
   return lanes.length > 0 && group("Log lines", lanes);

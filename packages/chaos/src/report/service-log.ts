@@ -19,6 +19,11 @@ interface Line {
   readonly end: number;
 }
 
+interface Ranked {
+  readonly line: Line;
+  readonly distance: number;
+}
+
 /** Of each file, so that a talkative task cannot crowd out a quiet one. */
 const LINES_MAX = 100;
 const VIOLATIONS_MAX = 3;
@@ -48,26 +53,30 @@ export class ServiceLogs {
   add(name: string, bytes: Buffer): void {
     const [samples, [, container] = []] = [this.#samples.get(name), COMPOSE_LOG.exec(name) ?? []];
     if (samples === undefined && container === undefined) return;
-    const all = (samples ? sampledLines(bytes, samples) : stampedLines(bytes, this.#startEpochMs)).filter(
-      ({ atMs, start, end }) => atMs >= 0 && end > start,
-    );
-    const lines = all
-      .map((line) => ({
-        line,
-        distance: this.#moments.reduce((least, ms) => Math.min(least, Math.abs(ms - line.atMs)), Infinity),
-      }))
-      .sort((a, b) => a.distance - b.distance)
-      .slice(0, LINES_MAX)
+    let total = 0;
+    let nearest: Ranked[] = [];
+    for (const line of samples ? sampledLines(bytes, samples) : stampedLines(bytes, this.#startEpochMs)) {
+      if (!(line.atMs >= 0 && line.end > line.start)) continue;
+      total++;
+      const distance = this.#moments.reduce((least, ms) => Math.min(least, Math.abs(ms - line.atMs)), Infinity);
+      // A log can have more lines than the heap holds.
+      if (nearest.push({ line, distance }) > 2 * LINES_MAX) nearest = nearestOf(nearest);
+    }
+    const lines = nearestOf(nearest)
       .sort((a, b) => a.line.start - b.line.start)
       .map(({ line }) => ({ atMs: line.atMs, text: this.#textOf(bytes.subarray(line.start, line.end)) }));
     const source = container === undefined ? name.replace(TASK_LOG, "$1 $3 $2") : `compose ${container}`;
-    if (lines.length > 0) this.logs.push({ source, lines, total: all.length });
+    if (lines.length > 0) this.logs.push({ source, lines, total });
   }
 
   /** Redacts before it abridges, which could cut a token in two. */
   #textOf(line: Buffer): string {
     return abridge(redact(stripVTControlCharacters(decode(line)), this.#secrets)).trimEnd();
   }
+}
+
+function nearestOf(lines: Ranked[]): Ranked[] {
+  return lines.sort((a, b) => a.distance - b.distance).slice(0, LINES_MAX);
 }
 
 /** The operations of the first witnesses, and the beginnings and ends of the faults around them. */
@@ -82,7 +91,7 @@ function momentsOf({ expectations, faults }: ChaosResult): number[] {
 }
 
 /** Lines after the last sample have no time, and are left out. */
-function sampledLines(bytes: Buffer, samples: readonly LogSample[]): Line[] {
+function sampledLines(bytes: Buffer, samples: readonly LogSample[]): Generator<Line> {
   let next = 0;
   return mapLines(bytes, (start, end) => {
     while ((samples[next]?.bytes ?? Infinity) <= start) next++;
@@ -90,19 +99,17 @@ function sampledLines(bytes: Buffer, samples: readonly LogSample[]): Line[] {
   });
 }
 
-function stampedLines(bytes: Buffer, startEpochMs: number): Line[] {
+function stampedLines(bytes: Buffer, startEpochMs: number): Generator<Line> {
   return mapLines(bytes, (start, end) => {
     const atMs = Date.parse(bytes.toString("latin1", start, start + TIMESTAMP_LENGTH - 1)) - startEpochMs;
     return { atMs, start: start + TIMESTAMP_LENGTH, end };
   });
 }
 
-function mapLines(bytes: Buffer, toLine: (start: number, end: number) => Line): Line[] {
-  const lines: Line[] = [];
+function* mapLines(bytes: Buffer, toLine: (start: number, end: number) => Line): Generator<Line> {
   for (let start = 0, end = 0; start < bytes.length; start = end + 1) {
     end = bytes.indexOf(LF, start);
     if (end < 0) end = bytes.length;
-    lines.push(toLine(start, end));
+    yield toLine(start, end);
   }
-  return lines;
 }

@@ -32,7 +32,7 @@ interface Injection {
 const ROLES = { node: "client", servers: "server", region: undefined } as const;
 
 /** `db-1` for a Compose service, whose full name differs in each run. */
-function withoutProject(container: string, network: string | undefined): string {
+export function withoutProject(container: string, network: string | undefined): string {
   return container.replace(`${network}-compose-`, "");
 }
 

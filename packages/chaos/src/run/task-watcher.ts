@@ -10,6 +10,7 @@ import { linesOf } from "../target/output.ts";
 import { spawnGroup } from "../target/program.ts";
 import type { RunContext } from "./context.ts";
 import { isUnderTest } from "./hits.ts";
+import { withoutProject } from "./injector.ts";
 
 /** Task events carry their own times, and the servers keep the last ten. */
 const POLL_MS = 2_000;
@@ -130,14 +131,14 @@ export class TaskWatcher {
   }
 
   async #watchContainers(signal: AbortSignal): Promise<void> {
-    const project = `${this.#context.target.networkName}-compose`;
-    const filter = `label=com.docker.compose.project=${project}`;
+    const { networkName } = this.#context.target;
+    const filter = `label=com.docker.compose.project=${networkName}-compose`;
     for await (const line of linesOf(
       spawnGroup(["/bin/sh", "-c", DOCKER_EVENTS, filter], undefined, {}, signal).stdout,
     )) {
       const { Action, Actor } = JSON.parse(line.toString());
       const { name, exitCode, "com.docker.compose.service": service } = Actor.Attributes;
-      const head = { task: name.replace(`${project}-`, ""), name: service, machine: "compose" };
+      const head = { task: withoutProject(name, networkName), name: service, machine: "compose" };
       const text = Action === "start" ? "started" : `exited: Exit Code: ${exitCode}`;
       this.#add(head, { kind: KINDS.get(Action) ?? "exit", atMs: this.#context.now(), text });
     }
