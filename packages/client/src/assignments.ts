@@ -1,12 +1,12 @@
-// What is to be done about the allocations that the servers assign. Pure.
+// Compares the allocations that the servers assign with those on the node, and decides what to change. Pure.
 import { sameMessage } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type FailingChecks, type NodeAllocations } from "@steppe/proto";
 import { isTerminal } from "./runner/client-status.ts";
 
-/** What runs, or ran, here. */
+/** An allocation that is running or has run on this node. */
 export interface LocalAllocation {
   readonly id: string;
-  /** AllocModifyIndex of what was last acted on. */
+  /** The last `AllocModifyIndex` that the node acted on. */
   readonly index: number;
   readonly terminal: boolean;
   readonly clientStatus: string;
@@ -18,15 +18,15 @@ export interface Changes {
   readonly start: readonly AssignedAllocation[];
   readonly update: readonly AssignedAllocation[];
   readonly stop: readonly AssignedAllocation[];
-  /** Told to stop, and not here. The servers still wait for a report of the end. */
+  /** Allocations to stop that this node does not have. The servers still wait for their terminal status. */
   readonly unseen: readonly AssignedAllocation[];
-  /** Missing from a list that leaves out ended allocations: stop, but keep the files. */
+  /** Allocations missing from a list that omits terminal ones. Stop them, but keep their files. */
   readonly unlisted: readonly string[];
-  /** The servers no longer have them: stop, and remove the files. */
+  /** Allocations that the servers no longer have. Stop them and remove their files. */
   readonly forget: readonly string[];
-  /** Told to stop, and a restore has discarded that: they end all the same, and have to be replaced. */
+  /** Allocations whose stop a snapshot restore has discarded. They stop anyway, and must be replaced. */
   readonly wantedAgain: readonly string[];
-  /** The servers' view is behind: tell again. */
+  /** Allocations whose status is out of date on the servers, and must be reported again. */
   readonly tell: readonly string[];
 }
 
@@ -44,7 +44,7 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
       if (!isTerminal(assigned.ClientStatus)) (run ? start : unseen).push(assigned);
       continue;
     }
-    // Unknown to the servers: they had given the node up for a time, and wait to hear of it.
+    // The status "unknown" means that the servers marked the node as disconnected, and await a new report.
     const isAsked = (message.Full && !isTerminal(assigned.ClientStatus)) || assigned.ClientStatus === "unknown";
     const checksDiffer =
       run && !here.terminal && !sameMessage("FailingChecks", here.failingChecks, assigned.FailingChecks);
@@ -57,7 +57,7 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
   return { start, update, stop, unseen, wantedAgain, tell, ...missingFrom(message, local) };
 }
 
-/** Has no task states, so a batch allocation does not count as having done its work. */
+/** The final report for an `unseen` allocation. It has no task states, so batch work does not count as done. */
 export function unseenEnd(ID: string): AllocationUpdate {
   return AllocationUpdate.create({ ID, ClientStatus: "complete", ClientDescription: "No tasks are running" });
 }

@@ -1,4 +1,4 @@
-// What a node agent is told when it is made. Optional here, complete after `compileConfig`.
+// The node agent's configuration. `compileConfig` fills in the defaults.
 import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
 import type { DiskLimits } from "./full-disk.ts";
@@ -17,7 +17,7 @@ export interface ClientConfig {
   /** Default "default". */
   readonly nodePool?: string;
   readonly meta?: Readonly<Record<string, string>>;
-  /** Added to what is fingerprinted, and stronger. */
+  /** Node attributes that extend and override the fingerprinted ones. */
   readonly attributes?: Readonly<Record<string, string>>;
   /** Holds `client/` (identity, allocation state) and `alloc/`. */
   readonly dataDir: string;
@@ -27,63 +27,63 @@ export interface ClientConfig {
   readonly allocDir?: string;
   /** host:port, shown as the node's HTTPAddr. */
   readonly httpAddress?: string;
-  /** Kept from allocations. */
+  /** Resources that allocations may not use. */
   readonly reserved?: ReservedConfig;
   /** Both ends included; default 20000 to 32000. */
   readonly dynamicPorts?: { readonly min: number; readonly max: number };
-  /** By the name that jobs mount them under. */
+  /** Keyed by the name that jobs use as a volume's `source`. */
   readonly hostVolumes?: Readonly<Record<string, { readonly path: string; readonly readOnly: boolean }>>;
-  /** By the name that ports ask for: addresses in one of the networks, on the interface; empty = any. */
+  /** Keyed by a port's `host_network`. Each selects addresses by CIDR and interface; an empty filter matches all. */
   readonly hostNetworks?: Readonly<Record<string, HostNetwork>>;
   /** MHz; 0 or unset = as fingerprinted. */
   readonly cpuTotalCompute?: number;
   /** MiB; 0 or unset = as fingerprinted. */
   readonly memoryTotalMb?: number;
-  /** MiB; 0 or unset = what is free where allocations live. */
+  /** MiB; 0 or unset = the free space on the file system of `allocDir`. */
   readonly diskTotalMb?: number;
-  /** Default: those that need nothing of the machine. */
+  /** Default: `raw_exec` and `mock_driver`, which need nothing installed. */
   readonly drivers?: readonly DriverName[];
-  /** By driver, what the agent's `plugin` block says. */
+  /** The options from the agent's `plugin` blocks, by driver name. */
   readonly driverOptions?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   /** Environment that tasks inherit; default none. */
   readonly hostEnv?: Readonly<Record<string, string>>;
-  /** The names in `hostEnv` that they do not; default: well-known credentials. */
+  /** Variables of `hostEnv` that tasks do not inherit; default: well-known credentials. */
   readonly envDenylist?: readonly string[] | undefined;
-  /** Whether `stop` ends the tasks too, as `-dev` does; default false: they run on, for the next life of the agent. */
+  /** Whether `stop` also kills the tasks, as with `-dev`. By default they keep running for the next agent process. */
   readonly killTasksOnStop?: boolean;
   /** Whether to mount a tmpfs on each task's `secrets/`, which takes root on Linux; default false. */
   readonly secretsTmpfs?: boolean;
-  /** No task may take longer to end by itself; default 30 s. */
+  /** The upper bound on a task's `kill_timeout`; default 30 s. */
   readonly maxKillTimeoutMs?: number;
-  /** Whose address tasks are reached at; default: the first that others can reach. */
+  /** The interface whose address is advertised for tasks; default: the first that other hosts can reach. */
   readonly networkInterface?: string;
-  /** Terminal allocations whose files are kept; default 50. */
+  /** How many terminal allocations keep their files; default 50. */
   readonly gcMaxAllocs?: number;
-  /** Beyond these they go earlier; default: every minute, 80 % of the disk, 70 % of its inodes. */
+  /** Thresholds for early garbage collection; default: 80 % of the disk or 70 % of its inodes, checked every minute. */
   readonly diskLimits?: DiskLimits;
   /** Default: no plugins. */
   readonly cni?: CniPlace;
   /** Default: none. */
   readonly consul?: ConsulConfig | undefined;
   readonly vault?: VaultConfig | undefined;
-  /** Holds `secrets/PROVIDER`; default `<dataDir>/common_plugins`. */
+  /** Holds the secret provider plugins, as `secrets/PROVIDER`; default `<dataDir>/common_plugins`. */
   readonly pluginDir?: string;
-  /** Tries after which Vault's refusal of a secret fails a task that waits to start; 0: never. Default 12. */
+  /** How often Vault may deny a secret before a task that is waiting to start fails; 0 = no limit. Default 12. */
   readonly refusalsMax?: number | undefined;
   readonly artifacts?: ArtifactConfig;
-  /** Of dynamic host volumes. Where empty: `<dataDir>/host_volumes` and `<dataDir>/host_volume_plugins`. */
+  /** Directories for dynamic host volumes; default `<dataDir>/host_volumes` and `<dataDir>/host_volume_plugins`. */
   readonly volumeFolders?: { readonly volumesDir: string; readonly pluginDir: string };
 }
 
 export interface ArtifactConfig {
-  /** Variables of the agent that fetches get too, such as those of a proxy. */
+  /** Names of the agent's environment variables that downloads inherit, such as proxy settings. */
   readonly environment: readonly string[];
-  /** In an archive; default 4096. */
+  /** The most files that an archive may contain; default 4096. */
   readonly filesMax?: number | undefined;
 }
 
 export interface CniPlace {
-  /** Folders of plugins, divided by colons. */
+  /** Plugin directories, separated by colons. */
   readonly path: string;
   readonly configDir: string;
 }
@@ -94,12 +94,12 @@ export interface ConsulConfig extends ApiPlace {
 }
 
 export interface VaultConfig extends ApiPlace {
-  /** Makes the tasks' tokens where they have no identity to log in with; empty: there are none then. */
+  /** The token that creates tokens for tasks without a Vault identity. If it is empty, those tasks get no token. */
   readonly token: string;
   readonly namespace: string;
-  /** Of tokens whose task names none. */
+  /** The Vault role for tasks that name none. */
   readonly role: string;
-  /** Where identities log in. */
+  /** The mount path of the JWT auth method, where workload identities log in. */
   readonly jwtPath: string;
 }
 
@@ -119,10 +119,10 @@ export interface ReservedConfig {
   readonly ports?: string;
 }
 
-/** Above the registered ports, below those the kernel hands out. */
+/** Above the ports of common services, and below the kernel's ephemeral range. */
 const DYNAMIC_PORTS = { min: 20_000, max: 32_000 };
 
-/** What every node of Nomad tells of sidecars, as long as the configuration says nothing else: job files refer to it. */
+/** Nomad's default node metadata for Consul Connect sidecars. Job files refer to these keys. */
 const CONNECT_META = {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: filled in by whoever starts the sidecar
   "connect.sidecar_image": "envoyproxy/envoy:v${NOMAD_envoy_version}",

@@ -1,14 +1,14 @@
-// Files that are either as they were or as they should be, never in between.
+// Atomic file writes: a file has either its old content or its new content.
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
 export interface WriteOptions {
-  /** Also survives a loss of power; without, only the end of this process. */
+  /** Syncs to disk, so that the write survives a power loss and not only a crash of this process. */
   readonly sync?: boolean;
   readonly mode?: number;
 }
 
-/** Throws when it cannot be written, as on a full disk; then the file is as it was. */
+/** Throws if the write fails, as on a full disk. The file then keeps its old content. */
 export function writeAtomic(path: string, content: string, options: WriteOptions = {}): void {
   mkdirSync(dirname(path), { recursive: true });
   const temporary = `${path}.new`;
@@ -25,7 +25,7 @@ export function writeAtomic(path: string, content: string, options: WriteOptions
 function write(path: string, content: string, { sync, mode = 0o600 }: WriteOptions): void {
   const file = openSync(path, "w", mode);
   try {
-    // Not writeSync: on a disk that fills up it writes a part and says nothing.
+    // `writeSync` would silently write only part of the content when the disk fills up.
     writeFileSync(file, content);
     if (sync === true) fsyncSync(file);
   } finally {

@@ -1,9 +1,9 @@
-// Which ended allocations a node keeps, for those who want to read their logs.
+// Decides which terminal allocations a node keeps, so that users can still read their logs.
 import { heapBytes } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
 
 const MIB = 2 ** 20;
-/** The default 50 allocations fit, each of another job with a template of 500 kB. */
+/** Enough for the default 50 allocations, even if each belongs to a different job with a 500 kB template. */
 const BYTES_MAX = 128 * MIB;
 
 interface Ended {
@@ -12,13 +12,13 @@ interface Ended {
 }
 
 /**
- * Those of `oldestFirst` that exceed the count or the limit in bytes. A job counts once, as allocations share it in
- * memory. Each allocation also counts its stored copy of the job, which has no other group.
+ * Returns the oldest allocations, which exceed the count limit or the byte limit. A job counts once, as allocations
+ * share it in memory. Each allocation also counts its stored copy of the job, which holds only its own group.
  */
 export function surplusOf<T extends Ended>(oldestFirst: readonly T[], countMax: number): T[] {
-  // An operator who raises the count gets room for it.
+  // The byte limit grows when an operator raises the count limit.
   let bytesLeft = Math.max(BYTES_MAX, countMax * MIB);
-  // The newest job is free, or one that exceeds the limit by itself would leave no logs at all.
+  // The newest allocation's job is not counted. Otherwise one oversized job would leave no logs at all.
   const jobs = new Set([oldestFirst.at(-1)?.job]);
   const lastSurplus = oldestFirst.findLastIndex(({ job, group }, n) => {
     bytesLeft -=

@@ -1,10 +1,10 @@
-// Takes away what has ended, oldest first, while the disk that allocations are on is fuller than it may be.
+// Garbage-collects terminal allocations, oldest first, while disk usage is above its limits.
 import { statfsSync } from "node:fs";
 import { type Clock, pause } from "@steppe/model";
 
 export interface DiskLimits {
   readonly everyMs: number;
-  /** Percent of the disk, and of its inodes. */
+  /** The limits, as percentages of the disk's space and of its inodes. */
   readonly usedMax: number;
   readonly inodesMax: number;
 }
@@ -16,12 +16,12 @@ export interface DiskUse {
 
 export function diskUse(path: string): DiskUse {
   const { blocks, bfree, bavail, files, ffree } = statfsSync(path);
-  // As df has it: what is kept for root counts as gone. Some file systems do not count inodes.
+  // As in df, blocks reserved for root are not available. Some file systems report no inode count.
   const used = blocks - bfree;
   return { used: (100 * used) / (used + bavail || 1), inodes: (100 * (files - ffree)) / (files || 1) };
 }
 
-/** `removeOldest` resolves with false when nothing is left that may go. */
+/** `removeOldest` resolves with false when no allocation is left to collect. */
 export async function keepDiskFree(
   { everyMs, usedMax, inodesMax }: DiskLimits,
   use: () => DiskUse,

@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingMessage } from "node:http";
 
 /** Error messages end up in task events, which the whole region stores. */
 const EXCERPT_CHARS_MAX = 1000;
-/** Parsed, the two bytes `{}` take about 64, so a limit on bytes alone would allow gigabytes. */
+/** Limits the objects and arrays in a reply. `{}` takes about 64 bytes once parsed, so a byte limit is not enough. */
 const JSON_CONTAINERS_MAX = 1_000_000;
 
 /** Resolves with the reply once its headers have arrived. The caller ends the request and gives it a deadline. */
@@ -29,7 +29,7 @@ export async function readBody(reply: AsyncIterable<Buffer>, bytesMax: number): 
   return body.subarray(0, length);
 }
 
-/** Undefined for an empty body. Its errors never quote the body, which may hold a secret. */
+/** Returns undefined for an empty body. Errors never quote the body, which may hold a secret. */
 export function parseJson(text: string): unknown {
   let containers = 0;
   for (const opening = /[[{]/g; opening.test(text); ) {
@@ -42,7 +42,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** As much of a service's own words as belongs in an error message. */
+/** Truncates a service's response for use in an error message. */
 export function excerpt(text: string): string {
   return text.trim().slice(0, EXCERPT_CHARS_MAX).toWellFormed();
 }

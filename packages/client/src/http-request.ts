@@ -1,5 +1,5 @@
-// Requests to addresses that jobs and auth methods name. As in Go's client, redirects are followed, credentials in the
-// address are sent, and no port is off limits; Node's `fetch` refuses the last two.
+// HTTP requests to URLs from jobs and auth methods. As in Go's client, redirects are followed, credentials in the URL
+// are sent, and no port is blocked. Node's `fetch` rejects URLs with credentials, and blocks some ports.
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { ConnectionOptions } from "node:tls";
@@ -17,7 +17,7 @@ export interface OutsideRequest {
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 const REDIRECTS_MAX = 10;
-/** Not sent on to another host. */
+/** Headers that are dropped on a redirect to another origin. */
 const PRIVATE_HEADER = /^(authorization|cookie|host)$/i;
 
 /** Resolves once the headers of the last reply have arrived. */

@@ -1,8 +1,8 @@
-// Holds the tasks of one singleton allocation to its lease.
+// Enforces a singleton's lease on the tasks of one allocation.
 //
-// 1. No task starts without a grant that this life of the agent has received.
-// 2. Before any of a task's code runs, how to end it is on disk for the next agent, and with the watchdog.
-// 3. A task counts as ended only when nothing of it is left.
+// 1. No task starts until this agent process has received a grant.
+// 2. Before any of a task's code runs, its kill target is stored for the next agent process and sent to the watchdog.
+// 3. A task counts as ended only when all of its processes are gone.
 import { addAbortListener } from "node:events";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { NodeLeaseResponse, Task } from "@steppe/proto";
@@ -15,16 +15,16 @@ import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { AllocationLease, type LeaseGrant } from "./allocation-lease.ts";
 
 export interface FenceParts {
-  /** As `AllocationLeaseParts.renew`. */
+  /** See `AllocationLeaseParts.renew`. */
   readonly renewLease: (
     allocId: string,
     epoch: number,
     server: number,
     signal: AbortSignal,
   ) => Promise<NodeLeaseResponse>;
-  /** The clock of leases, which the watchdog and the next agent read too. */
+  /** The clock that times leases. The watchdog and the next agent process read the same clock. */
   readonly uptimeMs: () => number;
-  /** On that clock: when the agent started. */
+  /** The value of `uptimeMs` when the agent started. */
   readonly startedMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -33,34 +33,34 @@ export interface FenceParts {
 export interface FenceOwner {
   readonly allocId: string;
   readonly supervisorDir: string;
-  /** Writes the allocation's snapshot. Returns why it failed, if it did. */
+  /** Writes the allocation's snapshot. Returns an error message on failure. */
   readonly store: () => string | undefined;
-  /** All tasks are to get their kill signal now, and none is to start. */
+  /** Sends every task its kill signal now, and prevents further starts. */
   readonly stop: (reason: string) => void;
   readonly kill: () => void;
   readonly fail: (reason: string) => void;
 }
 
 export interface FenceSnapshot {
-  /** The grant's times mean nothing after a reboot. */
+  /** Detects a reboot, which invalidates the grant's deadlines. */
   readonly bootId: string;
   readonly grant: LeaseGrant;
   readonly tasks: readonly (readonly [name: string, FencedTask])[];
 }
 
-/** What a task's runner does about the fence. */
+/** The hooks through which a task runner obeys the lease. */
 export interface TaskFence {
-  /** The first step of each start: it waits for the lease. */
+  /** The first prestart step, which waits for the lease. */
   readonly step: PrestartStep;
-  /** As `TaskContext.guard`. Also rejects when the signal aborts. */
+  /** Implements `TaskContext.guard`. Also rejects when the signal aborts. */
   guard(target: FenceTarget, signal: AbortSignal): Promise<void>;
-  /** Kills what is left of the task's last start, and resolves when that is gone or the agent leaves. */
+  /** Kills any processes left from the task's last run. Resolves when they are gone or the agent detaches. */
   clear(): Promise<void>;
 }
 
-/** An agent that is alive sends the kill signal itself, and has this long to tell the watchdog so. */
+/** A live agent sends the kill signal itself. It has this long to notify the watchdog, which otherwise sends it. */
 const SIGNAL_GRACE_MS = 250;
-/** Reasons can change with each server that is tried, and a task keeps only ten events. */
+/** Throttles "waiting for lease" events: each server may give another reason, and a task keeps only ten events. */
 const EVENT_INTERVAL_MS = 5_000;
 const POLL_MAX_MS = 500;
 
@@ -69,7 +69,7 @@ export class AllocationFence {
   readonly #parts: FenceParts;
   readonly #watchdog: Watchdog;
   readonly #tasks = new Map<string, FencedTask>();
-  /** Starts that wait for a grant. Each is called after every response, with the reason if it was none. */
+  /** Tasks that wait for a grant. Each is called after every response, with a reason if the lease was not granted. */
   readonly #waiters = new Set<(reason?: string) => void>();
   readonly #closed = new AbortController();
   readonly #bootId = bootId();
@@ -94,7 +94,7 @@ export class AllocationFence {
     return grant && { bootId: this.#bootId, grant, tasks: [...this.#tasks] };
   }
 
-  /** Before the tasks are recovered. */
+  /** Restores the lease after an agent restart. Call this before the tasks are recovered. */
   resume({ bootId, grant, tasks }: FenceSnapshot): void {
     for (const [name, task] of tasks) if (!mayBeAnothers(task.target)) this.#tasks.set(name, task);
     this.#startLease(bootId === this.#bootId ? grant : { ...grant, signalAtMs: 0, killAtMs: 0 });
@@ -102,8 +102,8 @@ export class AllocationFence {
   }
 
   /**
-   * For an allocation of which the agent has no record: resolves when no task from an earlier life can be left.
-   * `ttlMs`: how long a lease of that life may have lasted; 0 if the servers never heard of a task.
+   * For an allocation without saved state: waits until no task of a previous agent process can still be running.
+   * `ttlMs` is the longest that process's lease can have lasted, or 0 if no task was ever reported to the servers.
    */
   async outwaitPredecessor(ttlMs: number): Promise<void> {
     const { clock, logger, uptimeMs, startedMs } = this.#parts;
@@ -127,14 +127,14 @@ export class AllocationFence {
     };
   }
 
-  /** Leaves the tasks to the watchdog. */
+  /** Stops renewing the lease. The watchdog stays, and enforces the current deadlines. */
   detach(): void {
     this.#closed.abort();
     this.#lease?.close();
     this.#watchdog.detach();
   }
 
-  /** Once every task is dead. */
+  /** Stops the renewals and the watchdog. Call this once every task is dead. */
   close(): void {
     this.#closed.abort();
     this.#lease?.close();
@@ -204,7 +204,7 @@ export class AllocationFence {
       if (!(await pause(this.#parts.clock, Math.min(waitMs, POLL_MAX_MS), this.#closed.signal))) return;
     }
     if (this.#tasks.delete(name)) void this.#orderWatchdog();
-    // If the watchdog has ended the task, its exit must not be taken for its own.
+    // Notice an expired lease now, so that a kill by the watchdog is not mistaken for the task's own exit.
     this.#lease?.check();
   }
 
@@ -219,7 +219,7 @@ export class AllocationFence {
   }
 }
 
-/** Without /proc, nothing shows whose a group is that lost its leader while the agent was away. */
+/** Without /proc, a process group whose leader exited while the agent was down may belong to an unrelated program. */
 function mayBeAnothers(target: FenceTarget): boolean {
   return target.kind === "process" && target.leader.bootId === "" && !isRunning(target.leader);
 }

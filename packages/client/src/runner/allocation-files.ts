@@ -1,4 +1,4 @@
-// Where an allocation keeps its files.
+// The layout and permissions of an allocation's directory.
 import { chmodSync, chownSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Filesystem } from "../drivers/driver.ts";
@@ -7,18 +7,18 @@ import { userNamed } from "../users.ts";
 
 export interface TaskRights {
   readonly filesystem: Filesystem;
-  /** Empty: the agent's, or the image's. */
+  /** The task's user. Empty means the agent's user, or the image's. */
   readonly user: string;
-  /** A task of the allocation runs as another user of the host. */
+  /** Whether other host users may traverse the allocation's directory, because one of its tasks runs as such a user. */
   readonly isOpen: boolean;
 }
 
-/** Of one allocation: `alloc/` is shared by its tasks, beside it one directory a task. */
+/** An allocation's directory. It holds one directory per task, and `alloc/`, which the tasks share. */
 export class AllocationDir {
   readonly root: string;
   /**
-   * The agent's own files about the tasks. Not below `root`, which a container may mount, but on the same file system:
-   * downloads are moved from here.
+   * Holds the agent's private files about the tasks. It is outside `root`, which a container may mount, but on the same
+   * file system, so that downloads can be moved from here into `root`.
    */
   readonly supervisor: string;
 
@@ -40,8 +40,8 @@ export class AllocationDir {
   }
 
   /**
-   * Whoever a task runs as may write to its directories. Who may get that far is decided above them: a container is given
-   * them by the engine, so that no other user of the host needs to see them.
+   * Creates a task's directories, writable for whichever user the task runs as. Their parent directories restrict
+   * access: the engine mounts them into a container, so no other host user needs to reach them.
    */
   build(task: string, { filesystem, user, isOpen }: TaskRights): void {
     mkdirSync(this.root, { recursive: true });
@@ -64,7 +64,7 @@ interface Layout {
 
 const OPEN: Layout = { mode: 0o777 };
 
-/** The process's umask has no say. A task may have put a link in the directory's place; its target is left alone. */
+/** Creates a tree with exact modes, ignoring the umask. Skips a directory that a task has replaced with a symlink. */
 function makeDir(parent: Pinned, name: string, { mode, owner, children = {} }: Layout): void {
   using dir = parent.ensure(name);
   if (dir.info.isSymbolicLink()) return;

@@ -1,9 +1,9 @@
-// One allocation's share of a singleton's lease. It has no I/O of its own, so the simulator runs it too.
+// Renews a singleton's lease for one allocation. All I/O is injected, so the simulator runs this code too.
 //
-// 1. A grant counts from before its request was sent, so a slow response can only shorten the lease.
+// 1. A grant is timed from before its request was sent, so a slow response can only shorten the lease.
 // 2. The epoch never changes.
-// 3. `stop` is called at most once. No grant counts after it, or after the time at which it was due.
-// 4. A grant from an earlier life of the agent lets tasks run on, but lets none start.
+// 3. `stop` is called at most once. Grants are ignored once `stop` has been called or is overdue.
+// 4. A grant restored from a previous agent process lets running tasks continue, but lets no task start.
 import { type Clock, MILLISECOND, pause, singletonTimingOf, within } from "@steppe/model";
 import type { NodeLeaseResponse } from "@steppe/proto";
 
@@ -17,21 +17,21 @@ export interface LeaseGrant {
 export interface AllocationLeaseParts {
   readonly clock: Clock;
   /**
-   * Calls `RenewLease`; calls may overlap. `server` counts up from 0 whenever another server is to be tried, as
-   * `ServerPool.renewLease` takes it. `epoch` is 0 before the first grant.
+   * Calls `RenewLease`; calls may overlap. `server` starts at 0 and is incremented to try another server (see
+   * `ServerPool.renewLease`). `epoch` is 0 before the first grant.
    */
   readonly renew: (epoch: number, server: number, signal: AbortSignal) => Promise<NodeLeaseResponse>;
-  /** The first grant, and each renewal. */
+  /** Called for the first grant and for each renewal. */
   readonly granted: (grant: LeaseGrant) => void;
-  /** A request was not granted, and another will be sent. */
+  /** Called when a request was not granted and will be retried. */
   readonly waiting?: (reason: string) => void;
-  /** The lease was revoked, or is about to expire: the tasks are to get their kill signal. */
+  /** Called when the lease is revoked or about to expire. Must send the tasks their kill signal. */
   readonly stop: (reason: string) => void;
-  /** After `stop`, if there ever was a grant: the tasks are to get SIGKILL. */
+  /** Called after `stop`, at the kill deadline, if the lease was ever granted. Must send the tasks SIGKILL. */
   readonly kill: () => void;
 }
 
-/** By then the next server is tried too, so a hung one costs no more than this. */
+/** How long to wait for a response before also trying the next server. Bounds the delay that a hung server causes. */
 const PATIENCE_MS = 1_000;
 /** A server gives the voters 2 s, and may first have to admit the allocation in its region's log. */
 const REQUEST_TIMEOUT_MS = 5_000;
@@ -44,17 +44,17 @@ export class AllocationLease {
   readonly #closed = new AbortController();
   readonly #stopped = new AbortController();
   #grant: LeaseGrant | undefined;
-  /** Undefined until this life of the agent has had a grant. */
+  /** Undefined until this agent process has received a grant. */
   #renewAtMs: number | undefined;
   #failure = "no server has responded";
 
-  /** `restored`: the last grant of an earlier life of the agent. */
+  /** `restored` is the last grant that a previous agent process received. */
   constructor(parts: AllocationLeaseParts, restored?: LeaseGrant) {
     this.#parts = parts;
     this.#grant = restored;
   }
 
-  /** The newest, valid or not. */
+  /** The latest grant, which may have expired. */
   get grant(): LeaseGrant | undefined {
     return this.#grant;
   }
@@ -64,18 +64,18 @@ export class AllocationLease {
     return this.#renewAtMs !== undefined && !this.#stopped.signal.aborted && !this.#isOverdue();
   }
 
-  /** Renews until it is closed or has called `stop`. */
+  /** Keeps renewing the lease until `close` or `stop` is called. */
   start(): void {
     if (this.#grant !== undefined) void this.#enforce();
     void this.#keepRenewing();
   }
 
-  /** Calls `stop` if that is due: the timer may be late after a stall or a suspend. */
+  /** Calls `stop` if its deadline has passed. The timer alone may fire late after a stall or a suspend. */
   check(): void {
     if (this.#isOverdue()) this.#expire();
   }
 
-  /** No callback is called any more. */
+  /** Stops renewing. No callback is called afterwards. */
   close(): void {
     this.#closed.abort();
     this.#stopped.abort();
@@ -121,7 +121,8 @@ export class AllocationLease {
     } else if (grant.signalAtMs <= this.#parts.clock.monotonicMs()) {
       this.#wait("the grant arrived too late");
     } else {
-      // Responses can overtake each other. A restored grant gives way, since a reboot may have reset the clock.
+      // Responses can arrive out of order, so keep the later deadline. A restored grant is always replaced, since a
+      // reboot may have reset the clock.
       const isOlder = this.#renewAtMs !== undefined && before !== undefined && before.killAtMs > grant.killAtMs;
       this.#grant = isOlder ? before : grant;
       this.#renewAtMs = Math.max(this.#renewAtMs ?? 0, sentMs + renewEveryMs);
@@ -143,11 +144,11 @@ export class AllocationLease {
     if (!this.#closed.signal.aborted) this.#parts.kill();
   }
 
-  /** Renewals move the deadline meanwhile. */
+  /** Waits for a deadline of the grant, which renewals may extend during the wait. */
   async #until(deadline: "signalAtMs" | "killAtMs", signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts;
     const leftMs = () => (this.#grant?.[deadline] ?? 0) - clock.monotonicMs();
-    // Rounded up: a clock that runs at another rate may never cover the last fraction.
+    // Round up: on a clock that runs at a different rate, ever shorter waits might never reach the deadline.
     while (leftMs() > 0 && !signal.aborted) await pause(clock, Math.ceil(leftMs()), signal);
   }
 

@@ -25,25 +25,25 @@ export interface ServicesParts {
   readonly clock: Clock;
 }
 
-/** The allocation, as its services see it. A task's name is empty for the group. */
+/** The services' view of their allocation. An empty `task` stands for the task group. */
 export interface ServiceOwner {
   group(): TaskGroup;
   assigned(): AssignedAllocation;
-  /** Inside the group's own network; empty: it has none. */
+  /** The allocation's address in the group's own network, or empty if there is no such network. */
   address(): string;
   runs(task: string): boolean;
   variables(task: string): Variables;
   driverNetwork(task: string): DriverNetwork | undefined;
   exec(task: string, command: readonly string[]): ExecProcess;
   restart(task: string, reason: string): void;
-  /** As an event of the task, or of all. */
+  /** Emits a task event on the task, or on every task if `task` is empty. */
   tell(task: string, message: string): void;
   changed(): void;
 }
 
 export class AllocationServices {
   readonly checks: AllocationChecks;
-  /** As of the last `follow`. */
+  /** Service fields that only the node can resolve, for the report to the servers. Updated by `follow`. */
   resolved: ResolvedService[] = [];
   readonly #owner: ServiceOwner;
   readonly #parts: ServicesParts;
@@ -65,7 +65,7 @@ export class AllocationServices {
     });
   }
 
-  /** To be called whenever the job or a task's state changes. */
+  /** Updates the registrations and checks. Call this whenever the job or a task's state changes. */
   follow(): void {
     const owner = this.#owner;
     const [group, assigned] = [owner.group(), owner.assigned()];
@@ -78,7 +78,9 @@ export class AllocationServices {
     if (plans.length > 0 || !this.checks.isEmpty) this.checks.follow(plans, owner.runs);
   }
 
-  /** What a rollout waits for. Consul has the last word on its own services, as it routes their traffic. */
+  /**
+   * The check states that decide deployment health. Consul decides for its own services, as it routes their traffic.
+   */
   standing(): CheckStanding[] {
     const own = this.checks.standing(
       ({ provider, serviceKey }) => provider === "nomad" || !this.#offers?.has(serviceKey),
@@ -86,7 +88,7 @@ export class AllocationServices {
     return [...own, ...(this.#offers?.standing() ?? [])];
   }
 
-  /** Consul is asked often only while a verdict is due. */
+  /** Turns frequent polling of Consul on or off. It is needed only while the allocation's health is undecided. */
   awaitHealth(isAwaited: boolean): void {
     this.#offers?.watch(isAwaited);
   }
@@ -100,14 +102,14 @@ export class AllocationServices {
     if (question.kind === "script") return probeScript(question, this.#owner.exec, timeoutMs, signal);
     const { node, drivers, probe } = this.#parts;
     const host = question.host || this.#owner.address() || nodeAddress(node);
-    // A relay accepts connections even when nothing listens behind it.
+    // Probe the target of a port relay directly: the relay accepts connections even when nothing listens behind it.
     const isOfNode = this.#owner.assigned().Claims?.HostIPs.includes(host);
     const target = isOfNode ? drivers.get("docker")?.relayTarget?.(question.port) : undefined;
     return probe({ ...question, host, ...target }, timeoutMs, signal);
   };
 }
 
-/** Undefined where the job says it all. */
+/** Resolves a service's variables and address. Returns undefined if the servers can derive them from the job. */
 function resolve(placed: PlacedService, inside: string): ResolvedService | undefined {
   const { service, written, task } = placed;
   const { Name, Tags, CanaryTags, Address, AddressMode, PortLabel } = service;

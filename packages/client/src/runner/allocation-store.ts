@@ -1,5 +1,5 @@
-// What of the allocations outlives the agent: one SQLite file, in which a write takes microseconds. A loss of
-// power ends the tasks themselves, and may take the latest writes, so only a checkpoint waits for the disk.
+// Stores allocation state across agent restarts, in one SQLite file. A write takes microseconds, because only
+// checkpoints sync to disk. A power loss may drop the latest writes, but it also ends the tasks that they describe.
 import {
   chmodSync,
   existsSync,
@@ -24,10 +24,10 @@ export interface AllocationSnapshot {
   readonly assigned: AssignedAllocation;
   readonly tasks: Readonly<Record<string, TaskSnapshot>>;
   readonly deployment?: AllocDeploymentStatus;
-  /** Wall time at which this node was given it, nanoseconds; older agents did not keep it. */
+  /** Wall time at which this node received the allocation. Absent in snapshots of earlier releases. */
   readonly receivedNs?: number;
   readonly failingChecks?: FailingChecks | undefined;
-  /** Of a singleton that was granted its lease. */
+  /** Present once a singleton's allocation has been granted its lease. */
   readonly fence?: FenceSnapshot | undefined;
 }
 
@@ -36,10 +36,10 @@ export interface StoredAllocation {
   readonly job: Job;
 }
 
-/** Of the node's whole state folder. 0 is the same, from before it had a number. */
+/** The format version of the node's whole state directory. Version 0 is the same format, before it was numbered. */
 const FORMAT = 1;
 
-/** What the write-ahead log is cut back to after a checkpoint, which SQLite makes at about this size. */
+/** The write-ahead log is truncated to this size after a checkpoint. SQLite checkpoints at about the same size. */
 const WAL_BYTES_MAX = 4 * 2 ** 20;
 
 class NewerFormatError extends Error {}
@@ -58,7 +58,7 @@ export class AllocationStore {
     mkdirSync(stateDir, { recursive: true, mode: 0o700 });
     const path = join(stateDir, "allocations.db");
     if (isLost(stateDir, path)) reportLoss(path, "is missing or empty", logger);
-    // The folder is left as it is: it may be the operator's, with the allocations' directories below it.
+    // Restrict only the files: the directory may be the operator's, and may contain the allocation directories.
     for (const suffix of ["", "-wal", "-shm", ".damaged"]) makePrivate(path + suffix, logger);
     this.#db = open(path, logger);
     writeFileSync(stampOf(path), "", { mode: 0o600 });
@@ -67,7 +67,9 @@ export class AllocationStore {
     this.#takeOverFiles(join(stateDir, "allocations"), logger);
   }
 
-  /** With the allocation's own group only: a job of a thousand groups would be written a thousand times. */
+  /**
+   * Stores the job with only the allocation's group. Otherwise each allocation would store all groups of a large job.
+   */
   writeJob(allocId: string, job: Job, group: TaskGroup): void {
     this.#writeJob.run(allocId, Job.encode({ ...job, TaskGroups: [group] }).finish());
   }
@@ -80,7 +82,7 @@ export class AllocationStore {
     for (const table of ["snapshots", "jobs"]) this.#db.prepare(`DELETE FROM ${table} WHERE id = ?`).run(allocId);
   }
 
-  /** What an earlier life of the agent wrote. An allocation that cannot be read is left out, and told of. */
+  /** Reads the allocations that a previous agent process stored. Unreadable ones are logged and skipped. */
   readAll(logger: Logger): StoredAllocation[] {
     const rows = this.#db.prepare("SELECT id, snapshot, job FROM snapshots LEFT JOIN jobs USING (id)").all();
     return rows.flatMap(({ id, snapshot, job }) => {
@@ -98,7 +100,7 @@ export class AllocationStore {
     this.#db.close();
   }
 
-  /** Versions before 0.2 kept two files an allocation. */
+  /** Migrates the state of releases before 0.2, which kept two files per allocation. */
   #takeOverFiles(dir: string, logger: Logger): void {
     if (!existsSync(dir)) return;
     for (const file of readdirSync(dir).filter((name) => /^[0-9a-f-]{36}\.json$/.test(name))) {
@@ -123,19 +125,25 @@ function stored(text: string, job: Uint8Array): StoredAllocation {
   return { snapshot: { ...snapshot, assigned }, job: Job.decode(job) };
 }
 
-/** A node gets its ID after its database, or after the folder that earlier versions had in its place. */
+/**
+ * Whether the database once existed and is now missing or empty. The node ID is the evidence: it is written after the
+ * database, or after the `allocations` directory of earlier releases.
+ */
 function isLost(stateDir: string, path: string): boolean {
   if (!existsSync(join(stateDir, "client-id")) || existsSync(join(stateDir, "allocations"))) return false;
-  // SQLite takes a file of one byte for an empty one.
+  // SQLite treats a one-byte file as empty.
   return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) <= 1;
 }
 
-/** An empty file, as old as the agent's last start. */
+/** The path of an empty file whose modification time records the agent's last start. */
 function stampOf(path: string): string {
   return `${path}.started`;
 }
 
-/** Throws unless the machine has restarted since the agent last did: tasks that still run would be started twice. */
+/**
+ * Logs the loss of the database. Throws instead if the machine has not rebooted since the agent's last start, because
+ * tasks that are still running would be started twice.
+ */
 function reportLoss(path: string, what: string, logger: Logger, cause?: unknown): void {
   const startedMs = statSync(stampOf(path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (startedMs > Date.now() - uptime() * 1000) {
@@ -145,7 +153,7 @@ function reportLoss(path: string, what: string, logger: Logger, cause?: unknown)
   logger.error({ err: cause, path }, `the allocation state database ${what}; starting with an empty one`);
 }
 
-/** Jobs have secrets in their environments and templates. */
+/** Restricts a file to its owner, because stored jobs have secrets in their environments and templates. */
 function makePrivate(path: string, logger: Logger): void {
   try {
     if (existsSync(path)) chmodSync(path, 0o600);
@@ -157,7 +165,7 @@ function makePrivate(path: string, logger: Logger): void {
   }
 }
 
-/** After a reboot, a damaged file is put aside: no task that it tells of runs any more. */
+/** Opens the database. A damaged file is set aside only after a reboot, when none of its tasks can still be running. */
 function open(path: string, logger: Logger): DatabaseSync {
   try {
     return openSound(path);
@@ -180,7 +188,7 @@ function openSound(path: string): DatabaseSync {
         `${path} has format ${format}; this version reads format ${FORMAT}. Run the version that wrote it, or a later one`,
       );
     }
-    // Only a new file takes `auto_vacuum`. An older one reuses the pages of removed allocations, and never shrinks.
+    // `auto_vacuum` applies only to a new file. An older file reuses freed pages, but never shrinks.
     db.exec(`PRAGMA auto_vacuum=FULL; PRAGMA journal_size_limit=${WAL_BYTES_MAX}`);
     db.exec(`PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA user_version=${FORMAT}; ${SCHEMA}`);
     const [check] = db.prepare("PRAGMA quick_check(1)").all();

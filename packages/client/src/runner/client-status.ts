@@ -1,4 +1,4 @@
-// What an allocation's status is, given its tasks'. Pure.
+// Derives an allocation's client status from its task states. Pure.
 import type { TaskState } from "@steppe/proto";
 
 export type ClientStatus = "pending" | "running" | "complete" | "failed";
@@ -8,7 +8,7 @@ export interface StatusAndReason {
   readonly description: string;
 }
 
-/** A failed task outweighs a running one, that one a pending one: the first row that holds decides. */
+/** The precedence is failed, running, pending, complete. */
 export function clientStatus(states: readonly TaskState[]): StatusAndReason {
   const has = (test: (state: TaskState) => boolean) => states.some(test);
   if (has((task) => task.State === "dead" && task.Failed)) return { status: "failed", description: "Failed tasks" };
@@ -17,7 +17,7 @@ export function clientStatus(states: readonly TaskState[]): StatusAndReason {
   return { status: "complete", description: "All tasks have completed" };
 }
 
-/** Whether a task was ever told of; else the allocation still waits for the one that it replaces. */
+/** Whether any task has an event. If not, the allocation is still waiting for the allocation that it replaces. */
 export function hasBegun(states: readonly TaskState[]): boolean {
   return states.some(({ Events }) => Events.length > 0);
 }

@@ -1,10 +1,10 @@
-// The payload that a parameterized job was dispatched with, as a file of the task.
+// Writes the dispatch payload of a parameterized job to a file in the task's directory.
 import { dirname, join } from "node:path";
 import type { Job, Task } from "@steppe/proto";
 import { EscapeError, isInside, writeInside } from "../inside-dir.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 
-/** `local` is the task's own directory for its files. */
+/** `local` is the path of the task's `local/` directory. */
 export function dispatchPayloadStep(job: Job, task: Task, local: string): PrestartStep {
   let written = false;
   return {

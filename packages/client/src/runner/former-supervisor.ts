@@ -1,9 +1,9 @@
-// Takes over the directory in which earlier releases kept their own files, inside the allocation's directory.
+// Migrates the supervisor directory, which earlier releases kept inside the allocation's directory.
 //
-// Their shells still run, and write to it by its old path. Usually no task can reach it: then it is moved out, and a link
-// leads those shells to it. But a container may mount it. Then nothing in it is trusted, neither a process ID nor a
-// directory. Only the files that a task could fill anyway are moved, and the old shells, which would follow a
-// link as root, are kept from writing.
+// The shells that those releases started are still running, and write to the old path. Usually no task can reach the
+// directory, so it is moved out and a symlink redirects the shells. If a container may have mounted it, nothing in it
+// is trusted, neither process IDs nor subdirectories. Then only files whose content a task controls anyway are moved,
+// and the old shells, which would follow a symlink as root, are prevented from writing.
 import { spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -26,10 +26,10 @@ import { isInside, Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
 import { environmentOf, type TaskPlace } from "./task-context.ts";
 
 const WRITER_DIR = /\.(writer|spool)$/;
-/** A spool's segments are the largest. */
+/** The size limit for migrated files. Log spool segments are the largest legitimate ones. */
 const FILE_BYTES_MAX = 2 ** 20;
 
-/** Before the allocation's tasks are recovered. */
+/** Call this before the allocation's tasks are recovered. */
 export function adoptFormerSupervisor(place: TaskPlace, logger: Logger): void {
   const { root, supervisor } = place.dir;
   if (existsSync(supervisor)) return;
@@ -65,7 +65,7 @@ function mayBeMounted(place: TaskPlace, former: string): boolean {
     return texts.some((text) => {
       const [source = ""] = text.split(":");
       const path = resolve(place.dir.task(task.Name), source);
-      // The value of a variable that a template sets is not known yet.
+      // Assume the worst of an unresolved variable: a template may set it, so its value is not known yet.
       return source.includes("${") || isOver(path) || leadsOver(path);
     });
   });
@@ -76,7 +76,7 @@ function textsIn(value: unknown): string[] {
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(textsIn) : [];
 }
 
-/** No release put a link there, except in the stage of an exec task. */
+/** Whether the directory is free of planted symlinks. Releases created symlinks only in exec staging directories. */
 function isAsWritten(former: Pinned): boolean {
   if (!former.info.isDirectory()) return false;
   const entries = readdirSync(former.handle, { withFileTypes: true });
@@ -85,7 +85,9 @@ function isAsWritten(former: Pinned): boolean {
   return ![...entries, ...below].some((it) => it.isSymbolicLink());
 }
 
-/** The link is made first, so that a full disk cannot leave the old path missing. */
+/**
+ * Moves the directory and leaves a symlink. That is created first, so a full disk cannot leave the old path missing.
+ */
 function moveWhole(former: string, supervisor: string): void {
   const link = `${former}.link`;
   removeFilesSync(link);
@@ -95,8 +97,8 @@ function moveWhole(former: string, supervisor: string): void {
 }
 
 /**
- * Log writers are killed, and get successors. A supervising shell is stopped, so that its task's exit status stays in the
- * process table. They are found by their arguments: a process that imitates one harms only itself.
+ * Kills the old log writers, which are replaced later. Supervising shells get SIGSTOP, so that their tasks' exit
+ * statuses stay in the process table. Both are recognized by their arguments: an imitator harms only itself.
  */
 function stopShells(former: string): void {
   for (const pid of (existsSync("/proc") ? readdirSync("/proc") : []).filter((name) => /^\d+$/.test(name))) {
@@ -104,7 +106,7 @@ function stopShells(former: string): void {
     if (dirname(path) !== former) continue;
     if (role === "steppe-log") signalGroup(Number(pid), "SIGKILL");
     if (role === "steppe-task" && path.endsWith(".exit") && signalProcess(Number(pid), "SIGSTOP")) {
-      // Its task can continue it, but then it cannot open a file.
+      // The task could resume its shell with SIGCONT, so also prevent the shell from opening files.
       spawnSync("prlimit", ["--pid", pid, "--nofile=0"]);
     }
   }
@@ -114,18 +116,21 @@ function argumentsOf(pid: string): string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
   } catch {
-    // It has ended.
+    // The process has exited.
     return [];
   }
 }
 
-/** Into new directories: a container may hold the old ones open. An interrupted move goes on at the next start. */
+/**
+ * Moves the files into new directories, because a container may hold the old directories open. An interrupted move
+ * resumes at the agent's next start.
+ */
 function moveData(former: Pinned, supervisor: string): void {
   const unfinished = `${supervisor}.new`;
   mkdirSync(unfinished, { recursive: true, mode: 0o700 });
   for (const name of former.info.isDirectory() ? readdirSync(former.handle) : []) {
     if (/\.(output|tmpfs|vault-token)$/.test(name)) take(former, name, unfinished, isSmallFile);
-    // An exec task's stage has a script that root runs at `alloc exec`. It is made anew at each start.
+    // An exec task's staging directory has a script that root runs for `alloc exec`. Each task start recreates it.
     if (name.endsWith(".root")) take(former, name, unfinished, (info) => info.isDirectory());
     using writer = WRITER_DIR.test(name) ? unlessMissing(() => former.child(name)) : undefined;
     if (!writer?.info.isDirectory()) continue;
@@ -143,7 +148,7 @@ function isSmallFile(info: Stats): boolean {
   return info.isFile() && info.size <= FILE_BYTES_MAX;
 }
 
-/** Examined after the move, when no task can swap it any more. */
+/** Moves an entry, and deletes it unless `isExpected`. The check comes after the move, when no task can swap it. */
 function take(from: Pinned, name: string, to: string, isExpected: (info: Stats) => boolean): void {
   const path = join(to, name);
   unlessMissing(() => {

@@ -1,4 +1,4 @@
-// What an allocation's deployment is told of its health: once, and again for each deployment that takes it over.
+// Decides an allocation's deployment health: once, and again for each deployment that updates the allocation in place.
 import type { Clock } from "@steppe/model";
 import { AllocDeploymentStatus, type Job, type TaskGroup, type TaskState } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
@@ -18,11 +18,11 @@ export class HealthJudge {
   readonly #lookAgain: () => void;
   readonly #tell: (task: string, reason: string) => void;
   #verdict: AllocDeploymentStatus | undefined;
-  /** When it was first judged. As in Nomad, the wait for the previous allocation does not count toward the deadline. */
+  /** When the healthy deadline began to run. As in Nomad, the wait for the previous allocation does not count. */
   #sinceMs: number | undefined;
   #timer: AbortController | undefined;
 
-  /** `tell`: why a task made the allocation unhealthy. */
+  /** The last callback receives each task that made the allocation unhealthy, with the reason. */
   constructor(clock: Clock, closing: AbortSignal, lookAgain: () => void, tell: (task: string, reason: string) => void) {
     this.#tell = tell;
     this.#clock = clock;
@@ -34,18 +34,18 @@ export class HealthJudge {
     return this.#verdict;
   }
 
-  /** What an earlier life of the agent had told. */
+  /** Restores the verdict of a previous agent process. */
   restore(verdict: AllocDeploymentStatus | undefined): void {
     this.#verdict = verdict;
   }
 
-  /** Another deployment waits to hear. */
+  /** Discards the verdict and restarts the deadline, for a new deployment. */
   startOver(): void {
     this.#verdict = undefined;
     this.#sinceMs = undefined;
   }
 
-  /** Returns whether the verdict still waits, and goes by checks. */
+  /** Evaluates health. Returns true if the verdict is still undecided and depends on service checks. */
   judge({ job, group, inDeployment, states, checks }: Judged): boolean {
     const rules = healthRules(job.Type, group, inDeployment);
     if (rules === undefined || this.#verdict?.Healthy !== undefined) return false;
@@ -64,7 +64,7 @@ export class HealthJudge {
     const timer = new AbortController();
     this.#timer = timer;
     clock.after(health.ms, AbortSignal.any([timer.signal, this.#closing])).then(this.#lookAgain, () => {
-      // A task or a check changed, or the allocation ended, first.
+      // The timer was cancelled: a task or a check changed, or the allocation ended.
     });
     return rules.usesChecks;
   }

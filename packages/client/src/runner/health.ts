@@ -1,4 +1,4 @@
-// Whether an allocation counts as healthy in a rollout. Pure; once decided it stays.
+// Decides whether an allocation counts as healthy in a deployment. Pure. A verdict is final.
 import { formatDuration, hasDeployments } from "@steppe/model";
 import type { Task, TaskGroup, TaskState } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
@@ -6,22 +6,22 @@ import type { CheckStanding } from "../checks/allocation-checks.ts";
 export interface HealthRules {
   readonly minHealthyMs: number;
   readonly deadlineMs: number;
-  /** Whether checks of its services have to pass, too. */
+  /** Whether the allocation's service checks must pass too. */
   readonly usesChecks: boolean;
 }
 
 export type Health =
   | { readonly kind: "healthy" }
   | { readonly kind: "unhealthy" }
-  /** Not known yet; look again after this long, or when a task or a check changes. */
+  /** Undecided: evaluate again after `ms`, or when a task or a check changes. */
   | { readonly kind: "wait"; readonly ms: number };
 
 const MIN_HEALTHY_NS = 10e9;
 const DEADLINE_NS = 5 * 60e9;
 
 /**
- * In a deployment its `update` block tells, outside of one `migrate`: a drain waits for what comes in the place of what it
- * stops. Undefined when nobody waits for this group, or a person decides about its health.
+ * The rules come from the group's `update` block in a deployment, and otherwise from `migrate`, because a drain waits
+ * for healthy replacements. Returns undefined if the group's health is not tracked, or is set manually.
  */
 export function healthRules(jobType: string, group: TaskGroup, inDeployment: boolean): HealthRules | undefined {
   const rules = inDeployment ? group.Update : (group.Migrate ?? group.Update);
@@ -33,7 +33,7 @@ export function healthRules(jobType: string, group: TaskGroup, inDeployment: boo
   };
 }
 
-/** `sinceMs` is of the monotonic clock; tasks' starts and checks' passing are of the wall clock. */
+/** `sinceMs` is monotonic time. The timestamps in `states` and `checks` are wall time. */
 export function decideHealth(
   rules: HealthRules,
   group: TaskGroup,
@@ -58,7 +58,7 @@ export function decideHealth(
   return leftMs > 0 ? { kind: "wait", ms: leftMs } : { kind: "unhealthy" };
 }
 
-/** What each task is told when the allocation is unhealthy; a task that did well is told nothing. */
+/** Why the allocation is unhealthy, by task name. Healthy tasks are omitted. */
 export function unhealthyReasons(
   rules: HealthRules,
   group: TaskGroup,
@@ -106,7 +106,7 @@ function countedTasks(group: TaskGroup, states: ReadonlyMap<string, TaskState>):
   });
 }
 
-/** Main tasks and sidecars, as against tasks that run to their end. */
+/** True for main tasks and sidecars, false for lifecycle tasks that run to completion. */
 export function isLasting(lifecycle: { readonly Hook: string; readonly Sidecar: boolean } | undefined): boolean {
   return lifecycle === undefined || lifecycle.Hook === "" || (lifecycle.Hook !== "poststop" && lifecycle.Sidecar);
 }

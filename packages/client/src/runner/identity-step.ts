@@ -1,4 +1,4 @@
-// The identities that a task shows to others: fetched before each start, and again when half of their time is over.
+// Fetches a task's workload identities before each start, and renews them at half of their TTL.
 import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
 import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/proto";
 import type { TaskContext } from "../drivers/driver.ts";
@@ -27,7 +27,7 @@ export interface IdentityStepParts {
 const DEFAULT = "default";
 const RETRY = { baseMs: 250, maxMs: 30_000 };
 
-/** Those that the task gets to see. */
+/** The identities that are exposed to the task, in its environment or in a file. */
 export function shownIdentities({ Identity, Identities }: Task): WorkloadIdentity[] {
   return [...(Identity === undefined ? [] : [Identity]), ...Identities].filter(({ Env, File }) => Env || File);
 }
@@ -40,7 +40,7 @@ class IdentityStep implements PrestartStep {
   readonly name = "identity";
   readonly #parts: IdentityStepParts;
   readonly #closing = new AbortController();
-  /** Ends with the next start, which has identities of its own. */
+  /** Aborted at the task's next start, which fetches new identities. */
   #renewals = new AbortController();
 
   constructor(parts: IdentityStepParts) {
@@ -65,7 +65,7 @@ class IdentityStep implements PrestartStep {
     this.#closing.abort();
   }
 
-  /** Undefined once the signal aborts. */
+  /** Retries until a server signs the identity. Resolves with undefined if the signal aborts first. */
   #signed(
     { Name }: WorkloadIdentity,
     { note }: Pick<PrestartRequest, "note">,
@@ -112,7 +112,7 @@ function write({ Name, File, Filepath }: WorkloadIdentity, token: string, contex
   writeInside(root, path, token, rightsFor(context.user, driver));
 }
 
-/** Only the task's user may read a token. As in Nomad, all may where that user is unknown here, such as an image's. */
+/** Only the task's user may read a token. As in Nomad, it is world-readable if the host does not know that user. */
 function rightsFor(user: string, driver: string): FileRights {
   if (user === "") return { mode: driver === "raw_exec" ? 0o600 : 0o644 };
   try {
@@ -122,7 +122,7 @@ function rightsFor(user: string, driver: string): FileRights {
   }
 }
 
-/** As the job wants it: by default the task looks at its file itself. */
+/** Applies the identity's `change_mode`. By default nothing happens, and the task must re-read the file itself. */
 async function tell({ Name, ChangeMode, ChangeSignal }: WorkloadIdentity, { task }: PrestartRequest): Promise<void> {
   if (!task.isRunning) return;
   if (ChangeMode === "restart") await task.restart(`Identity[${Name}]: new token acquired`);

@@ -1,5 +1,6 @@
-// Reports of an allocation whose stop a restore has discarded. The servers take a plain `complete` to mean that the tasks
-// ended by themselves, and replace only an allocation that its node stopped.
+// Status reports for a stopped allocation that the servers want running again, because a snapshot restore discarded the
+// stop. The servers take a plain `complete` to mean that the tasks ended by themselves. They replace the allocation
+// only if the report says that the node stopped it.
 import { STOPPED_BY_NODE } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, type TaskState } from "@steppe/proto";
 import * as happen from "../task/events.ts";
@@ -9,7 +10,7 @@ export function asStoppedByNode(state: TaskState): TaskState {
   return { ...state, Events };
 }
 
-/** For an allocation whose task states the node has collected. */
+/** Builds the final report for an allocation whose task states the node has already garbage-collected. */
 export function interruptedEnd({ ID, TaskGroup }: AssignedAllocation, job: Job, nowNs: number): AllocationUpdate {
   const { Tasks = [] } = job.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
   const Events = [happen.killedBecause(STOPPED_BY_NODE)(nowNs), happen.killed(nowNs)];

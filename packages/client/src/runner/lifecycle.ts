@@ -1,18 +1,18 @@
-// Which tasks of a group may start and which must end, given where all of them stand. Pure.
+// Decides from the states of a group's tasks which of them may start and which must be killed. Pure.
 import { type GroupEnd, groupEnd } from "@steppe/model";
 import type { Task, TaskState } from "@steppe/proto";
 
 export interface TaskStanding {
   readonly task: Task;
   readonly state: TaskState;
-  /** It was let go: starting, running, between restarts, or dead. */
+  /** Whether the task has been allowed to start: it is starting, running, between restarts, or dead. */
   readonly released: boolean;
 }
 
 export interface LifecycleStep {
-  /** Names of tasks to let go. */
+  /** The names of the tasks that may start now. */
   readonly release: readonly string[];
-  /** Tasks that others' ends take along. */
+  /** The tasks to kill because other tasks have ended. */
   readonly kill?: { readonly names: readonly string[]; readonly cause: GroupEnd };
 }
 
@@ -22,8 +22,8 @@ const isSidecar = (standing: TaskStanding) => standing.task.Lifecycle?.Sidecar =
 const isStarted = (standing: TaskStanding) => standing.state.StartedAt !== 0 && standing.state.State !== "pending";
 
 /**
- * prestart tasks first; main tasks once those have succeeded (their sidecars: have started);
- * poststart once every main task has started; poststop once every other task is dead.
+ * Prestart tasks start first. Main tasks start once those have succeeded or, if they are sidecars, started. Poststart
+ * tasks start once every main task has started, and poststop tasks once every other task is dead.
  */
 export function nextStep(tasks: readonly TaskStanding[]): LifecycleStep {
   const kill = decideKill(tasks);

@@ -1,14 +1,14 @@
-// Waits for the allocation that a new one replaces, when that one is on another node.
+// Lets a replacement allocation wait until its previous allocation has ended on another node.
 import { type Clock, MILLISECOND, pause, type RegionServices, SteppeError } from "@steppe/model";
 import { type Allocation, QueryOptions } from "@steppe/proto";
 
-/** For the other node to hear of the stop, and to report the end. */
+/** The time allowed for the other node to receive the stop and report the terminal status. */
 const REPORT_MS = 15_000;
 const RETRY_MS = 1_000;
 
 /**
- * Resolves once it has ended, or should have: a node that has died reports nothing, and must not hold up the replacement.
- * Never rejects. Servers of earlier releases deny the read if access control is on, and then nothing is waited for.
+ * Resolves once the previous allocation has ended, or after a timeout: a dead node reports nothing, and must not block
+ * the replacement. Never rejects. Resolves at once if the read is denied, as by older servers with ACLs enabled.
  */
 export async function awaitRemoteEnd(
   previous: { readonly id: string; readonly token: string },
@@ -35,7 +35,7 @@ export async function awaitRemoteEnd(
   }
 }
 
-/** As if its tasks were stopped one after another. */
+/** An upper bound on the time to stop the allocation, which assumes that its tasks stop one after another. */
 function longestStopMs({ Job, TaskGroup }: Allocation): number {
   const { ShutdownDelay = 0, Tasks = [] } = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
   return Tasks.reduce((sum, task) => sum + task.ShutdownDelay + (task.KillTimeout ?? 0), ShutdownDelay) / MILLISECOND;

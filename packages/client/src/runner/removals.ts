@@ -1,28 +1,28 @@
-// Removes the files and the stored state of allocations that the agent has let go of.
+// Removes the files and the stored state of garbage-collected allocations.
 //
-// 1. Several are removed at a time. One at a time falls behind on a busy node, where allocations start in parallel.
-// 2. One that waits for its turn holds its paths, and neither its runner nor its job.
+// 1. Removals run in parallel. Serial removal falls behind on a busy node, where allocations start in parallel.
+// 2. A queued removal keeps only paths in memory, not the allocation's runner or job.
 import { Fifo, type Logger } from "@steppe/model";
 import { removeTree, unmountSecrets } from "@steppe/runtime/remove-tree";
 import type { Driver } from "../drivers/driver.ts";
 import type { AllocationDir } from "./allocation-files.ts";
 import type { AllocationStore } from "./allocation-store.ts";
 
-/** Each has one request in the thread pool, behind which the agent's other file operations wait. */
+/** Each running removal has one request in the thread pool, which delays the agent's other file operations. */
 const PARALLEL = 8;
 
-/** What is left of an allocation that has ended. */
+/** The data needed to clean up after a terminal allocation. */
 export interface Remains {
   readonly id: string;
   readonly dir: AllocationDir;
-  /** A driver of its tasks that can take back the files that they wrote as another user. */
+  /** A driver that can reclaim files that the allocation's tasks wrote as another user. */
   readonly reclaimer: Driver | undefined;
 }
 
 export class Removals {
   readonly #store: AllocationStore;
   readonly #logger: Logger;
-  /** By allocation, its last unfinished step. */
+  /** The last unfinished operation of each allocation, by ID. An allocation's operations run in order. */
   readonly #steps = new Map<string, Promise<void>>();
   readonly #waiting = new Fifo<() => void>();
   #running = 0;
@@ -39,7 +39,7 @@ export class Removals {
   remove({ id, dir, reclaimer }: Remains): void {
     this.#queue(id, async () => {
       const mounts = await removeTree(dir.root).catch(async (error: NodeJS.ErrnoException) => {
-        // Containers write as root, whoever the agent is.
+        // Containers write files as root, even when the agent is not root.
         if (reclaimer === undefined || !["EACCES", "EPERM"].includes(error.code ?? "")) throw error;
         await reclaimer.reclaim?.(dir.root);
         return removeTree(dir.root);
@@ -51,7 +51,7 @@ export class Removals {
     });
   }
 
-  /** Resolves when all that was asked for so far is done. */
+  /** Resolves when all operations queued so far have finished. */
   async finished(): Promise<void> {
     await Promise.all(this.#steps.values());
   }

@@ -2,7 +2,7 @@ import type { Clock } from "@steppe/model";
 
 export const RUN_TOO_LONG = "allocation exceeded max_run_duration";
 
-/** Tells once when an allocation has been there for longer than its group allows. */
+/** Calls `exceeded` once when an allocation outlasts its group's `max_run_duration`. */
 export class RunLimit {
   readonly #clock: Clock;
   readonly #exceeded: () => void;
@@ -15,7 +15,7 @@ export class RunLimit {
     this.#exceeded = exceeded;
   }
 
-  /** From `sinceNs` on, wall time; `maxNs` 0: for as long as it likes. */
+  /** Sets the limit to `maxNs` after the wall time `sinceNs`. A `maxNs` of 0 means no limit. */
   set(maxNs: number, sinceNs: number): void {
     if (maxNs === this.#maxNs) return;
     this.close();

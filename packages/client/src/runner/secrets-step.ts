@@ -1,5 +1,5 @@
 // Mounts a tmpfs on a task's `secrets/` before anything is written there, and one on `private/`, where the agent keeps
-// its own copy of a Vault token. The mounts outlive the agent, like the task; they go when the allocation ends.
+// its own copy of a Vault token. The mounts outlive the agent, like the task; they last until the allocation ends.
 import { existsSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
@@ -36,7 +36,7 @@ export class SecretsStep implements PrestartStep {
     this.#hasRun = true;
     const marker = join(context.supervisorDir, `${context.taskName}.tmpfs`);
     const hadTmpfs = existsSync(marker);
-    // A task that started with the directory on disk would not see a mount, nor the secrets renewed in it.
+    // A task that started with `secrets/` on disk would see neither a new mount nor the secrets renewed in it.
     if (recovered && !hadTmpfs) return {};
     using taskDir = new Pinned(context.taskDir);
     if (!taskDir.info.isDirectory()) return {};
@@ -57,7 +57,7 @@ export class SecretsStep implements PrestartStep {
     return {};
   }
 
-  /** An agent in a mount namespace of its own can make mounts that others do not see. */
+  /** Throws if the mount is invisible to a process that needs it, as when the agent has its own mount namespace. */
   async #checkVisible(path: string): Promise<void> {
     const isSystemdService = process.ppid === 1 && process.env.INVOCATION_ID !== undefined;
     if (isSystemdService && (await seesMount("1", path)) === false) {
@@ -69,7 +69,7 @@ export class SecretsStep implements PrestartStep {
   }
 }
 
-/** A mount would hide files that are already there. */
+/** Whether the directory is empty and not yet a mount point. A mount would hide existing files. */
 function isEmptyOnDisk({ info, handle }: Pinned, parent: Pinned): boolean {
   return info.isDirectory() && info.dev === parent.info.dev && readdirSync(handle).length === 0;
 }

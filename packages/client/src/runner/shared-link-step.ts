@@ -1,5 +1,5 @@
-// A destination `alloc/x` is in the directory that the allocation's tasks share. Nomad puts it there only for a task in a
-// chroot, and else below the task's own directory. With a link from there, a task finds the file in both places.
+// Steppe writes a destination `alloc/x` to the directory that the allocation's tasks share. Nomad does so only for a
+// task in a chroot, and otherwise writes below the task's own directory. A symlink makes both paths work.
 import { symlinkSync } from "node:fs";
 import { relative } from "node:path";
 import type { Task } from "@steppe/proto";

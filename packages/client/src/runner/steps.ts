@@ -21,28 +21,28 @@ import type { TaskPlace } from "./task-context.ts";
 
 export interface StepParts {
   readonly reads: RegionReads;
-  /** Undefined: none is configured. */
+  /** Undefined if Consul is not configured. */
   readonly consul?: ConsulRegistry | undefined;
   readonly vault?: VaultApi | undefined;
   readonly secretsTmpfs?: boolean;
-  /** As in `ClientConfig`. */
+  /** See `ClientConfig.pluginDir`. */
   readonly pluginDir?: string;
   readonly refusalsMax?: number | undefined;
   readonly artifacts?: ArtifactConfig;
   readonly sign: SignIdentity;
-  /** Undefined: tasks have no socket for the API. */
+  /** If undefined, tasks get no Task API socket. */
   readonly serveTask?: ServeTask | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-/** What is done for a task before it starts. Templates come last: they may read what the others bring. */
+/** A task's prestart steps, in order. Templates come last, because they may read the output of the other steps. */
 export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): PrestartStep[] {
   const { job, group, node, dir, drivers, assigned } = place;
   const steps: PrestartStep[] = [];
   const filesystem = driverOf(task, drivers)?.filesystem;
-  // A chroot has the shared directory mounted there.
+  // A chroot needs no symlink: the shared directory is already mounted at `alloc/`.
   if (filesystem !== "chroot" && writesBelowAlloc(task)) steps.push(sharedLinkStep);
   const secrets = new SecretsStep(task, filesystem, parts.logger);
   // A mock task has no process, and load tests start thousands of them.
@@ -53,7 +53,7 @@ export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): Prestar
   if (identities.length > 0) {
     const sign = (name: string, signal: AbortSignal) => parts.sign(assigned.ID, task.Name, name, signal);
     steps.push(identityStep({ ...parts, identities, sign, driver: task.Driver }));
-    // Of no use to the others, who could not say who they are.
+    // Only a task with an identity can authenticate to the Task API, so other tasks get no socket.
     if (parts.serveTask !== undefined) steps.push(new TaskApiStep(parts.serveTask, parts.logger));
   }
   if (task.VolumeMounts.length > 0) {
@@ -71,7 +71,7 @@ export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): Prestar
   return steps;
 }
 
-/** A task that asks for a token where there is no Vault was registered with a warning, and runs without one. */
+/** If Vault is not configured, a task with a `vault` block runs without a token. Job registration warns of this. */
 function vaultStepOf(task: Task, allocId: string, { vault: api, ...parts }: StepParts): VaultStep | undefined {
   const { Vault: vault, Name, Identities } = task;
   if (vault === undefined || api === undefined) return undefined;
@@ -80,7 +80,7 @@ function vaultStepOf(task: Task, allocId: string, { vault: api, ...parts }: Step
   return new VaultStep({ ...parts, api, vault, identity: wanted === undefined ? undefined : () => identity(wanted) });
 }
 
-/** By which servers know what the node reads for an allocation that it runs, or for one of its tasks. */
+/** The token with which the node reads from the servers on behalf of an allocation, or of one of its tasks. */
 export function tokenOf({ ID }: AssignedAllocation, { SecretID }: Node, task = ""): string {
   return `alloc:${ID}${task === "" ? "" : `/${task}`}:${SecretID}`;
 }

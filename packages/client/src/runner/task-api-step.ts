@@ -1,4 +1,5 @@
-// The agent's HTTP API as a socket among the task's secrets: a task needs neither an address nor a certificate for it.
+// Serves the agent's HTTP API on a Unix socket in `secrets/`, so that a task needs no address or certificate to call
+// it.
 import { once } from "node:events";
 import { mkdtempSync, rmSync, symlinkSync, unlinkSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
@@ -8,11 +9,11 @@ import { type Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
 import * as happen from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
-/** Answers HTTP on a connection of a task. */
+/** Serves HTTP on a connection from a task. */
 export type ServeTask = (socket: Socket) => void;
 
 const NAME = "api.sock";
-/** On macOS; Linux allows 107. */
+/** The limit on macOS. Linux allows 107. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
 export class TaskApiStep implements PrestartStep {
@@ -26,7 +27,7 @@ export class TaskApiStep implements PrestartStep {
     this.#logger = logger;
   }
 
-  /** A task that has no use for the API runs without it, too. */
+  /** A failure to create the socket does not fail the task, which may not need the API. */
   async run({ context, note }: PrestartRequest): Promise<Additions> {
     try {
       this.#server ??= await listen(context.taskDir, this.#serve);
@@ -45,7 +46,7 @@ export class TaskApiStep implements PrestartStep {
 }
 
 async function listen(taskDir: string, serve: ServeTask): Promise<Server> {
-  // Pinned until the server closes, which unlinks the socket by this name.
+  // The directory stays pinned until the server closes, because closing unlinks the socket through this path.
   const folder = pinInside(taskDir, join(taskDir, "secrets"), { create: true });
   const server = createServer(serve).once("close", () => folder[Symbol.dispose]());
   try {
@@ -59,17 +60,20 @@ async function listen(taskDir: string, serve: ServeTask): Promise<Server> {
   }
 }
 
-/** A pinned folder has a short name in /proc. Without /proc, it gets a link that lasts until the server closes. */
+/** A socket path within the length limit: through /proc, or else through a symlink that lasts as long as the server. */
 function shortPath(folder: Pinned, server: Server): string {
   if (Buffer.byteLength(folder.entry(NAME)) <= SOCKET_PATH_BYTES_MAX) return folder.entry(NAME);
-  // Not in TMPDIR, which may be long itself.
+  // Avoid TMPDIR, whose own path may be too long.
   const holder = mkdtempSync("/tmp/steppe-socket-");
   server.once("close", () => rmSync(holder, { recursive: true, force: true }));
   symlinkSync(folder.path, join(holder, "secrets"));
   return join(holder, "secrets", NAME);
 }
 
-/** Whoever gets to the folder may connect. Rights that are given afterwards might go to what a task put in its place. */
+/**
+ * Creates the socket so that anyone who can reach its directory may connect. Uses the umask, because a later chmod
+ * could hit a file that the task has swapped in.
+ */
 function listenForAll(server: Server, path: string): void {
   const umask = process.umask(0);
   try {

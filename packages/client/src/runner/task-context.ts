@@ -1,4 +1,4 @@
-// What a driver is given of a task: where it lives, what it is told, what it may write.
+// Builds the context that a driver receives for a task: directories, environment, configuration and limits.
 import { givenPorts, own, wholeCores } from "@steppe/model";
 import type { AssignedAllocation, Job, Node, Task, TaskGroup } from "@steppe/proto";
 import { type Driver, driverOf, type GroupNetwork, type TaskContext, type TaskResources } from "../drivers/driver.ts";
@@ -18,7 +18,7 @@ export interface TaskPlace {
   readonly hostEnv: Variables;
   readonly dir: AllocationDir;
   readonly drivers: ReadonlyMap<string, Driver>;
-  /** Of a singleton's lease, once it is granted. */
+  /** The epoch of a singleton's lease, once it is granted. */
   readonly epoch?: number | undefined;
 }
 
@@ -46,14 +46,14 @@ export function environmentOf(task: Task, place: TaskPlace, additions: Additions
   });
 }
 
-/** For the group's services and network. What only a task has comes from the first one, as in earlier releases. */
+/** Variables for the group's services and network. Task-level ones come from the first task, as in earlier releases. */
 export function groupVariables(place: TaskPlace, network?: GroupNetwork): Variables {
   const first = place.group.Tasks[0] as Task;
   const variablesOf = (task: Task) => environmentOf(task, place, { network }).variables;
   return { ...variablesOf(first), ...variablesOf({ ...first, Env: {}, Meta: {} }) };
 }
 
-/** The variables that services refer to, and that the task has only with `additions`. */
+/** The variables that services refer to and that the prestart steps (`additions`) have added or changed. */
 export function addedServiceVariables(task: Task, place: TaskPlace, additions: Additions): Variables {
   const text = JSON.stringify([...task.Services, ...place.group.Services.flatMap(({ Checks }) => Checks)]);
   if (!text.includes("${")) return {};

@@ -1,4 +1,4 @@
-// What users ask of an allocation's tasks while they are there.
+// Handles user requests for an allocation's tasks: restart, signal, exec, logs and resource usage.
 import { type Clock, quote, SteppeError } from "@steppe/model";
 import type { ExecProcess } from "../drivers/driver.ts";
 import type { TaskRunner } from "./task-runner.ts";
@@ -8,7 +8,7 @@ export interface LogSource {
   readonly logsDir: string;
   readonly task: string;
   readonly stream: "stdout" | "stderr";
-  /** The task has ended: nothing will be added. */
+  /** Whether the task is dead, so that its log will not grow. */
   ended(): boolean;
 }
 
@@ -17,10 +17,10 @@ export interface TaskRequestsParts {
   readonly jobId: string;
   readonly logsDir: string;
   readonly tasks: ReadonlyMap<string, TaskRunner>;
-  /** Of one core of the node. */
+  /** The speed of one of the node's CPU cores. */
   readonly coreMhz: number;
   readonly clock: Clock;
-  /** Runs the whole life cycle again, with the tasks that have ended. */
+  /** Restarts all tasks in lifecycle order, including those that have ended. */
   restartAll(): Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export class TaskRequests {
     this.#usage = new UsageMeter(parts.coreMhz);
   }
 
-  /** Restarts the task of that name, or all that run; `all`: also those that have ended. */
+  /** Restarts the named task, or every running task if `task` is empty. `all` includes tasks that have ended. */
   async restart(task: string, all: boolean): Promise<void> {
     const runners = [...this.#parts.tasks.values()];
     if (runners.every(({ state }) => state.State === "dead")) throw new SteppeError("refused", "Task not running");
@@ -42,7 +42,7 @@ export class TaskRequests {
     await Promise.all((task === "" ? this.#running() : [this.#task(task)]).map((runner) => runner.restart()));
   }
 
-  /** Sends a signal to the task of that name, or to all that run. */
+  /** Signals the named task, or every running task if `task` is empty. */
   async signal(signal: string, task: string): Promise<void> {
     const runners = task === "" ? this.#running() : [this.#task(task)];
     if (runners.length === 0) throw new SteppeError("refused", "Task not running");
@@ -54,7 +54,7 @@ export class TaskRequests {
     return { process: this.#task(task).exec(command, tty) };
   }
 
-  /** Runs a command that the job gives a name, in the task that it is of. */
+  /** Runs the command of one of the task's `action` blocks. */
   runAction(task: string, name: string, job: string, tty: boolean): { readonly process: ExecProcess } {
     const { allocId, jobId } = this.#parts;
     if (job !== jobId) throw new SteppeError("refused", `allocation ${allocId} does not belong to job ${quote(job)}`);
@@ -66,7 +66,7 @@ export class TaskRequests {
     return this.exec(task, [action.Command, ...action.Args], tty);
   }
 
-  /** Throws when there is no such task, or it has not begun. */
+  /** Throws if the task does not exist or has not started. */
   logSource(task: string, stream: "stdout" | "stderr"): LogSource {
     const { tasks, logsDir } = this.#parts;
     const runner = tasks.get(task);
@@ -88,7 +88,7 @@ export class TaskRequests {
     return { ResourceUsage: sumUsage(usages.map(([, usage]) => usage)), Tasks: Object.fromEntries(usages), Timestamp };
   }
 
-  /** By task: the restart or template change that it has pending. Tasks that have none are left out. */
+  /** The pending restart or template change of each task. Tasks without one are omitted. */
   async pending(signal: AbortSignal): Promise<{ readonly Tasks: Readonly<Record<string, string>> }> {
     const reasons = [...this.#parts.tasks].map(async ([name, runner]) => [name, await runner.pending(signal)]);
     return { Tasks: Object.fromEntries((await Promise.all(reasons)).filter(([, reason]) => reason !== undefined)) };

@@ -1,13 +1,13 @@
-// One task of an allocation, from received to dead.
+// Runs one task of an allocation, from received to dead.
 //
 //   waiting ─release─▶ starting ─▶ running ─▶ (restart policy) ─▶ pausing ─▶ starting …
 //      │                  │           │                             │
 //      └──────kill────────┴───kill──▶ killing ─────────────────────▶ dead
 //
-// 1. Once dead, a runner stays dead. A task that is to run again gets a new one.
-// 2. A kill before the task runs makes it dead without it ever starting.
-// 3. `changed` is called after every change of what `snapshot` gives, in the same turn.
-// 4. A task that was killed has not failed.
+// 1. Once dead, a runner stays dead. A task that is to run again gets a new runner.
+// 2. A task that is killed before it runs becomes dead without ever starting.
+// 3. `changed` is called synchronously after every change to the result of `snapshot`.
+// 4. A task that was killed does not count as failed, unless the kill request says so.
 import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import { type Task, TaskState } from "@steppe/proto";
 import {
@@ -30,32 +30,32 @@ import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } f
 import type { TaskFence } from "./allocation-fence.ts";
 
 export interface TaskRunnerParts {
-  /** As the job wants it now: kill signal and timeouts may change while it runs. */
+  /** The task's current definition. An in-place update may change its kill signal and timeouts. */
   readonly task: () => Task;
   readonly driver: Driver | undefined;
   readonly rules: () => RestartRules;
-  /** Makes the task's directories. Throws when they cannot be made. */
+  /** Creates the task's directories. Throws on failure. */
   readonly prepare: () => void;
   readonly steps: readonly PrestartStep[];
-  /** For a singleton. */
+  /** Enforces the lease. Set only for the tasks of a singleton job. */
   readonly fence?: TaskFence | undefined;
   readonly context: (attempt: number, additions: Required<Additions>) => TaskContext;
   readonly serviceVariables: (additions: Additions) => Variables;
   readonly changed: () => void;
-  /** No task may ask for longer. */
+  /** The upper bound on a task's `kill_timeout`. */
   readonly maxKillTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-/** What is kept on disk of a task. */
+/** The task's state as stored on disk. */
 export interface TaskSnapshot {
   readonly state: TaskState;
   readonly history: RestartHistory;
   readonly attempt: number;
   readonly handle?: HandleState;
-  /** `TaskRunner.serviceVariables`, so that its services stay as they are while the steps before a start run again. */
+  /** Stored so that the task's services stay unchanged while its prestart steps rerun after an agent restart. */
   readonly serviceVariables?: Variables;
 }
 
@@ -70,11 +70,11 @@ type Phase =
 interface KillRequest {
   readonly because: happen.Happening | undefined;
   readonly noShutdownDelay: boolean;
-  /** It counts as failed. */
+  /** Whether the killed task counts as failed. */
   readonly fails: boolean;
 }
 
-/** A task whose job sets none. */
+/** The default `kill_timeout`. */
 const KILL_TIMEOUT_NS = 5e9;
 const RESTART_OF_ALL = "User requested all tasks to restart";
 
@@ -82,7 +82,7 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   #released = Promise.withResolvers<void>();
   readonly #killed = new AbortController();
-  /** Ends a shutdown delay. */
+  /** Aborted to cut a shutdown delay short. */
   readonly #hurried = new AbortController();
   readonly #dead = Promise.withResolvers<void>();
   readonly #prestart: Prestart;
@@ -94,9 +94,11 @@ export class TaskRunner {
   #isForced = false;
   #detached = false;
   #storedVariables: Variables | undefined;
-  /** The steps that run beside a recovered task. A restart waits for them, as they may be restoring its secrets. */
+  /**
+   * The prestart steps rerunning for a recovered task. A restart waits for them, as they may be restoring its secrets.
+   */
   #recovery: Promise<void> | undefined;
-  /** It ends because a user wants it started again, or because its checks fail. */
+  /** Set while the task is being stopped for a restart: on request, together with all tasks, or for failing checks. */
   #restartAsked: "user" | "in-order" | "failing" | undefined;
 
   constructor(parts: TaskRunnerParts) {
@@ -117,12 +119,12 @@ export class TaskRunner {
     return this.#phase.kind !== "waiting";
   }
 
-  /** Resolves once dead. */
+  /** Resolves once the task is dead. */
   get dead(): Promise<void> {
     return this.#dead.promise;
   }
 
-  /** What the steps before its start gave it, as far as its services refer to it. */
+  /** The variables from prestart steps that the task's services refer to. */
   get serviceVariables(): Variables {
     return { ...this.#storedVariables, ...this.#parts.serviceVariables(this.#prestart.additions) };
   }
@@ -139,13 +141,13 @@ export class TaskRunner {
     return phase.kind === "running" || phase.kind === "killing" ? { ...base, handle: phase.handle.state } : base;
   }
 
-  /** A new task: waits to be released. */
+  /** Initializes a new task, which then waits for `release`. */
   begin(): void {
     this.#note(happen.received);
     void this.#guard(this.#fromTheStart());
   }
 
-  /** Takes up what an earlier life of the agent left. */
+  /** Restores the task from a previous agent process's snapshot, and reattaches to it if the driver finds it. */
   async resume(snapshot: TaskSnapshot): Promise<void> {
     this.#state = snapshot.state;
     this.#history = snapshot.history;
@@ -177,7 +179,7 @@ export class TaskRunner {
     this.#released.resolve();
   }
 
-  /** Resolves when dead. Only the first call's reason is told. */
+  /** Resolves once the task is dead. If called repeatedly, only the first call's reason becomes a task event. */
   async kill(because?: happen.Happening, noShutdownDelay = false, fails = false): Promise<void> {
     if (this.#phase.kind !== "dead" && this.#kill === undefined) {
       this.#kill = { because, noShutdownDelay, fails };
@@ -187,14 +189,14 @@ export class TaskRunner {
     await this.dead;
   }
 
-  /** As `kill` without a shutdown delay, and also ends a delay that has begun. */
+  /** Like `kill`, but skips the shutdown delay, even one that has already begun. */
   killNow(because?: happen.Happening): void {
     if (because !== undefined && this.#phase.kind === "killing") this.#note(because);
     this.#hurried.abort();
     void this.kill(because, true);
   }
 
-  /** After `killNow`: SIGKILL, whatever is left of its kill timeout. */
+  /** Escalates `killNow` to SIGKILL, without waiting for the rest of the kill timeout. */
   force(): void {
     this.#isForced = true;
     if (this.#phase.kind === "killing") void this.#force(this.#phase.handle);
@@ -205,7 +207,7 @@ export class TaskRunner {
     await handle.stop("SIGKILL", 0);
   }
 
-  /** Ends the task and starts it again, whatever its restart policy says. */
+  /** Restarts the task, regardless of its restart policy. */
   async restart(reason = "User requested task to restart"): Promise<void> {
     const handle = this.#running();
     this.#restartAsked = "user";
@@ -213,7 +215,7 @@ export class TaskRunner {
     await this.#end(handle);
   }
 
-  /** The same, but it then waits to be released again. */
+  /** Like `restart`, but the task waits for `release` before it starts again. */
   async restartInOrder(): Promise<void> {
     const handle = this.#running();
     this.#restartAsked = "in-order";
@@ -221,7 +223,7 @@ export class TaskRunner {
     await this.#end(handle);
   }
 
-  /** Takes the place of a dead task's runner, and waits to be released. */
+  /** Continues from the snapshot of a dead runner, to run its task again. The task waits for `release`. */
   revive({ state, history, attempt }: TaskSnapshot): void {
     this.#state = { ...state, Failed: false, FinishedAt: 0 };
     this.#history = history;
@@ -230,7 +232,7 @@ export class TaskRunner {
     void this.#guard(this.#fromTheStart());
   }
 
-  /** Ends a running task as if it had failed by itself: its restart policy says what comes then. */
+  /** Stops a running task and counts that as a failure, so the restart policy decides whether it starts again. */
   restartFailing(reason: string): void {
     if (this.#phase.kind !== "running" || this.#restartAsked !== undefined) return;
     this.#restartAsked = "failing";
@@ -242,7 +244,7 @@ export class TaskRunner {
     this.#note(happening);
   }
 
-  /** Tells why a rollout counts its allocation as unhealthy. */
+  /** Emits a task event that explains why the allocation is unhealthy. */
   noteUnhealthy(reason: string): void {
     this.#note(happen.allocationUnhealthy(reason));
   }
@@ -261,7 +263,7 @@ export class TaskRunner {
     await handle.signal(name);
   }
 
-  /** A command beside the task. */
+  /** Runs a command in the running task's environment. */
   exec(command: readonly string[], tty: boolean): ExecProcess {
     this.#running();
     const { driver } = this.#parts;
@@ -269,7 +271,7 @@ export class TaskRunner {
     return driver.exec(this.#context(Math.max(0, this.#attempt - 1)), command, tty);
   }
 
-  /** Why it is restarting, or about to be restarted or told of a change; undefined if it is not. */
+  /** Describes a restart or change notification that is under way or imminent. Undefined if there is none. */
   async pending(signal: AbortSignal): Promise<string | undefined> {
     const ofSteps = this.#phase.kind === "running" ? await this.#prestart.pending(signal) : undefined;
     const { State, Restarts } = this.#state;
@@ -277,7 +279,7 @@ export class TaskRunner {
     return this.#restartAsked !== undefined || (State === "pending" && Restarts > 0) ? "it is restarting" : ofSteps;
   }
 
-  /** Undefined while it does not run. */
+  /** Undefined unless the task is running. */
   async usage(): Promise<TaskUsed | undefined> {
     return this.#phase.kind === "running" ? this.#phase.handle.usage() : undefined;
   }
@@ -287,7 +289,7 @@ export class TaskRunner {
     return this.#phase.handle;
   }
 
-  /** Forgets the task and leaves it as it is. */
+  /** Stops supervising the task, without killing it. */
   detach(): void {
     this.#detached = true;
     if (this.#phase.kind === "running" || this.#phase.kind === "killing") this.#phase.handle.detach();
@@ -299,14 +301,14 @@ export class TaskRunner {
     return this.#parts.context(attempt, this.#prestart.additions);
   }
 
-  /** Throws `PrestartError`. */
+  /** Runs the prestart steps. Throws `PrestartError`. */
   async #prepare(recovered: boolean): Promise<void> {
     const note = (happening: happen.Happening) => this.#note(happening);
     const request = { recovered, signal: this.#killed.signal, note, task: this.#asRunning() };
     await this.#prestart.run(() => this.#context(this.#attempt), request);
   }
 
-  /** For the steps that go on beside it. */
+  /** The controls given to prestart steps that keep working while the task runs. */
   #asRunning(): RunningTask {
     const isRunning = () => this.#phase.kind === "running";
     return {
@@ -320,7 +322,7 @@ export class TaskRunner {
     };
   }
 
-  /** Of a task that runs already: what fails is told, and the task goes on. */
+  /** Reruns the prestart steps for a recovered task. A failure becomes a task event, and the task keeps running. */
   async #prepareBeside(): Promise<void> {
     try {
       await this.#prepare(true);
@@ -341,7 +343,7 @@ export class TaskRunner {
   }
 
   async #fromTheStart(): Promise<void> {
-    // An earlier agent may have died before it could record the handle.
+    // Kill leftovers: a previous agent process may have started the task and died before storing its handle.
     if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
     await this.#released.promise;
     if (this.#detached) return;
@@ -356,7 +358,7 @@ export class TaskRunner {
     await this.#onward(await this.#start());
   }
 
-  /** From a start that was made, or failed, until dead. */
+  /** The restart loop. Takes the result of the first start, and runs until the task is dead or detached. */
   async #onward(first: TaskHandle | TaskEnd | "killed"): Promise<void> {
     let current = first;
     for (;;) {
@@ -365,7 +367,7 @@ export class TaskRunner {
       if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
       if (this.#detached) return;
       const delayMs = this.#afterEnd(end);
-      // By now the end is on disk.
+      // The task's exit is stored by now, so the driver can discard its own record.
       handle?.discard?.();
       if (delayMs === undefined) return;
       await this.#pause(delayMs);
@@ -450,12 +452,12 @@ export class TaskRunner {
     return handle.exited;
   }
 
-  /** A task that was ended because its checks failed has failed, however it took that. */
+  /** A stop for failing checks counts as a failure, regardless of the task's exit code. */
   #judged(end: TaskEnd): TaskEnd {
     return this.#restartAsked === "failing" ? { kind: "exit", successful: false } : end;
   }
 
-  /** At once, and it is no failure. */
+  /** Records a requested restart, which does not count against the restart policy. Returns its delay, which is 0. */
   #startAgain(isInOrder: boolean): number {
     this.#becomePausing();
     if (isInOrder) {
@@ -472,7 +474,7 @@ export class TaskRunner {
     this.#state = { ...this.#state, State: "pending", Restarts, LastRestart: this.#parts.clock.wallNs() };
   }
 
-  /** The delay before the next start, or undefined when the task is dead. */
+  /** Applies the restart policy. Returns the delay before the next start, or undefined if the task is dead. */
   #decide(end: TaskEnd): number | undefined {
     const { clock, random, rules } = this.#parts;
     const { decision, history } = decideRestart(rules(), this.#history, end, clock.wallNs(), random.fraction());
@@ -494,12 +496,12 @@ export class TaskRunner {
 
   async #pause(delayMs: number): Promise<void> {
     await this.#parts.clock.after(delayMs, this.#killed.signal).catch(() => {
-      // Killed meanwhile; the caller looks.
+      // The task was killed or detached during the delay. The caller checks for both.
     });
   }
 
   #dieKilled(): void {
-    // A task that never ran is told why all the same.
+    // `#stop` emits the kill reason for a running task. Emit it here for a task that was not running.
     if (this.#phase.kind !== "killing" && this.#kill?.because !== undefined) this.#note(this.#kill.because);
     this.#note(happen.killed);
     this.#die(this.#kill?.fails === true);
@@ -529,7 +531,7 @@ export class TaskRunner {
 
 async function runBeside(process: ExecProcess, timeoutMs: number, clock: Clock): Promise<number> {
   const done = new AbortController();
-  // Output that nobody reads would hold it up.
+  // Drain the output, or the command would block on a full pipe.
   process.output(() => undefined);
   process.closeInput();
   const late = clock.after(timeoutMs, done.signal).then(() => undefined);

@@ -2,7 +2,7 @@ import type { TaskUsed } from "../drivers/driver.ts";
 
 interface ResourceUsage {
   readonly MemoryStats: { readonly RSS: number; readonly Usage: number; readonly Measured: readonly string[] };
-  /** Per cent of one core, and in `TotalTicks` MHz. */
+  /** `TotalTicks` is in MHz. The other numbers are percentages of one core. */
   readonly CpuStats: {
     readonly SystemMode: number;
     readonly UserMode: number;
@@ -30,7 +30,7 @@ interface Reading extends TaskUsed {
   readonly atNs: number;
 }
 
-/** Reads what the tasks of one allocation take; what they took since the last reading is what they take now. */
+/** Measures the resource usage of an allocation's tasks. CPU usage is the average since the previous reading. */
 export class UsageMeter {
   readonly #coreMhz: number;
   readonly #last: Map<string, Reading> = new Map();
@@ -39,11 +39,11 @@ export class UsageMeter {
     this.#coreMhz = coreMhz;
   }
 
-  /** Of a task that nothing is known of, nothing. The first reading is of all the time since its start. */
+  /** Reports zero usage if `used` is undefined. A task's first reading covers the time since it started. */
   read(task: string, used: TaskUsed | undefined, startedNs: number, nowNs: number): TaskUsage {
     const now = { ...(used ?? NOTHING), atNs: nowNs };
     const last = this.#last.get(task);
-    // It has been started again since, or another clock is in force.
+    // Ignore the last reading if the task has restarted since, or the clock has been set back.
     const isOfBefore = last === undefined || last.atNs < startedNs || last.atNs >= nowNs;
     const before = isOfBefore ? { ...NOTHING, atNs: startedNs } : last;
     this.#last.set(task, now);

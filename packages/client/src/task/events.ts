@@ -1,13 +1,13 @@
-// What happens to a task, in the words the API uses for it.
+// Constructors for task events, with the types and messages that the API shows.
 import { formatDuration, STOPPED_BY_NODE } from "@steppe/model";
 import { TaskEvent } from "@steppe/proto";
 import type { ExitResult } from "../drivers/driver.ts";
 import { WITHIN_POLICY } from "./restart.ts";
 
-/** Newest kept per task. */
+/** How many of its newest events a task keeps. */
 export const EVENTS_MAX = 10;
 
-/** Characters. An error may quote a whole template, or a program's output. */
+/** The most characters in any text of an event. An error may quote a whole template, or a program's output. */
 const TEXT_MAX = 4_096;
 
 export type Happening = (timeNs: number) => TaskEvent;
@@ -137,7 +137,7 @@ export function waitingForLease(reason: string): Happening {
   return hookMessage(`Waiting for the singleton's lease: ${reason}`);
 }
 
-/** With the kill reason by which servers know that the allocation is to be replaced. */
+/** The kill reason `STOPPED_BY_NODE` makes the servers replace the allocation. */
 export function leaseEnded(reason: string): Happening {
   return event("Killing", reason, { KillReason: STOPPED_BY_NODE, Details: { kill_reason: reason } });
 }

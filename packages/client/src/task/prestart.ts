@@ -1,15 +1,15 @@
-// What is done for a task before its driver starts it, as a list of steps in their order.
+// Runs a task's prestart steps, in order, before its driver starts it.
 //
-// 1. Every start runs all steps again; a step that has done its part returns at once.
-// 2. A step that throws is told of by its event, and the restart policy decides what follows.
-// 3. A task that is found running after the agent was away has its steps run beside it, with `recovered` set.
+// 1. Every start runs all steps again. A step whose work is already done returns at once.
+// 2. A step that throws causes a task event, and the restart policy decides what follows.
+// 3. For a task that is still running after an agent restart, the steps run in the background with `recovered` set.
 import type { GroupNetwork, Mount, TaskContext } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
 import * as happen from "./events.ts";
 
-/** What a step gives the task. Replaces what the same step gave before. */
+/** A step's contribution to the task's context. It replaces the result of that step's previous run. */
 export interface Additions {
-  /** Tokens, and where they are used. */
+  /** Environment variables with tokens, and with the addresses of the services that accept them. */
   readonly env?: Variables;
   readonly templateEnv?: Variables;
   readonly secrets?: Variables;
@@ -17,38 +17,38 @@ export interface Additions {
   readonly network?: GroupNetwork | undefined;
 }
 
-/** What a step may do to its task while that runs. Each rejects, or throws, when it does not run. */
+/** Lets a step control its task. `restart`, `signal` and `run` reject if the task is not running. */
 export interface RunningTask {
   readonly isRunning: boolean;
-  /** At once, whatever the restart policy says. */
+  /** Restarts the task at once, regardless of its restart policy. */
   restart(reason: string): Promise<void>;
   signal(name: string, reason: string): Promise<void>;
   /** Resolves with the exit code. */
   run(command: readonly string[], timeoutMs: number): Promise<number>;
-  /** Ends it as failed. */
+  /** Kills the task and marks it as failed. */
   fail(because: happen.Happening): void;
 }
 
 export interface PrestartRequest {
-  /** As the driver would get it now, with what earlier steps have added. */
+  /** The task's context, including the additions of earlier steps. */
   readonly context: TaskContext;
   readonly recovered: boolean;
-  /** The task is killed, or the agent leaves it. */
+  /** Aborts when the task is killed or the agent detaches from it. */
   readonly signal: AbortSignal;
   readonly note: (happening: happen.Happening) => void;
   readonly task: RunningTask;
 }
 
 export interface PrestartStep {
-  /** Shown in the event of a failure. */
+  /** Shown in the task event if the step fails. */
   readonly name: string;
-  /** Throws `PrestartError` to say what the event is and whether another try may succeed; other errors are final. */
+  /** May throw `PrestartError` to choose the task event and to allow a retry. Any other error is unrecoverable. */
   run(request: PrestartRequest): Promise<Additions>;
-  /** The task runs now. */
+  /** Called after the task has started. */
   started?(): void;
   /** Why the step is about to restart or notify the running task; undefined if it is not. */
   pending?(signal: AbortSignal): Promise<string | undefined>;
-  /** The task is dead, or the agent leaves it. */
+  /** Called when the task is dead or the agent detaches from it. */
   close?(): void;
 }
 
@@ -64,7 +64,7 @@ export class PrestartError extends Error {
   }
 }
 
-/** The steps of one task, and what they have given it. */
+/** Runs the prestart steps of one task and merges their additions. */
 export class Prestart {
   readonly #steps: readonly PrestartStep[];
   readonly #given = new Map<string, Additions>();
@@ -84,7 +84,7 @@ export class Prestart {
     };
   }
 
-  /** Throws `PrestartError`. `context` is asked again for each step. */
+  /** Throws `PrestartError`. Calls `context` for each step, so that a step sees the additions of earlier steps. */
   async run(context: () => TaskContext, request: Omit<PrestartRequest, "context">): Promise<void> {
     for (const step of this.#steps) {
       if (request.signal.aborted) return;

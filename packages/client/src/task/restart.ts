@@ -1,25 +1,24 @@
-// Whether a task that ended, or did not start, is started again. Pure: time and chance are arguments.
+// Decides whether to restart a task that exited or failed to start. Pure: time and randomness are arguments.
 import { formatDuration } from "@steppe/model";
 import type { RestartPolicy, TaskLifecycle } from "@steppe/proto";
 
 export interface RestartRules {
-  /** Restarts within one interval; 0 = none ever. */
+  /** The restarts allowed per interval. With 0, the task never restarts. */
   readonly attempts: number;
-  /** Nanoseconds. */
   readonly intervalNs: number;
-  /** Nanoseconds before a restart. */
+  /** The delay before a restart. */
   readonly delayNs: number;
   /** What follows when the attempts of an interval are used up: the task fails, or waits for the next interval. */
   readonly mode: "fail" | "delay";
-  /** Also after an exit with success. */
+  /** Whether to restart after a successful exit too. */
   readonly onSuccess: boolean;
 }
 
-/** Kept from one end to the next. */
+/** The state carried from one restart decision to the next. */
 export interface RestartHistory {
-  /** Ends within the current interval. */
+  /** The number of exits and failed starts in the current interval. */
   readonly count: number;
-  /** Wall time, nanoseconds: histories outlive the process. */
+  /** Wall time, because the history outlives the agent process. */
   readonly intervalStartNs: number;
 }
 
@@ -43,7 +42,7 @@ const DEFAULTS = {
 } as const;
 const DEFAULT_DELAY_NS = 15e9;
 
-/** The task's policy over its group's over the defaults of the job's type. */
+/** Merges restart policies. The task's overrides the group's, which overrides the defaults of the job's type. */
 export function restartRules(
   jobType: string,
   group: RestartPolicy | undefined,
