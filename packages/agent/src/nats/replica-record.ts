@@ -1,4 +1,8 @@
 // What a node knows of its replica of the log. It is kept beside the store, so it outlasts damage to the store and a reset.
+//
+// A healthy node records which nodes have a replica. Before each start of nats-server, and before a store is discarded, the
+// agent adds the replica's last entry (`replica-end.ts`), which makes the node a witness (`witnesses.ts`). Once a majority of
+// the replicas are witnesses and have been reset, the old log can commit nothing more, even if a missing server is only cut off.
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";

@@ -1,5 +1,6 @@
 // Verifies the checksums in a nats-server's store, which may be running. NATS does so only for a record that it reads, and
 // then skips it; after a crash it cuts a block at the first bad record. It reports neither to anyone.
+// The agent therefore scrubs before each start of nats-server, and periodically while it runs (`watchdog.ts`).
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { BLOCK, orIfGone, readBlock } from "./blocks.ts";

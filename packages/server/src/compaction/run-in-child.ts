@@ -1,5 +1,5 @@
-// Snapshots are made and uploaded in a process of their own. The two say to each other: the task, which survives JSON,
-// and how it went.
+// Makes and uploads snapshots in a child process, which has a low priority unless the snapshot is urgent. The server sends
+// the task as JSON, and the child replies with the result.
 import { type ChildProcess, fork } from "node:child_process";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,11 @@
 // A server of log version 1 that followed a log of version 3 or 4 dropped root keys and ciphertext without noticing,
-// and its snapshots lack them. They have no table digests, so the loss has to be inferred.
+// and its snapshots lack them. They have no table digests, so the loss has to be inferred. A snapshot is incomplete if:
+//
+// 1. A variable has placeholders but no ciphertext, or has ciphertext although there are no root keys.
+// 2. It lacks a root key that the journal, the log or the log's snapshot shows to have existed. A restore does not check this.
+//
+// The server then uses the first complete source of these: its previous snapshot plus the journal, the log's snapshot, or the
+// log from its first entry. An upgraded leader replaces the log's snapshot, so that servers without such a source can start.
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
