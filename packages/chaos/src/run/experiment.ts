@@ -1,4 +1,8 @@
 // One run, from submitting its jobs to its verdict. Whatever goes wrong, it ends with a result and no writer or client left.
+//
+// The run validates and submits its jobs, and waits for a steady state. It then plays the steps while probes, workloads
+// and test writers run. Afterwards it undoes the remaining faults, waits for the jobs, and checks the ledger. Last come
+// the steps at the `end`, the wait for the probes and workloads to recover, and the checks at the `end`.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration } from "@steppe/cluster";

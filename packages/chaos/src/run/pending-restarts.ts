@@ -1,4 +1,7 @@
 // A task that runs now may be about to restart, and a test that began then would blame its faults for that.
+//
+// Only the node agent knows that a template is about to restart or signal a task, so the run asks it. A task that
+// failed soon after its previous start counts as restarting until it has outlasted that run.
 import type { AllocListStub, Job } from "@steppe/api-client";
 import type { JobSpec } from "@steppe/cluster";
 import { isRestarting, isWanted, type RegionalJob, readRegion, readRegionalJob } from "@steppe/cluster/jobs";

@@ -1,4 +1,7 @@
 // Random faults as a pure function of the seed, the duration, the cluster's processes and, if they are aimed, the jobs.
+//
+// If faults are aimed at a singleton and do not overlap, two in three hit the region, node or servers of its current
+// holder. The others hit any of its regions.
 import { createHash } from "node:crypto";
 import {
   isFault,

@@ -2,6 +2,10 @@
 //
 // 1. An operation's `start` is taken before its call and its `end` after, so the real one lies within.
 // 2. The operations of one client never overlap. One that timed out is `unknown`, and may still take effect.
+//
+// A register's clients read half of the time, and otherwise write or swap. A set's clients write, and read up to twice
+// a second. For `exclusive`, all instances are asked at the same moments, including those that are no longer
+// registered.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
 import { isRead, type Operation } from "@steppe/checkers";

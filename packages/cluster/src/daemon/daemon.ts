@@ -1,4 +1,7 @@
 // The background process that runs a cluster's proxies and control API. The cluster's processes outlive it.
+//
+// The daemon saves the processes, ports, PIDs and faults in `state.json` whenever they change. If it dies, a watchdog
+// or the next command starts a new daemon, which takes over the processes, the faults and the watch for `-end-with`.
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { saveCodeCache } from "@steppe/runtime/code-cache";

@@ -1,4 +1,6 @@
 // Mounts lossy disks over their real directories, in this process's mount namespace. It runs in the hub, or in a container.
+//
+// After a power loss has undone the unsynced changes, the disk is mounted anew, which empties the kernel's caches.
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";

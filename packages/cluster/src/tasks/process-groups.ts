@@ -1,5 +1,7 @@
 // The process groups that a node agent has started, read from the records that their leaders keep
 // (packages/client/src/drivers/group-record.ts). Needs no process table.
+//
+// Each leader holds a named pipe open in the agent's directory. The open pipe proves that its PID has not been reused.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isHeldOpen, namesIn } from "../host/files.ts";

@@ -1,5 +1,8 @@
 // A register with read, write and compare-and-set. Unique values are decided by their zones, in O(n log n). Repeated
 // values and acknowledged mismatches need a search, which may run into its limits.
+//
+// That general case is NP-complete. The cost of the search is linear in the length of the history, and exponential in
+// the number of concurrent operations.
 
 import { count } from "../../wording.ts";
 import { byStart, deadlineOf, type Judgement, judge, type Limits, whyUnread } from "../judgement.ts";

@@ -1,5 +1,7 @@
 // The host's end of the container that serves the disks. It has far-reaching privileges, so it runs only in a cluster that
 // uses it.
+//
+// Unlike the router and the processes' containers, it mounts a directory of the engine's machine.
 import { dirname, join } from "node:path";
 import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";

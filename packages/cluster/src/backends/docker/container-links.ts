@@ -1,5 +1,7 @@
 // The host's end of the two sidecars. The router proxies Steppe's own connections, and so carries out `cut` and `slow`.
 // The emulator acts on packets. It has far-reaching privileges, so it runs only in a cluster that uses it.
+//
+// The emulator drops the packets of Steppe's own connections between the caller and the router.
 import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";

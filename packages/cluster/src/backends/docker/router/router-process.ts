@@ -1,4 +1,7 @@
 // The program of the router container.
+//
+// The router carries all connections between processes, and mounts all volumes. Its control port requires a secret that
+// only users of the Docker engine can read, and its tunnels reach only containers on the cluster's network.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { replaceFile } from "../../../host/files.ts";
