@@ -1,4 +1,7 @@
 // The part of a variable's write that concerns other regions.
+//
+// A change is stamped with this region's time, raised above every timestamp that this region or a reachable region on the
+// list has for the variable. So clocks decide only between changes on different sides of a partition.
 
 import { isDeepStrictEqual } from "node:util";
 import { denied, variableName } from "@steppe/access";

@@ -3,6 +3,9 @@
 // 1. a region keeps a turn that it may have begun, whatever becomes of the region: the version may be the cause;
 // 2. the version starts nowhere else once a region has given it up;
 // 3. a region that had nothing to run does not finish, and takes another turn after the others if it has by then.
+//
+// A turn begins with its first placement. Until then, the running deployment of a job with failover returns to `pending`
+// if rule 2 applies or its region is covered. A region in which no node responds begins no turn with an unproved version.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";

@@ -1,4 +1,13 @@
 // What the view says about the other regions of one rollout, and the order of their turns. Pure.
+//
+// Regions take turns in the job's order, with two exceptions:
+//
+// 1. Covered regions go last, and among them the draining ones go first.
+// 2. If the version was submitted to a majority that this region does not hear, that majority's turns come first.
+//
+// When a partition heals, a registration can arrive before the reports of the regions that have tried it. The returning
+// region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
+// regions wait as long for its report.
 import { MILLISECOND } from "@steppe/model";
 import { RolloutProgress } from "@steppe/proto";
 import {

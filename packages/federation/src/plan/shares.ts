@@ -1,4 +1,8 @@
 // Rules 1 and 3 of `plan.ts`: how many instances of one task group this region wants. Pure.
+//
+// The instances that regions cannot run are divided among the other regions. For `AGREE_WITHIN` after a change, each
+// region is assumed to take its share. After that, it counts only for the instances that it wants, has placed and keeps
+// healthy (`ableOf`). So a region that lacks capacity, has stopped the job or knows another count passes its share on.
 import { SECOND } from "@steppe/model";
 import type { GroupReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";

@@ -1,5 +1,7 @@
 // A server's read replicas of other regions. They live in a child process, which this file starts and sends reads to.
 // Until a read needs that process, or a region is too large or too busy for a `Recorder`, the server only keeps recordings.
+// A log that cannot be followed, because it is damaged or was replaced, also starts the process. Once started, it stays.
+// A server that restarts replays its own journal before it follows other regions.
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import {

@@ -1,4 +1,9 @@
 // The one definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
+//
+// `min_healthy_time` counts from a task's last start, which the node reports by its own clock. The servers' times bound
+// that report: no start is earlier than the allocation's creation, or later than its last change. The creation is a poor
+// bound for a restart, so `CLOCK_LAG_MAX` is added to a restart's time, and a smaller lag cannot shorten the wait. A first
+// start long after the creation has no such margin: it counts as healthy early, by as much as the node's clock lags.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, own, SECOND } from "@steppe/model";
