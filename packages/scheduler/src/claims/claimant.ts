@@ -6,7 +6,7 @@ import type { Scratch } from "../scratch.ts";
 import { type ChosenDevices, chooseDevices } from "./devices.ts";
 import { PortChooser } from "./ports.ts";
 
-/** What an allocation was given, as a plan tells it: the state finds the addresses again. */
+/** An allocation's claims as a plan records them. Host IPs are omitted, because the state derives them again. */
 export type Taken = Pick<Claims, "Ports" | "Devices" | "Cores">;
 
 const NONE: AllocatedDeviceResource[] = [];
@@ -16,16 +16,16 @@ const NO_DEVICES = "devices: no devices match request";
 /** Chooses ports, devices and whole cores for allocations of one group, and marks them taken as the plan grows. */
 export class Claimant {
   readonly isEmpty: boolean;
-  /** Some task prefers some devices. */
+  /** Whether any device request of the group has a weighted affinity. */
   readonly hasPreference: boolean;
   readonly #ask: ClaimAsk;
   readonly #nodes: NodeColumns;
   readonly #holdings: HoldingsOverlay;
   readonly #ports: PortChooser;
   readonly #requests: readonly DeviceRequest[];
-  /** Nothing but dynamic ports of the host network "default", which columns nearly always tell of. */
+  /** The group needs only dynamic ports on the "default" host network, which allows the fast path of `PortChooser`. */
   readonly #onlyPlainPorts: boolean;
-  /** Filled again for each allocation: thousands are placed in one pass. */
+  /** The result of `take`, reused for each allocation because one pass can place thousands. */
   readonly #taken: Claims = { Ports: [], HostIPs: [], Devices: NONE, Cores: [] };
 
   constructor(group: TaskGroup, nodes: NodeColumns, holdings: HoldingsOverlay, seed: number) {
@@ -44,7 +44,7 @@ export class Claimant {
     return this.lacking(slot) === undefined;
   }
 
-  /** Those of the slots that fit. */
+  /** Filters `slots` to the nodes that have the requested ports, devices and cores free. */
   fitting(slots: Int32Array, scratch: Scratch): Int32Array {
     if (this.isEmpty) return slots;
     const into = scratch.ints(slots.length);
@@ -56,7 +56,7 @@ export class Claimant {
     return into.subarray(0, length);
   }
 
-  /** What there is not enough of, in the words of the API's metrics. */
+  /** The resource that is exhausted on the node, named as in `DimensionExhausted`. Undefined if the group fits. */
   lacking(slot: number): string | undefined {
     if (this.isEmpty) return undefined;
     if (this.#ask.coreCount > 0 && !this.#hasCores(slot)) return "cores";
@@ -70,8 +70,8 @@ export class Claimant {
   }
 
   /**
-   * Takes what the next allocation gets in a slot that fits; undefined when it needs nothing to
-   * itself. The answer stands until the next call, its devices for good.
+   * Reserves ports, devices and cores for the next allocation, on a node where `fits` is true. Returns undefined if the
+   * group needs none. The next call overwrites the result; only its `Devices` array is safe to keep.
    */
   take(slot: number): Taken | undefined {
     if (this.isEmpty) return undefined;
@@ -87,7 +87,7 @@ export class Claimant {
     return claims;
   }
 
-  /** An allocation goes, or comes back after all; also one of an older version of the group. */
+  /** Releases a stopped allocation's claims, which need not match the group's current version. Undone by `restore`. */
   free(slot: number, claims: Claims | undefined): void {
     this.#holdings.free(slot, claims);
   }
@@ -96,9 +96,7 @@ export class Claimant {
     this.#holdings.restore(slot, claims);
   }
 
-  /**
-   * How far the devices that an allocation would get are the preferred ones: -1 to 1; NaN when there is no preference.
-   */
+  /** Affinity score, from -1 to 1, of the devices that the node would assign. NaN without device affinities. */
   preference(slot: number): number {
     if (!this.hasPreference) return Number.NaN;
     const total = this.#requests.reduce((sum, { totalWeight }) => sum + totalWeight, 0);
@@ -113,7 +111,7 @@ export class Claimant {
     return false;
   }
 
-  /** The lowest that are free. */
+  /** Fills `into` with the lowest-numbered free cores. */
   #takeCores(slot: number, into: number[]): void {
     into.length = 0;
     if (this.#ask.coreCount === 0) return;

@@ -8,7 +8,7 @@ import { World } from "../testing/world.ts";
 type Resources = NonNullable<Node["NodeResources"]>;
 type Request = DeepPartial<RequestedDevice>;
 
-/** A group `web` of so many small allocations. */
+/** A job with one group, `web`, of `count` small allocations. */
 function job(count: number, group: DeepPartial<TaskGroup>, id = "web"): Job {
   const tasks = [{ Name: "web", Driver: "exec", Resources: { CPU: 20, MemoryMB: 32 } }];
   const made = { Name: "web", Count: count, EphemeralDisk: { SizeMB: 10 }, Tasks: tasks, ...group };
@@ -87,7 +87,7 @@ describe("ports", () => {
     expect(failed?.DimensionExhausted).toEqual({ "network: reserved port collision ssh=22": 1 });
   });
 
-  // Each look is at one port of one node. Catches: all ports looked at for each port that is asked for.
+  // Counts lookups of single ports, to catch a scan of all ports for each requested port.
   it("thousands of one allocation: found with a few looks for each", () => {
     const looks = vi.spyOn(HoldingsOverlay.prototype, "isPortHeld");
     const ports = (count: number, from: number) =>

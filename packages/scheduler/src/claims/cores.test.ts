@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
-/** Its node has 4 cores of 1,000 MHz, of which it keeps 100 MHz to itself. */
+/** A job that requests whole cores. The mock node has 4 cores of 1,000 MHz, and reserves 100 MHz. */
 function withCores(id: string, count: number, cores: number, cpu = 0): Job {
   const job = mockJob({ ID: id, Name: id });
   for (const group of job.TaskGroups) {

@@ -3,15 +3,15 @@ import { instanceKey } from "@steppe/state";
 import type { DeviceRequest } from "../feasible/device.ts";
 
 export interface ChosenDevices {
-  /** One a request, in their order. */
+  /** One entry for each request, in request order. */
   readonly devices: AllocatedDeviceResource[];
   /** Sum of the weights of the affinities that the choice meets. */
   readonly weight: number;
 }
 
 /**
- * Free instances for each request in turn, of the kind that its affinities prefer; undefined when some request finds
- * none.
+ * Chooses free device instances for each request in turn, of the kind that the request's affinities prefer. Returns
+ * undefined if any request cannot be met.
  */
 export function chooseDevices(
   requests: readonly DeviceRequest[],
@@ -32,7 +32,7 @@ export function chooseDevices(
   return { devices, weight };
 }
 
-/** The first of equally good kinds, so that the choice is the same everywhere. */
+/** Picks the available device kind with the highest affinity weight. Ties go to the first kind, for determinism. */
 function preferred(
   request: DeviceRequest,
   kinds: readonly NodeDeviceResource[],

@@ -2,28 +2,28 @@ import type { ClaimAsk, PortAsk } from "@steppe/model";
 import type { Claims, Node } from "@steppe/proto";
 import { addressFor, type HoldingsOverlay, type HostAddress, type NodeNetworks } from "@steppe/state";
 
-/** Random ports tried before all are looked at. */
+/** Number of random ports to try before falling back to a linear scan. */
 const PROBES = 20;
 
-/** Dynamic ports that an allocation has got so far, by place of the address and port. */
+/** The dynamic ports assigned to one allocation so far. Keys of `ports` combine the address's index and the port. */
 interface Given {
   readonly ports: Set<number>;
-  /** None below it is free. */
+  /** By address: the port at which the linear scan resumes. No lower port is free. */
   readonly lowest: Map<HostAddress, number>;
 }
 
 /**
- * Finds room for the ports of one group, and chooses dynamic ones at random: workers that race then seldom choose the
- * same.
+ * Checks and assigns the ports of one task group. Dynamic ports are chosen at random, so that concurrent workers rarely
+ * choose the same port.
  */
 export class PortChooser {
   readonly #asks: readonly PortAsk[];
   readonly #holdings: HoldingsOverlay;
-  /** All ports are dynamic ones of the host network "default". */
+  /** Whether the group requests only dynamic, group-level ports on the "default" host network. */
   readonly isPlain: boolean;
-  /** By ask, made once: a static port lacks on many nodes. */
+  /** The collision message for each requested port, built once because a static port can collide on many nodes. */
   readonly #collisions: readonly string[];
-  /** By static port: the asks for it, which may be for several addresses. */
+  /** The requests for each static port number. A group can request the same number on several addresses. */
   readonly #byValue: ReadonlyMap<number, readonly PortAsk[]>;
   #random: number;
 
@@ -39,15 +39,15 @@ export class PortChooser {
     this.#random = seed >>> 0;
   }
 
-  /** Nearly always told by columns alone. */
+  /** Fast check that reads only the node columns and nearly always suffices. If it fails, `lacking` decides. */
   surelyFits(slot: number): boolean {
     return this.isPlain && this.#holdings.freeDynamicLeast(slot) >= this.#asks.length;
   }
 
-  /** Why the node cannot give the ports; undefined when it can. */
+  /** The reason why the node cannot provide the requested ports, or undefined if it can. */
   lacking(slot: number, networks: NodeNetworks, node: Node): string | undefined {
     if (!networks.valid) return "network: invalid node";
-    /** Addresses that have all the dynamic ports that are asked of them. */
+    /** Addresses already found to have enough free dynamic ports. */
     const ample: HostAddress[] = [];
     for (let i = 0; i < this.#asks.length; i++) {
       const ask = this.#asks[i] as PortAsk;
@@ -64,7 +64,7 @@ export class PortChooser {
     return undefined;
   }
 
-  /** The ports of one allocation, and their addresses, on a node that lacks none. They are held by nobody yet. */
+  /** Fills in one allocation's ports and host IPs, without reserving them. The node must have passed `lacking`. */
   give(slot: number, networks: NodeNetworks, node: Node, { Ports, HostIPs }: Claims): void {
     const given: Given = { ports: new Set(), lowest: new Map() };
     for (let i = 0; i < this.#asks.length; i++) {
@@ -96,8 +96,9 @@ export class PortChooser {
   }
 
   /**
-   * Takes dynamic ports of the host network "default" by columns alone; false when some was not
-   * found in a few tries. Objects of thousands of nodes are seldom in the processor's caches.
+   * Fast path that reserves dynamic ports on the "default" host network. It reads only the node columns, because the
+   * objects of thousands of nodes rarely stay in the CPU cache. Returns false and reserves nothing if the random probes
+   * for any port fail.
    */
   takePlain(slot: number, into: number[]): boolean {
     const range = this.#holdings.dynamicRange(slot);
@@ -122,7 +123,7 @@ export class PortChooser {
     const { ip } = address;
     let wanted = this.#asks.filter((ask) => ask.value === 0 && addressFor(networks, ask, node)?.ip === ip).length;
     for (let port = networks.dynamicMin; port <= networks.dynamicMax && wanted > 0; port++) {
-      // One that the group asks for as a static one is left out, on whichever address: that is simplest.
+      // For simplicity, the group's static port numbers are excluded on every address.
       if (this.#isFree(slot, address, port) && !this.#byValue.has(port)) wanted -= 1;
     }
     return wanted === 0;
@@ -138,7 +139,7 @@ export class PortChooser {
     return !address.reserved.has(port) && !this.#holdings.isPortHeld(slot, address, port);
   }
 
-  /** Below a bound; xorshift. */
+  /** A pseudo-random integer below `bound`, from xorshift. */
   #next(bound: number): number {
     let x = this.#random || 0x9e3779b9;
     x ^= x << 13;

@@ -1,10 +1,10 @@
 import type { Node } from "@steppe/proto";
 
-/** One rule that a node has to meet whatever else runs on it. */
+/** A feasibility check: a condition that a node must meet, regardless of what runs on the node. */
 export interface Check {
-  /** How metrics name the nodes it filters. */
+  /** The key under which the `ConstraintFiltered` metric counts the rejected nodes. */
   readonly reason: string;
-  /** All nodes of one computed class answer alike. */
+  /** Whether the result is the same for all nodes of a computed class, and so can be cached by class. */
   readonly byClass: boolean;
   accepts(node: Node): boolean;
 }

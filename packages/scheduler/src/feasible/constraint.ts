@@ -3,7 +3,7 @@ import type { Constraint, Job, TaskGroup } from "@steppe/proto";
 import type { Check } from "./check.ts";
 import { operandOf } from "./operand.ts";
 
-/** A constraint that looks at one node alone. One with an operand that nobody knows accepts no node. */
+/** Builds the check for a constraint on a single node. A constraint with an unknown operand rejects every node. */
 export function constraintCheck({ LTarget, Operand, RTarget }: Constraint): Check {
   const holds = operandOf(Operand);
   return {
@@ -13,12 +13,12 @@ export function constraintCheck({ LTarget, Operand, RTarget }: Constraint): Chec
   };
 }
 
-/** Looks at where other allocations of the job are; see distinct.ts. */
+/** Whether the constraint depends on where the job's other allocations run. See distinct.ts. */
 export function isDistinct({ Operand }: Constraint): boolean {
   return Operand === "distinct_hosts" || Operand === "distinct_property";
 }
 
-/** All that a group's allocations have to meet, from the job inwards. */
+/** All constraints that apply to a group: the job's, the group's own, then its tasks'. */
 export function constraintsOf(job: Job, group: TaskGroup): Constraint[] {
   return [...job.Constraints, ...group.Constraints, ...group.Tasks.flatMap((task) => task.Constraints)];
 }

@@ -2,14 +2,14 @@ import { compareText, own } from "@steppe/model";
 import type { NodeDeviceAttribute } from "@steppe/proto";
 import { operandOf } from "./operand.ts";
 
-/** What a target of a device constraint is: text, truth, or a number in the base unit of its dimension. */
+/** One side of a device constraint: a string, a boolean, or a number in the base unit of its dimension. */
 export type DeviceValue = string | boolean | { readonly number: number; readonly dimension: string };
 
 const BINARY = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"].map((unit, i) => [unit, 1024 ** (i + 1)] as const);
 const DECIMAL = ["kB", "MB", "GB", "TB", "PB", "EB"].map((unit, i) => [unit, 1000 ** (i + 1)] as const);
 const BYTES = [...BINARY, ...DECIMAL, ["KB", 1000] as const];
 
-/** By unit: its dimension, and how many of the base unit it is. */
+/** Maps a unit to its dimension and to the factor that converts it to the base unit. */
 const UNITS: ReadonlyMap<string, readonly [dimension: string, factor: number]> = new Map([
   ...unitsOf("bytes", BYTES),
   ...unitsOf(
@@ -36,7 +36,7 @@ function unitsOf(
   return units.map(([unit, factor]) => [unit, [dimension, factor]]);
 }
 
-/** Longest first, so that "MiB/s" is not taken for seconds of something. */
+/** Unit suffixes, longest first, so that "kW" is matched before "W". */
 const SUFFIXES = [...UNITS.keys()].sort((a, b) => b.length - a.length);
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/;
@@ -53,7 +53,7 @@ const TRUTHS: Readonly<Record<string, boolean>> = {
   False: false,
 };
 
-/** A literal: a number with or without a unit ("4 GiB"), a truth value, else text. */
+/** Parses a literal as a number with an optional unit ("4 GiB"), else as a boolean, else as a string. */
 export function parseDeviceValue(text: string): DeviceValue {
   const unit = SUFFIXES.find((it) => text.endsWith(it)) ?? "";
   const digits = text.slice(0, text.length - unit.length).trim();
@@ -71,7 +71,7 @@ function inUnit(number: number, unit: string): DeviceValue {
   return { number: number * factor, dimension };
 }
 
-/** Undefined when the two cannot be compared. Truth values have no order: 1 means that they differ. */
+/** Returns -1, 0 or 1, or undefined for incomparable values. Booleans have no order: 1 means that they differ. */
 function compareDeviceValues(a: DeviceValue, b: DeviceValue): number | undefined {
   if (typeof a === "string") return typeof b === "string" ? Math.sign(compareText(a, b)) : undefined;
   if (typeof a === "boolean") return typeof b === "boolean" ? Number(a !== b) : undefined;
@@ -92,7 +92,7 @@ const COMPARISONS: Readonly<Record<string, (order: number) => boolean>> = {
   ">=": (order) => order !== -1,
 };
 
-/** What an operand means between targets of a device; unknown ones hold for none. */
+/** The predicate for the operand of a device constraint. An unknown operand never matches. */
 export function deviceOperand(word: string): DeviceHolds {
   if (word === "!=" || word === "not") return differs;
   if (word === "is_set") return (left) => left !== undefined;
@@ -107,14 +107,14 @@ export function deviceOperand(word: string): DeviceHolds {
   return overText(word);
 }
 
-/** One missing side differs from anything; values that cannot be compared do not even differ. */
+/** The "!=" operand. It is true if exactly one side is missing, and false if the values are incomparable. */
 const differs: DeviceHolds = (left, right) => {
   if (left === undefined || right === undefined) return left !== right;
   const order = compareDeviceValues(left, right);
   return order !== undefined && order !== 0;
 };
 
-/** Versions, expressions and sets mean what they mean of nodes. Of numbers only whole ones are versions. */
+/** Version, regexp and set operands work as in node constraints. Among numbers, only integers count as versions. */
 function overText(word: string): DeviceHolds {
   const holds = operandOf(word);
   const isVersion = word === "version" || word === "semver";

@@ -8,10 +8,10 @@ type Rule = Pick<Constraint, "LTarget" | "RTarget"> & { readonly holds: DeviceHo
 
 const IDS = "${device.ids}";
 
-/** A task's request for devices, ready to be held against the devices of nodes. */
+/** A task's device request, compiled for matching against the devices of nodes. */
 export class DeviceRequest {
   readonly count: number;
-  /** Sum of the affinities' weights without their signs; 0 = no preference. */
+  /** Sum of the absolute weights of the affinities. 0 means no preference. */
   readonly totalWeight: number;
   readonly #name: string;
   readonly #rules: readonly Rule[];
@@ -25,17 +25,17 @@ export class DeviceRequest {
     this.totalWeight = this.#affinities.reduce((sum, { weight }) => sum + Math.abs(weight), 0);
   }
 
-  /** Whatever the number of its instances. */
+  /** Whether the device kind matches the requested name and constraints. The instance count is not checked. */
   matches(kind: NodeDeviceResource): boolean {
     return isDeviceKind(this.#name, kind) && this.#rules.every((rule) => holdsFor(rule, kind));
   }
 
-  /** Instances that constraints on `${device.ids}` leave, healthy ones only. */
+  /** IDs of the healthy instances that satisfy the constraints on `${device.ids}`. */
   *instances(kind: NodeDeviceResource): Generator<string> {
     for (const { ID, Healthy } of kind.Instances) if (Healthy && this.#allows(ID, kind)) yield ID;
   }
 
-  /** Sum of the weights of those affinities that hold. */
+  /** Sum of the weights of the affinities that match the device kind. */
   weightOf(kind: NodeDeviceResource): number {
     return this.#affinities.reduce((sum, it) => sum + (holdsFor(it, kind) ? it.weight : 0), 0);
   }
@@ -73,8 +73,8 @@ function resolve(target: string, kind: NodeDeviceResource): DeviceValue | undefi
 }
 
 /**
- * The node has the devices that the group's tasks ask for, whoever uses them. Not by class: the class does not know of
- * health.
+ * Checks that a node has enough healthy devices for the group's tasks, whether or not the devices are in use. Runs for
+ * each node, because the computed class does not include device health.
  */
 export function deviceChecks(group: TaskGroup): Check[] {
   const requests = claimAskOf(group).devices.map((ask) => new DeviceRequest(ask));

@@ -3,7 +3,7 @@ import type { Constraint } from "@steppe/proto";
 import type { NodeColumns } from "@steppe/state";
 import type { DistinctRule } from "./distinct.ts";
 
-/** At most so many allocations on nodes with the same value of a property. A node without it takes none. */
+/** Limits the number of allocations for each value of a node property. Rejects nodes that lack the property. */
 export class DistinctProperty implements DistinctRule {
   readonly reason: string;
   readonly allowsAll = false;
@@ -17,7 +17,7 @@ export class DistinctProperty implements DistinctRule {
     this.reason = `distinct_property: ${LTarget}`;
     this.group = group;
     this.#target = LTarget;
-    // Without a number, one: the documented default.
+    // The documented default limit is 1.
     this.#most = RTarget === "" ? 1 : Number(RTarget);
     this.#nodes = nodes;
   }

@@ -4,20 +4,20 @@ import type { Scratch } from "../scratch.ts";
 import { isDistinct } from "./constraint.ts";
 import { DistinctProperty } from "./distinct-property.ts";
 
-/** A rule about where allocations of one job stand in relation to each other; it follows the plan as it grows. */
+/** Restricts where a job's allocations run relative to each other. `add` and `remove` track the growing plan. */
 export interface DistinctRule {
   readonly reason: string;
-  /** The group it counts and binds; empty for all of the job's. */
+  /** The task group that the rule applies to. Empty if the rule applies to the whole job. */
   readonly group: string;
-  /** One more may stand anywhere, as far as it can tell without a look at every slot. */
+  /** True if the rule is known to allow every node. False means that `allows` must be asked for each node. */
   readonly allowsAll: boolean;
-  /** One more may stand there. */
+  /** Whether the rule allows one more allocation on the node. */
   allows(slot: number): boolean;
   add(slot: number): void;
   remove(slot: number): void;
 }
 
-/** Rules that hold together. Slot -1 is nowhere. */
+/** A set of rules that must all hold. `add` and `remove` ignore slot -1, which stands for a missing node. */
 export class DistinctRules {
   readonly #rules: readonly DistinctRule[];
 
@@ -29,7 +29,7 @@ export class DistinctRules {
     return this.#rules.length === 0;
   }
 
-  /** These and one more. */
+  /** Returns a new set that also contains `rule`. */
   and(rule: DistinctRule): DistinctRules {
     return new DistinctRules([...this.#rules, rule]);
   }
@@ -73,18 +73,18 @@ export class JobDistinct {
     this.#rules = this.#create();
   }
 
-  /** Those that bind a group; rules of the job are shared between its groups. */
+  /** The rules that apply to a group. Job-level rules, and their counts, are shared by all groups. */
   of(group: string): DistinctRules {
     return new DistinctRules(this.#rules.filter((rule) => binds(rule, group)));
   }
 
-  /** Counts an allocation of a group for every rule that it concerns. */
+  /** Counts an allocation in every rule that applies to its group. */
   add(group: string, slot: number): void {
     if (slot < 0) return;
     for (const rule of this.#rules) if (binds(rule, group)) rule.add(slot);
   }
 
-  /** As `of`, with nothing counted yet. */
+  /** Like `of`, but returns fresh rules whose counts start at zero. */
   fork(group: string): DistinctRules {
     return new DistinctRules(this.#create().filter((rule) => binds(rule, group)));
   }
@@ -99,7 +99,7 @@ export class JobDistinct {
   }
 }
 
-/** Right sides that turn distinct_hosts off; any other, a word that is no truth value too, leaves it on. */
+/** `RTarget` values that disable distinct_hosts. Any other value enables it, even a value that is not a boolean. */
 const FALSE: ReadonlySet<string> = new Set(["false", "False", "FALSE", "f", "F", "0"]);
 
 const binds = (rule: DistinctRule, group: string): boolean => rule.group === "" || rule.group === group;
@@ -109,15 +109,15 @@ function createRule(constraint: Constraint, group: string, nodes: NodeColumns, s
   return FALSE.has(constraint.RTarget) ? [] : [new DistinctHosts(group, scratch.ints(nodes.length))];
 }
 
-/** At most one allocation a node. */
+/** Allows at most one allocation per node. */
 class DistinctHosts implements DistinctRule {
   readonly reason = "distinct_hosts";
   readonly group: string;
-  /** By slot. */
+  /** Number of allocations, by slot. */
   readonly #counts: Int32Array;
   #total = 0;
 
-  /** `counts`: a zero for each slot, for it alone. */
+  /** `counts` must hold a zero for each slot, and must not be shared. */
   constructor(group: string, counts: Int32Array) {
     this.group = group;
     this.#counts = counts;

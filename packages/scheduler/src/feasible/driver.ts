@@ -3,8 +3,8 @@ import type { Job, Node, TaskGroup } from "@steppe/proto";
 import type { Check } from "./check.ts";
 
 /**
- * Every driver that a task of the group needs is there and healthy. Not by class: the computed
- * class does not know of health.
+ * Checks that every driver the group needs is detected and healthy. Runs for each node, because the computed class does
+ * not include driver health.
  */
 export function driverCheck(group: TaskGroup): Check {
   const drivers = driversOf(group);
@@ -15,7 +15,7 @@ export function driverCheck(group: TaskGroup): Check {
   };
 }
 
-/** A singleton runs only where its tasks end at the lease's deadline, even without the node's agent. */
+/** Checks that the node can stop a singleton's tasks at the lease's deadline, even if the node agent is down. */
 export function fencingCheck({ Tasks }: TaskGroup): Check {
   const drivers = Tasks.map(({ Driver, Config }) =>
     Driver === "java" && Config?.image !== undefined ? "docker" : Driver,
@@ -31,14 +31,14 @@ export function driversOf(group: Job["TaskGroups"][number]): string[] {
   return [...new Set(group.Tasks.map((task) => task.Driver))];
 }
 
-/** Old agents tell of a driver only by an attribute. */
+/** Falls back to the `driver.<name>` attribute, which is all that old agents report. */
 function hasDriver(node: Node, driver: string): boolean {
   const info = own(node.Drivers, driver);
   if (info !== undefined) return info.Detected && info.Healthy;
   return isTrue(node.Attributes[`driver.${driver}`]);
 }
 
-/** As Go's strconv.ParseBool takes it. */
+/** Accepts the same spellings of true as Go's strconv.ParseBool. */
 function isTrue(text: string | undefined): boolean {
   return text !== undefined && ["1", "t", "T", "TRUE", "true", "True"].includes(text);
 }

@@ -6,7 +6,7 @@ import { driverCheck, fencingCheck } from "./driver.ts";
 import { networkChecks } from "./network.ts";
 import { volumeChecks } from "./volume.ts";
 
-/** What a group needs of a node besides its constraints. */
+/** A group's feasibility checks other than its constraints. */
 export function groupChecks(group: TaskGroup, job: Job): Check[] {
   const fencing = singletonPolicyOf(job) === undefined ? [] : [fencingCheck(group)];
   return [
@@ -18,7 +18,7 @@ export function groupChecks(group: TaskGroup, job: Job): Check[] {
   ];
 }
 
-/** Tells apart groups with other checks. */
+/** The inputs of `groupChecks` besides the drivers, for the key of the verdict cache. */
 export function describeNeeds({ Networks, Volumes, Tasks }: TaskGroup, job: Job): unknown {
   const devices = Tasks.flatMap((task) => task.Resources?.Devices ?? []);
   return [

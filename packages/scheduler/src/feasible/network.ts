@@ -2,7 +2,7 @@ import { claimAskOf, type PortAsk, resolveTarget } from "@steppe/model";
 import type { Node, TaskGroup } from "@steppe/proto";
 import type { Check } from "./check.ts";
 
-/** The node has the kind of network that the group asks for, and every host network that it wants a port on. */
+/** Checks that a node supports the group's network mode, and has every host network that the group's ports use. */
 export function networkChecks(group: TaskGroup): Check[] {
   const [network] = group.Networks;
   const mode = network?.Mode || "host";
@@ -11,7 +11,7 @@ export function networkChecks(group: TaskGroup): Check[] {
   return [modeCheck(mode), ...ports.flatMap(hostNetworkChecks)];
 }
 
-/** Not by class: the computed class does not know of networks. */
+/** Runs for each node, because the computed class does not include networks. */
 function modeCheck(mode: string): Check {
   return {
     reason: "missing network",

@@ -8,18 +8,18 @@ import {
   type VersionKind,
 } from "@steppe/model";
 
-/** Undefined stands for a target that the node does not have. */
+/** A predicate over the two resolved targets of a constraint. A target is undefined if the node lacks it. */
 export type Holds = (left: string | undefined, right: string | undefined) => boolean;
 
 /**
- * What an operand means between two resolved targets. A target that is missing makes it false,
- * except for those that say otherwise. Undefined for a word that is no operand.
+ * The predicate for a constraint operand, or undefined for an unknown operand. A missing target makes the predicate
+ * false, except with "!=", "not" and "is_not_set". "is_set" reads only the left target.
  */
 export function operandOf(word: string): Holds | undefined {
   return own(OPERANDS, word)?.();
 }
 
-/** Makers, because some keep what they compiled. */
+/** The entries are factories, because the version and regexp predicates each cache what they compile. */
 const OPERANDS: Readonly<Record<string, () => Holds>> = {
   "": () => EQUAL,
   "=": () => EQUAL,
@@ -43,7 +43,7 @@ const OPERANDS: Readonly<Record<string, () => Holds>> = {
 
 const EQUAL: Holds = both((left, right) => left === right);
 
-/** Also when one side is missing; two missing ones are the same. */
+/** True if exactly one target is missing. Two missing targets count as equal. */
 const DIFFERENT: Holds = (left, right) => left !== right;
 
 function both(holds: (left: string, right: string) => boolean): Holds {
@@ -53,7 +53,7 @@ function both(holds: (left: string, right: string) => boolean): Holds {
 const INTEGER = /^[+-]?\d+$/;
 const FLOAT = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/;
 
-/** As whole numbers when both are, else as numbers, else as texts. */
+/** Compares as integers if both sides are integers, else as floats if both are numbers, else as strings. */
 function order(left: string, right: string): number {
   if (INTEGER.test(left) && INTEGER.test(right)) {
     const difference = BigInt(left.replace("+", "")) - BigInt(right.replace("+", ""));
@@ -82,7 +82,7 @@ function expressions(): Holds {
   return both((left, right) => compiled(right)?.matches(left) ?? false);
 }
 
-/** The right side is nearly always a literal, so there is one entry. */
+/** Memoises `make`. The key is a constraint's right side, nearly always a literal, so one entry is typical. */
 function memo<T>(make: (text: string) => T): (text: string) => T {
   const made = new Map<string, T>();
   return (text) => {

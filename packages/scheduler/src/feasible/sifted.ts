@@ -1,14 +1,14 @@
 import type { NodeColumns } from "@steppe/state";
 import { FEASIBLE, FILTERED, OTHER_DATACENTER, OTHER_POOL, type Verdicts } from "./verdicts.ts";
 
-/** The nodes that take placements, sorted by what they are to a group. Stands until some node changes. */
+/** A group's feasible nodes and filter counts, among the nodes that accept placements. Valid until a node changes. */
 export class Sifted {
-  /** Feasible ones, ascending. */
+  /** Slots of the feasible nodes, in ascending order. */
   readonly slots: Int32Array;
-  /** Usable nodes of the group's pool and datacenters. */
+  /** Number of usable nodes in the job's node pool and datacenters. */
   readonly evaluated: number;
   readonly inPool: number;
-  /** Counts by datacenter, by verdict and by class of the filtered. */
+  /** Node counts: `available` by datacenter, `filtered` by verdict code, and `classFiltered` by node class. */
   readonly available: Int32Array;
   readonly filtered: Int32Array;
   readonly classFiltered: Int32Array;

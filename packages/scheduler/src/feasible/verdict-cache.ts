@@ -10,27 +10,27 @@ import { driversOf } from "./driver.ts";
 import { describeNeeds } from "./group-checks.ts";
 import { Verdicts } from "./verdicts.ts";
 
-/** Of each cache, for the texts of specifications. Besides, an entry takes about 20 bytes for each node. */
+/** Each cache's budget for the strings of job specifications. An entry also takes about 20 bytes per node. */
 const CACHE_BYTES_MAX = 4 * 2 ** 20;
-/** At most so many entries fit. */
+/** Maximum number of entries in each cache. */
 const ENTRIES_MAX = 64;
-/** Nodes that come and go leave their attributes' values in an entry. Beyond this many, it is made anew. */
+/** Removed nodes leave attribute values in an entry. It is rebuilt once it has this many more values than nodes. */
 const STALE_VALUES_MAX = 1_000;
 
 /**
- * Verdicts by what they depend on, so that jobs that ask alike share them. A worker keeps one and hands it to every
- * pass; without it a pass judges every node again. Least recently used go first.
+ * An LRU cache of feasibility verdicts, keyed by their inputs, so that jobs with the same requirements share them. A
+ * worker passes the same cache to every pass. Without it, each pass checks every node again.
  */
 export class VerdictCache {
-  /** For as long as a pass lasts. */
+  /** Buffers that stay valid for one scheduling pass. */
   readonly scratch: Scratch = new Scratch();
-  /** For as long as some groups of it are placed. */
+  /** Buffers that stay valid while one batch of groups is placed. See `Pass.beginGroups`. */
   readonly groupScratch: Scratch = new Scratch();
   readonly #kept: BoundedCache<Verdicts> = createCache();
   readonly #affinities: BoundedCache<NodeFacts> = createCache();
   readonly #spreadValues: BoundedCache<SpreadValues> = createCache();
 
-  /** Up to date for these nodes. */
+  /** The group's verdicts, refreshed for `nodes`. */
   of(job: Job, group: TaskGroup, nodes: NodeColumns): Verdicts {
     const verdicts = recall(this.#kept, signature(job, group), nodes, () => new Verdicts(job, group));
     verdicts.refresh(nodes);
@@ -52,7 +52,7 @@ export class VerdictCache {
   }
 }
 
-/** An entry holds the texts of its key about twice more, in its checks and their reasons. */
+/** An entry's size is estimated at twice its key's, because its checks and their reasons repeat the key's strings. */
 function createCache<T extends object>(): BoundedCache<T> {
   return boundedCache(CACHE_BYTES_MAX, (_, key) => Math.max(2 * heapBytes(key), CACHE_BYTES_MAX / ENTRIES_MAX));
 }

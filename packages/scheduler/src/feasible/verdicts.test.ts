@@ -4,7 +4,7 @@ import { type DeepPartial, type Job, NetworkResource, type Node, type VolumeRequ
 import { describe, expect, it } from "vitest";
 import { World } from "../testing/world.ts";
 
-/** Why the one node of a cluster does not take the job; empty when it does. */
+/** The reasons why a cluster's only node is filtered for the job. Empty if the node is feasible. */
 function reasons(job: Job, node: Node): Record<string, number> {
   const world = new World();
   world.addNodes(node);

@@ -6,35 +6,34 @@ import { constraintCheck, constraintsOf, isDistinct } from "./constraint.ts";
 import { groupChecks } from "./group-checks.ts";
 import { Sifted } from "./sifted.ts";
 
-/** Verdicts; numbers from FILTERED on say by which check. */
+/** Verdict codes. The code `FILTERED + i` means that the node failed check number `i`. */
 export const FEASIBLE = 0;
 export const OTHER_POOL = 1;
 export const OTHER_DATACENTER = 2;
 export const FILTERED = 3;
 
 /**
- * What every node is to a task group, as far as only the node and the specification matter. Kept
- * across evaluations: the verdict on a node stands until the node's revision changes.
- * Checks that all nodes of a computed class answer alike run once a class.
+ * The feasibility of every node for a task group, regardless of what runs on the node. A verdict is cached across
+ * evaluations until the node's revision changes. Checks marked `byClass` run once for each computed class.
  */
 export class Verdicts {
-  /** By slot; valid for slots that hold a node. */
+  /** Verdict code by slot. Valid only for slots that hold a node. */
   codes: Uint16Array = new Uint16Array(0);
-  /** By slot: positions in `datacenters` and `nodeClasses`, for counting. */
+  /** By slot: the node's indexes into `datacenters` and `nodeClasses`, used to count nodes for the metrics. */
   datacenterOf: Uint16Array = new Uint16Array(0);
   nodeClassOf: Uint16Array = new Uint16Array(0);
   readonly datacenters: Names = new Names();
   readonly nodeClasses: Names = new Names();
-  /** Why nodes were filtered, by code - FILTERED. */
+  /** The reason for each filter code, indexed by `code - FILTERED`. */
   readonly reasons: readonly string[];
-  /** Some constraint looks beyond the computed class. */
+  /** Whether any constraint reads a unique node attribute, which the computed class does not cover. */
   readonly escapesClass: boolean;
   readonly #job: Pick<Job, "Datacenters" | "NodePool">;
   readonly #byClass: readonly (readonly [Check, number])[];
   readonly #byNode: readonly (readonly [Check, number])[];
   readonly #classCodes: Map<string, number> = new Map();
   readonly #judged: (object | undefined)[] = [];
-  /** Of the nodes as they were looked at last. */
+  /** The revision of the node columns at the last `refresh`. */
   #revision: object | undefined = undefined;
   #sifted: Sifted | undefined = undefined;
 
@@ -56,7 +55,7 @@ export class Verdicts {
     return this.#classCodes.size;
   }
 
-  /** Judges nodes that are new or changed. */
+  /** Computes the verdicts of new and changed nodes. */
   refresh(nodes: NodeColumns): void {
     if (this.#revision === nodes.revision) return;
     this.#revision = nodes.revision;
@@ -73,13 +72,13 @@ export class Verdicts {
     }
   }
 
-  /** After `refresh` for the same nodes. */
+  /** Collects the feasible nodes and the filter counts. Call `refresh` with the same nodes first. */
   sift(nodes: NodeColumns): Sifted {
     this.#sifted ??= new Sifted(nodes, this);
     return this.#sifted;
   }
 
-  /** Whether nodes of a class may be feasible, for the classes that there are. */
+  /** For each computed class that has a node: whether the class passes the class-level checks. */
   classEligibility(nodes: NodeColumns): Record<string, boolean> {
     const eligibility: Record<string, boolean> = {};
     for (let slot = 0; slot < nodes.length; slot++) {
@@ -129,7 +128,7 @@ function wider(column: Uint16Array, length: number): Uint16Array {
   return result;
 }
 
-/** Numbers texts in the order they come. */
+/** Interns strings, numbering them in order of first appearance. */
 class Names {
   readonly texts: string[] = [];
   readonly #numbers: Map<string, number> = new Map();
@@ -147,7 +146,7 @@ class Names {
 /** The pool that every node belongs to besides its own. */
 const ALL = "all";
 
-/** Whether a node takes jobs of a pool. A node or job that names none means the default one. */
+/** Whether a node's pool matches a job's pool. An empty name means the default pool. */
 function inPool(jobPool: string, nodePool: string): boolean {
   return jobPool === ALL || (jobPool || "default") === (nodePool || "default");
 }

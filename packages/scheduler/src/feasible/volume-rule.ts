@@ -11,24 +11,24 @@ import {
 import type { DistinctRule } from "./distinct.ts";
 import { hasVolume, MISSING_VOLUMES } from "./volume.ts";
 
-/** What host volumes ask beyond being on the node: one for each allocation, a single writer, and the same one again. */
+/** Enforces the host volume rules that depend on the allocation: `per_alloc`, single-writer access and `sticky`. */
 export class VolumeRule implements DistinctRule {
   readonly reason = MISSING_VOLUMES;
   readonly allowsAll = false;
   readonly group: string;
-  /** Of the allocation that is to be placed next. */
+  /** The name index of the next allocation to place. The caller sets it before each placement. */
   nameIndex = 0;
   readonly #job: Job;
   readonly #group: TaskGroup;
   readonly #requests: readonly VolumeRequest[];
   readonly #view: StateView;
   readonly #slots: Int32Array;
-  /** By slot, the group's own allocations as the plan has them. */
+  /** By slot: the number of the group's allocations that this plan places, minus the number that it replaces. */
   readonly #own = new Map<number, number>();
-  /** By name index, the node that has its sticky volumes. */
+  /** By name index: the ID of the node that holds the allocation's sticky volumes. */
   readonly #homes = new Map<number, string>();
 
-  /** Undefined where the nodes' verdicts say it all. `slots`: the feasible ones. */
+  /** Returns undefined if the feasibility checks already cover the group's volumes. `slots` are the feasible nodes. */
   static of(job: Job, group: TaskGroup, slots: Int32Array, view: StateView): VolumeRule | undefined {
     const requests = Object.values(group.Volumes).filter(({ Type }) => Type === "host");
     const isDynamic = (slot: number) => (view.nodes.nodes[slot]?.DynamicVolumes.length ?? 0) > 0;
@@ -58,7 +58,7 @@ export class VolumeRule implements DistinctRule {
     return this.#requests.every(isThere) && (node.DynamicVolumes.length === 0 || !this.#hasOtherWriter(slot, node));
   }
 
-  /** Where the next one may go. */
+  /** The feasible slots that this rule allows for the next allocation. */
   get slots(): readonly number[] {
     return [...this.#slots].filter((slot) => this.allows(slot));
   }

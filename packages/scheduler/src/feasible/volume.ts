@@ -7,7 +7,7 @@ export const MISSING_VOLUMES = "missing compatible host volumes";
 const READER = "single-node-reader-only";
 const WRITER = "single-node-writer";
 
-/** The volumes of the group that are mounted from the node. */
+/** Checks that a node has the group's host volumes. A request for a CSI volume rejects every node. */
 export function volumeChecks(group: TaskGroup, namespace: string): Check[] {
   const requests = Object.values(group.Volumes);
   const host = requests.filter(({ Type }) => Type === "host");
@@ -15,7 +15,7 @@ export function volumeChecks(group: TaskGroup, namespace: string): Check[] {
   return [...(host.length > 0 ? [hostVolumeCheck(host, namespace)] : []), ...(csi ? [NO_CSI] : [])];
 }
 
-/** Not by class: the computed class does not know of volumes. */
+/** Runs for each node, because the computed class does not include volumes. */
 function hostVolumeCheck(requests: readonly VolumeRequest[], namespace: string): Check {
   return {
     reason: MISSING_VOLUMES,
@@ -31,7 +31,7 @@ const NO_CSI: Check = {
   accepts: () => false,
 };
 
-/** The node has the volume, and lets it be used as the request says. A dynamic one is for its own namespace. */
+/** Whether the node has the volume and allows the requested access. A dynamic volume serves only its own namespace. */
 export function hasVolume(request: VolumeRequest, name: string, node: Node, namespace: string): boolean {
   const [volume, dynamic] = [own(node.HostVolumes, name), dynamicVolume(node, name)];
   if (dynamic === undefined) return volume !== undefined && (request.ReadOnly || !volume.ReadOnly);
@@ -41,7 +41,7 @@ export function hasVolume(request: VolumeRequest, name: string, node: Node, name
   return dynamic.RequestedCapabilities.some((it) => it.AccessMode === access && it.AttachmentMode === attachment);
 }
 
-/** The volume of some allocation; of which one is looked at when that is placed. */
+/** Whether the node has a `per_alloc` volume of any index. `VolumeRule` checks the exact index at placement. */
 function hasAnyOf(request: VolumeRequest, node: Node, namespace: string): boolean {
   const isOne = (name: string) => name.startsWith(`${request.Source}[`) && hasVolume(request, name, node, namespace);
   return Object.keys(node.HostVolumes).some(isOne);
