@@ -1,4 +1,4 @@
-// Room is there, and what lacks is what others have to themselves: ports, devices, cores.
+// Preemption for ports, devices and cores, on a node that has enough CPU, memory and disk.
 import { mockJob, mockNode, mockSystemJob } from "@steppe/model/internal";
 import { type Job, NetworkResource, RequestedDevice, SchedulerConfiguration } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
@@ -12,7 +12,7 @@ const ALL = {
   ServiceSchedulerEnabled: true,
 };
 
-/** One node with four cores, two devices, two dynamic ports and much room. */
+/** One node with four cores, two devices, two dynamic ports and plenty of other resources. */
 function world(): World {
   const made = new World();
   const gpus = { Type: "gpu", Name: "g", Instances: ["g0", "g1"].map((ID) => ({ ID, Healthy: true })) };

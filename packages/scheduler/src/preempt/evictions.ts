@@ -4,10 +4,10 @@ import type { Room } from "../room.ts";
 import type { Ground } from "./ground.ts";
 import { chooseVictims } from "./victims.ts";
 
-/** Only allocations whose priority is at least so much lower may be evicted. */
+/** An allocation can be preempted only by a job whose priority is at least this much higher. */
 const PRIORITY_GAP = 10;
 
-/** Whether operators let jobs of a type evict others. */
+/** Whether the scheduler configuration enables preemption for the job type. */
 export function mayPreempt({ PreemptionConfig: config }: SchedulerConfiguration, type: string): boolean {
   switch (type) {
     case "service":
@@ -30,7 +30,7 @@ export class Evictions {
   readonly #room: Room;
   readonly #holdings: HoldingsOverlay;
   readonly #evicted: Set<AllocationView> = new Set();
-  /** By job and group: how many of it. */
+  /** Number of evicted allocations, by job and task group. */
   readonly #counts: Map<string, number> = new Map();
 
   constructor(nodes: NodeColumns, job: Job, room: Room, holdings: HoldingsOverlay) {
@@ -41,8 +41,8 @@ export class Evictions {
   }
 
   /**
-   * What has to go for one more to fit on a node; undefined when it cannot be made to. The ground is as it was
-   * afterwards.
+   * The allocations to evict so that one more allocation fits on the node, or undefined if no evictions suffice. Leaves
+   * `ground` unchanged.
    */
   victims(slot: number, ground: Ground): readonly AllocationView[] | undefined {
     const candidates = [...(this.#nodes.allocations[slot] ?? [])].filter((it) => this.#mayEvict(it));

@@ -2,7 +2,7 @@ import type { AllocationView, Ask } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
 import type { Room } from "../room.ts";
 
-/** What one allocation of a group needs of a node, against what is there as others go and come back. */
+/** Tests whether one allocation of a group fits on a node, while victims are tentatively freed and restored. */
 export class Ground {
   readonly #room: Room;
   readonly #ask: Ask;
@@ -18,7 +18,7 @@ export class Ground {
     return this.#room.fits(slot, this.#ask) && this.#claimant.fits(slot);
   }
 
-  /** What lacks of CPU, memory and disk; 0 of each where only ports, devices or cores do. */
+  /** The missing CPU, memory and disk. All are 0 if the node lacks only ports, devices or cores. */
   shortage(slot: number): Omit<Ask, "cores"> {
     return this.#room.shortage(slot, this.#ask);
   }

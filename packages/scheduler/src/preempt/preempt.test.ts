@@ -162,7 +162,7 @@ describe("preemption, any small cluster", () => {
           const victims = evicted(world);
           expect(victims.every(({ Job }) => Job.Priority <= 40)).toBe(true);
           if (options.some((it) => it.sets.some((set) => set.length === 0))) expect(victims).toEqual([]);
-          // No set within the victims would have done, and none whose highest priority is lower.
+          // No proper subset of the victims would suffice, nor would a set whose highest priority is lower.
           expect(sets.filter((set) => set.length < victims.length && set.every((it) => victims.includes(it)))).toEqual(
             [],
           );
@@ -175,7 +175,7 @@ describe("preemption, any small cluster", () => {
   });
 });
 
-/** Every set of evictable allocations on a node without which the ask fits. */
+/** Every set of preemptible allocations on the node whose eviction makes `ask` fit. */
 function sufficing(world: World, node: string, ask: { cpu: number; memory: number }): AllocationView[][] {
   const { nodes } = world.state;
   const slot = nodes.slot(node);

@@ -1,10 +1,10 @@
 import type { AllocationView } from "@steppe/state";
 
-/** Steepness and middle of the curve below. */
+/** Steepness and midpoint of the logistic curve in `preemptionScore`. */
 const RATE = 0.0048;
 const ORIGIN = 2048;
 
-/** Between 0 and 1; the fewer are evicted and the lower their priorities, the nearer to 1. */
+/** A score between 0 and 1. Fewer victims and lower priorities score higher. */
 export function preemptionScore(victims: readonly AllocationView[]): number {
   let highest = 0;
   let sum = 0;

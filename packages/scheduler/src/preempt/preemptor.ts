@@ -5,7 +5,7 @@ import type { Evictions } from "./evictions.ts";
 import type { Ground } from "./ground.ts";
 import { preemptionScore } from "./preemption-score.ts";
 
-/** What a placement takes that has to make room first. */
+/** A placement that fits only after its victims are evicted. */
 export interface Forced {
   readonly slot: number;
   readonly score: number;
@@ -13,9 +13,8 @@ export interface Forced {
 }
 
 /**
- * The best node to make room on. Every node that can be made to fit is scored once, as it would
- * be after its evictions; the best is looked at again before it is taken, since which victims it
- * has depends on what the plan evicted elsewhere.
+ * Finds the best node to preempt on. Each node where preemption helps is scored once, as if its victims were evicted.
+ * The best node is rescored before it is chosen, because its victims depend on the plan's evictions on other nodes.
  */
 export class Preemptor {
   readonly #ground: Ground;
@@ -36,7 +35,7 @@ export class Preemptor {
     else this.#rank(slot, victims);
   }
 
-  /** Nothing is evicted yet. `allows` says whether one more may stand in a slot. */
+  /** The best node among those that `allows` accepts, with its victims. The caller evicts them. */
   best(allows: (slot: number) => boolean): Forced | undefined {
     for (;;) {
       const slot = this.#ranking.best;

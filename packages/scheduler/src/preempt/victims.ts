@@ -1,17 +1,18 @@
 import { type AllocationView, type Ask, groupOf } from "@steppe/state";
 import type { Ground } from "./ground.ts";
 
-/** For each victim of a group beyond those that it lets migrate at a time; far beyond any distance. */
+/** Penalty for each victim beyond its group's `migrate.max_parallel`, chosen to outweigh resource distances. */
 const PARALLEL_PENALTY = 50;
 
-/** Of one that holds no ports, devices or cores where only those lack; more than what any other lacks. */
+/** Penalty that ranks a candidate without ports, devices or cores behind the others when only those are missing. */
 const NO_CLAIMS = 10;
 
 /**
- * Which of the candidates on a node have to go for an allocation to fit: from the lowest priority up, and
- * among equals the one that comes closest to what is still lacking, until it fits; then those that
- * turned out not to be needed stay, the highest priority first. Undefined when all together are
- * not enough. The ground is left as it was.
+ * Chooses the candidates to evict from a node so that an allocation fits. Victims are added from the lowest priority
+ * up; within a priority, the candidate whose resources are closest to the remaining shortage goes first. Victims that
+ * turn out to be unnecessary are then dropped, highest priority first.
+ *
+ * Returns undefined if evicting all candidates is not enough. Leaves `ground` unchanged.
  */
 export function chooseVictims(
   ground: Ground,
@@ -33,7 +34,7 @@ export function chooseVictims(
   return enough ? needed : undefined;
 }
 
-/** Lowest priority first; by id within, so that the order of the state's sets does not matter. */
+/** Groups by priority, lowest first. Each level is sorted by ID, so the state's iteration order does not matter. */
 function byPriority(candidates: readonly AllocationView[]): AllocationView[][] {
   const levels = Map.groupBy(candidates, ({ Job }) => Job.Priority);
   return [...levels].sort(([a], [b]) => a - b).map(([, level]) => level.sort(byId));
@@ -59,7 +60,7 @@ function closest(
   return best;
 }
 
-/** Euclidean, each dimension as a fraction of what lacks of it; one of which nothing lacks does not count. */
+/** Euclidean distance, with each resource relative to its shortage. Resources without a shortage are ignored. */
 function distanceTo(shortage: Omit<Ask, "cores">, has: Omit<Ask, "cores">): number {
   const part = (lacks: number, gives: number) => (lacks > 0 ? ((lacks - gives) / lacks) ** 2 : 0);
   return Math.sqrt(
@@ -72,7 +73,7 @@ function penalty({ Job, TaskGroup }: AllocationView, evicted: number): number {
   return parallel > 0 && evicted >= parallel ? (evicted + 1 - parallel) * PARALLEL_PENALTY : 0;
 }
 
-/** Gives back, highest priority first, whatever it fits without. */
+/** Restores each victim whose eviction is unnecessary, highest priority first, and returns the remaining victims. */
 function withoutSpare(ground: Ground, slot: number, chosen: readonly AllocationView[]): AllocationView[] {
   return chosen.toReversed().filter((victim) => {
     ground.restore(slot, victim);

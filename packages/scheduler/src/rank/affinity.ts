@@ -4,7 +4,7 @@ import { operandOf } from "../feasible/operand.ts";
 import { NodeFacts } from "./node-facts.ts";
 import type { Scorer } from "./scorer.ts";
 
-/** Draws allocations to nodes, or away from them, by what their affinities say. */
+/** Scores nodes by the `affinity` blocks that apply to the group. */
 export class NodeAffinity implements Scorer {
   readonly name = "node-affinity";
   readonly isSilent = false;
@@ -19,12 +19,12 @@ export class NodeAffinity implements Scorer {
   }
 }
 
-/** All that bear on a group's allocations, from the job inwards. */
+/** All affinities that apply to a group: the job's, the group's own, then its tasks'. */
 export function affinitiesOf(job: Job, group: TaskGroup): Affinity[] {
   return [...job.Affinities, ...group.Affinities, ...group.Tasks.flatMap((task) => task.Affinities)];
 }
 
-/** The weights that match a node over all weights there are, -1 to 1. */
+/** Scores each node from -1 to 1: the sum of the matching weights, divided by the sum of all absolute weights. */
 export function affinityFacts(affinities: readonly Affinity[]): NodeFacts {
   const total = affinities.reduce((sum, { Weight }) => sum + Math.abs(Weight ?? DEFAULT_WEIGHT), 0);
   const checks = affinities.map((it) => ({ it, holds: operandOf(it.Operand), weight: it.Weight ?? DEFAULT_WEIGHT }));

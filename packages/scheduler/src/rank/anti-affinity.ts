@@ -1,7 +1,7 @@
 import { Scratch } from "../scratch.ts";
 import type { Scorer } from "./scorer.ts";
 
-/** Keeps allocations of one group apart: the more of them a node has, the worse. */
+/** Keeps a group's allocations apart: the more of them a node runs, the lower the node's score. */
 export class AntiAffinity implements Scorer {
   readonly name = "job-anti-affinity";
   /** By slot: allocations of the same job and group. */

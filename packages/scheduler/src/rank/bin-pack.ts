@@ -6,31 +6,31 @@ import type { Scorer } from "./scorer.ts";
 const HIGHEST = 18;
 
 /**
- * 1 for a node that is full afterwards, 0 for an empty one. Fractions are those of CPU and memory
- * that stay free. `exp` of a product takes about a fifth less time than `10 **` (measured: 20 against 25 ns).
+ * Scores 1 for a full node and 0 for an empty node. The arguments are the fractions that stay free after the placement.
+ * `Math.exp(x * LN10)` takes about a fifth less time than `10 ** x` (measured: 20 ns against 25 ns).
  */
 export function binPackScore(freeCpu: number, freeMemory: number): number {
   const raw = 20 - Math.exp(freeCpu * Math.LN10) - Math.exp(freeMemory * Math.LN10);
   return Math.min(Math.max(raw, 0), HIGHEST) / HIGHEST;
 }
 
-/** The reverse: 1 for an empty node, 0 for a full one. */
+/** The reverse of `binPackScore`: 1 for an empty node, 0 for a full node. */
 function spreadOutScore(freeCpu: number, freeMemory: number): number {
   const raw = Math.exp(freeCpu * Math.LN10) + Math.exp(freeMemory * Math.LN10) - 2;
   return Math.min(Math.max(raw, 0), HIGHEST) / HIGHEST;
 }
 
-/** The algorithm that fills nodes up before it starts on the next, and the one that does the opposite. */
+/** "binpack" prefers the fullest node, and "spread" prefers the emptiest. */
 export type Algorithm = "binpack" | "spread";
 
-/** How well an allocation fits a node. Metrics name it alike, whichever algorithm is set. */
+/** Scores a node by its CPU and memory utilisation. Metrics call this score "binpack" under both algorithms. */
 export class BinPack implements Scorer {
   readonly name = "binpack";
   readonly isSilent = false;
   readonly #room: Room;
   readonly #ask: Ask;
   readonly #formula: (freeCpu: number, freeMemory: number) => number;
-  /** The latest answer: neighbours are often alike, and the two exponentials are most of a score's cost. */
+  /** Caches the last result: adjacent nodes are often identical, and the two exponentials dominate the cost. */
   #freeCpu = Number.NaN;
   #freeMemory = Number.NaN;
   #score = 0;
@@ -45,7 +45,7 @@ export class BinPack implements Scorer {
     return this.#scoreOf(this.#room.freeCpu(slot, this.#ask), this.#room.freeMemory(slot, this.#ask));
   }
 
-  /** The same for slots of which it is known what stays free. */
+  /** Batch form of `score`, for nodes whose free fractions are already computed. */
   scoreAll({ cpu, memory }: FreeShares, length: number, into: Float64Array): void {
     for (let i = 0; i < length; i++) into[i] = this.#scoreOf(cpu[i] as number, memory[i] as number);
   }

@@ -3,26 +3,27 @@ import { NodeHeap, type SlotColumns, slotColumns } from "./node-heap.ts";
 import type { Ranking } from "./ranking.ts";
 import type { Spreads } from "./spread.ts";
 
-/** More numbers than scorers can append to one slot's score. */
+/** An upper bound on the number of scorers that contribute to one slot's score. */
 const COUNTS = 8;
 
 /**
- * For scores of which one term, the spread's, changes for whole classes of slots at once.
+ * The ranking for task groups with spread blocks, where the spread term changes for a whole class of slots at once (see
+ * `Spreads`).
  *
- * 1. A group is the slots of one class about which equally many numbers are said. Whatever the
- *    class's term is, it moves all their means alike, so a group is ordered by sum alone.
- * 2. A heap over the groups orders them by the mean, term included, of the best slot of each. When
- *    the term of a class changes, its few groups move there and its slots stay as they are.
+ * 1. A group here is the set of slots with the same class and the same number of partial scores. The spread term shifts
+ *    all their means equally, so each group is a heap ordered by sum alone.
+ * 2. An outer heap orders the groups by the mean of their best slot, spread term included. When a class's term changes,
+ *    only its few groups move in the outer heap, and the inner heaps stay unchanged.
  *
- * So a placement costs O(log slots), and O(log groups) for each class whose term it changed.
+ * A placement therefore costs O(log slots), plus O(log groups) for each class whose term it changes.
  */
 export class ClassRanking implements Ranking {
   readonly #spreads: Spreads;
   readonly #columns: SlotColumns;
   readonly #seed: number;
-  /** By slot: its group, -1 when it is not there. */
+  /** By slot: the slot's group, or -1 if the slot is not ranked. */
   readonly #groupOf: Int32Array;
-  /** By group. */
+  /** The inner heap of each group. */
   readonly #heaps: (NodeHeap | undefined)[] = [];
   readonly #groups: NodeHeap;
   #size = 0;
@@ -32,7 +33,7 @@ export class ClassRanking implements Ranking {
     this.#seed = seed;
     this.#columns = slotColumns(slots, scratch);
     this.#groupOf = scratch.ints(slots, -1);
-    // Every slot may be a class of its own.
+    // Sized for the worst case, in which every slot is its own class.
     this.#groups = new NodeHeap(0, seed, slotColumns(COUNTS * slots, scratch));
   }
 
@@ -53,7 +54,7 @@ export class ClassRanking implements Ranking {
     return this.#mean(this.#groupOf[slot] as number, this.#columns.scores[slot] as number);
   }
 
-  /** The best slots are among the best of the best groups, since each group's first is its best. */
+  /** Groups are ordered by their best slot, so the top `count` slots all lie in the top `count` groups. */
   top(count: number): number[] {
     const slots = this.#groups.top(count).flatMap((group) => (this.#heaps[group] as NodeHeap).top(count));
     return slots.sort((a, b) => this.scoreOf(b) - this.scoreOf(a)).slice(0, count);
@@ -97,7 +98,7 @@ export class ClassRanking implements Ranking {
     this.#refresh(group);
   }
 
-  /** The terms of these classes changed. */
+  /** Reorders the groups of the classes whose spread term has changed. */
   refresh(classes: readonly number[]): void {
     for (const number of classes) {
       for (let group = number * COUNTS; group < (number + 1) * COUNTS; group++) {

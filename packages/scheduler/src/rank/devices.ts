@@ -1,7 +1,7 @@
 import type { Claimant } from "../claims/claimant.ts";
 import type { Scorer } from "./scorer.ts";
 
-/** Prefers nodes that can give the devices which the tasks' affinities prefer. */
+/** Scores a node by how well its free devices match the tasks' device affinities. */
 export class DeviceAffinity implements Scorer {
   readonly name = "devices";
   readonly isSilent = false;

@@ -6,8 +6,8 @@ import type { DeviceAffinity } from "./devices.ts";
 import type { ReschedulePenalty } from "./reschedule-penalty.ts";
 
 /**
- * What the scorers of a group say of a slot, but for the spread, which says the same of whole
- * classes. Names its scorers one by one, so that each is called directly.
+ * Combines a group's scorers, except the spread, which the ranking applies to whole classes of nodes. Each scorer has
+ * its own field, so that `measure` calls it directly.
  */
 export class GroupScore {
   readonly packing: BinPack;
@@ -15,7 +15,7 @@ export class GroupScore {
   readonly penalty: ReschedulePenalty;
   readonly affinity: NodeAffinity | undefined;
   readonly devices: DeviceAffinity | undefined;
-  /** Of the slot measured last: the sum of what was said, and how many said something. */
+  /** The result of the last `measure`: the sum and the number of the scores that applied. */
   sum = 0;
   count = 0;
 
@@ -42,10 +42,7 @@ export class GroupScore {
     if (this.devices !== undefined) this.#append(this.devices.score(slot));
   }
 
-  /**
-   * The same for the first so many slots of a list, into columns beside it: each scorer goes over all of them on its
-   * own.
-   */
+  /** Batch form of `measure` for the first `length` slots, one scorer at a time. Fills `sums` and `counts`. */
   measureAll(slots: Int32Array, length: number, free: FreeShares, sums: Float64Array, counts: Uint8Array): void {
     this.packing.scoreAll(free, length, sums);
     counts.fill(1, 0, length);
@@ -60,7 +57,7 @@ export class GroupScore {
     }
   }
 
-  /** By scorer, as metrics show them: 0 for one that has nothing to say. */
+  /** The node's scores by scorer name, for the metrics. A scorer that does not apply shows 0. */
   named(slot: number): Record<string, number> {
     const shown = (score: number | undefined) => (score === undefined || Number.isNaN(score) ? 0 : score);
     return {

@@ -1,16 +1,16 @@
 import type { SpreadValues } from "./spread-values.ts";
 
 /**
- * How many allocations of all groups of a job are on each value of an attribute. Groups that a spread block of the job
- * is for look at it, so that those of one allocation each do not end up in one place.
+ * Counts a job's allocations, across all groups, for each value of a node attribute. Job-level spread blocks use these
+ * counts, so that groups with one allocation each do not all land on the same value.
  */
 export class JobUse {
   readonly values: SpreadValues;
-  /** Values in the order in which allocations were placed on them. */
+  /** The attribute value of each placement, in order. `Spreads.catchUp` replays this log. */
   readonly changes: number[] = [];
   readonly #counts: Map<number, number> = new Map();
 
-  /** `slots`: of the job's allocations that run on. */
+  /** `slots` holds the node of each allocation of the job that keeps running. */
   constructor(values: SpreadValues, slots: Iterable<number>) {
     this.values = values;
     for (const slot of slots) if (slot >= 0) this.#count(values.of(slot));

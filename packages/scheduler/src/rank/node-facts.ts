@@ -1,12 +1,9 @@
 import type { Node } from "@steppe/proto";
 import type { NodeColumns } from "@steppe/state";
 
-/**
- * A number for each node that depends on nothing but the node. Kept across evaluations: it stands
- * until the node's revision changes.
- */
+/** Caches a number computed from each node alone, across evaluations, until the node's revision changes. */
 export class NodeFacts {
-  /** By slot; valid for slots that hold a node. */
+  /** The cached number by slot. Valid only for slots that hold a node. */
   values: Float64Array = new Float64Array(0);
   readonly #of: (node: Node) => number;
   readonly #known: (object | undefined)[] = [];

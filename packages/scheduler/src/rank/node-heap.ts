@@ -1,6 +1,6 @@
 import type { Scratch } from "../scratch.ts";
 
-/** By slot: where it is in its heap, -1 when in none; and its score. */
+/** By slot: the slot's position in its heap (-1 if it is in no heap), and its score. */
 export interface SlotColumns {
   readonly placeOf: Int32Array;
   readonly scores: Float64Array;
@@ -11,19 +11,18 @@ export function slotColumns(slots: number, scratch: Scratch): SlotColumns {
 }
 
 /**
- * Slots ordered by score, the best on top; equal scores by a permutation of the slots that the
- * seed chooses, so that workers with different seeds break ties differently. A slot is in it at
- * most once. Every change is O(log n).
+ * An indexed max-heap of slots by score. Ties are broken by a seeded permutation of the slots, so that workers with
+ * different seeds prefer different nodes. A slot appears at most once. Every change is O(log n).
  */
 export class NodeHeap {
-  /** Slots in heap order, the first `size` valid; grows where it is too short. */
+  /** Slots in heap order. The first `size` entries are valid, and the array grows on demand. */
   #slots: Int32Array;
   readonly #placeOf: Int32Array;
   readonly #scores: Float64Array;
   readonly #seed: number;
   #size = 0;
 
-  /** Several heaps may share columns, as long as a slot is in one of them at a time. */
+  /** Several heaps may share `columns`, as long as each slot is in at most one heap at a time. */
   constructor(slots: number, seed: number, columns: SlotColumns, scratch?: Scratch) {
     this.#slots = scratch?.ints(slots) ?? new Int32Array(slots);
     this.#placeOf = columns.placeOf;
@@ -35,7 +34,7 @@ export class NodeHeap {
     return this.#size;
   }
 
-  /** -1 when empty. */
+  /** The slot with the highest score, or -1 if the heap is empty. */
   get best(): number {
     return this.#size === 0 ? -1 : (this.#slots[0] as number);
   }
@@ -48,7 +47,7 @@ export class NodeHeap {
     return this.#placeOf[slot] !== -1;
   }
 
-  /** The `count` best, best first; costs O(count²). */
+  /** The `count` best slots, best first. Costs O(count²). */
   top(count: number): number[] {
     const found: number[] = [];
     const open = this.#size > 0 ? [0] : [];
@@ -62,7 +61,7 @@ export class NodeHeap {
     return found;
   }
 
-  /** Adds a slot out of order; `order` must follow before anything else. */
+  /** Adds a slot without restoring heap order. Call `order` after the last `append`, before any other method. */
   append(slot: number, score: number): void {
     this.#scores[slot] = score;
     this.#put(this.#lengthen(), slot);
@@ -89,7 +88,7 @@ export class NodeHeap {
     this.#settle(place);
   }
 
-  /** The place that this adds. */
+  /** Extends the heap by one entry, and returns the new position. */
   #lengthen(): number {
     if (this.#size === this.#slots.length) {
       const wider = new Int32Array(Math.max(4, 2 * this.#size));
@@ -152,8 +151,9 @@ export class NodeHeap {
 }
 
 /**
- * A bijection on 32 bits, so that no two slots tie; neighbours, which are often alike and in one
- * place, come far apart. One multiplication: where all nodes are alike, each comparison asks twice.
+ * A slot's tie-break key. It is a bijection on 32 bits, so no two slots tie, and it scatters adjacent slots, whose
+ * nodes are often identical and co-located. It uses a single multiplication, because with identical nodes every
+ * comparison calls it twice.
  */
 function shuffled(slot: number, seed: number): number {
   return Math.imul(slot ^ seed, 0x9e3779b1) >>> 0;

@@ -3,7 +3,7 @@ import { NodePool, SchedulerConfiguration } from "@steppe/proto";
 import { expect, it } from "vitest";
 import { World } from "../testing/world.ts";
 
-/** On how many of two nodes two small jobs of a pool end up. */
+/** How many of a pool's two nodes are used by two small jobs, given the pool's and the cluster's algorithm. */
 function nodesTaken(ofPool: string, ofCluster: string): number {
   const world = new World();
   const pool = NodePool.create({ Name: "gpu", SchedulerConfiguration: { SchedulerAlgorithm: ofPool } });

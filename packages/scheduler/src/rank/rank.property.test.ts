@@ -101,12 +101,12 @@ const affinityOf = ({ value, weight }: Shape["affinities"][number]) => ({
   Weight: weight,
 });
 
-/** The documented formulas, node by node, with nothing kept from one placement to the next but what is placed. */
+/** Reference implementation: recomputes the documented formulas for every node at every placement. */
 class Oracle {
   readonly #shape: Shape;
   readonly #nodes: readonly Node[];
   readonly placed: string[] = [];
-  /** The worst boost that a target of some block got, by block. */
+  /** By spread block: the lowest boost that any target has had. */
   readonly #lowest: number[];
 
   constructor(shape: Shape, nodes: readonly Node[]) {
@@ -162,7 +162,7 @@ class Oracle {
     return ((desired - (ahead + 1)) / desired) * share || Number.MIN_VALUE;
   }
 
-  /** What all values without a target have, and by what this one is ahead of the least used. */
+  /** The allocations on all untargeted values, plus the lead of `current` over the least used of those values. */
   #ofOthers(attribute: string, targets: ReadonlyMap<string, number>, used: Map<string, number>, current: number) {
     const values = new Set(this.#nodes.map(({ Meta }) => Meta[attribute]).filter((it) => it !== undefined));
     const others = [...values].filter((it) => !targets.has(it)).map((it) => used.get(it) ?? 0);

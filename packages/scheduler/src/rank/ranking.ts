@@ -1,30 +1,27 @@
 import type { Scratch } from "../scratch.ts";
 import { NodeHeap, slotColumns } from "./node-heap.ts";
 
-/**
- * Slots by how good they are. What is given of a slot is the sum of the numbers that its scorers
- * have to say, and how many they are; its score is their mean.
- */
+/** Orders slots by score. Callers supply the sum and the count of a slot's partial scores; its score is their mean. */
 export interface Ranking {
   readonly size: number;
-  /** -1 when empty. */
+  /** The slot with the highest score, or -1 if the ranking is empty. */
   readonly best: number;
   has(slot: number): boolean;
   scoreOf(slot: number): number;
-  /** The `count` best, best first. */
+  /** The `count` best slots, best first. */
   top(count: number): number[];
   /**
-   * Adds the first so many slots of a list, none of which is there yet, out of order; what is said of
-   * them stands in columns beside it. `order` must follow before anything else.
+   * Adds the first `length` slots without ordering them. None may be ranked yet. `sums` and `counts` are parallel to
+   * `slots`. Call `order` after the last `append`, before any other method.
    */
   append(slots: Int32Array, length: number, sums: Float64Array, counts: Uint8Array): void;
   order(): void;
-  /** Adds a slot or changes what is said of it. */
+  /** Adds a slot or updates its score. */
   set(slot: number, sum: number, count: number): void;
   remove(slot: number): void;
 }
 
-/** For scores that change one slot at a time. */
+/** The ranking for groups without spread blocks, where a placement changes the score of one slot only. */
 export class PlainRanking implements Ranking {
   readonly #heap: NodeHeap;
 

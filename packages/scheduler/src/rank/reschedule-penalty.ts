@@ -1,9 +1,9 @@
 import type { Scorer } from "./scorer.ts";
 
-/** Speaks against the nodes on which the allocation to be replaced failed before. */
+/** Penalises the nodes on which the rescheduled allocation or its predecessors failed. */
 export class ReschedulePenalty implements Scorer {
   readonly name = "node-reschedule-penalty";
-  /** Set for one placement at a time; nearly always empty. */
+  /** The penalised slots, set for one placement at a time. Nearly always empty. */
   slots: readonly number[] = NONE;
 
   get isSilent(): boolean {

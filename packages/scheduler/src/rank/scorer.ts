@@ -1,9 +1,9 @@
-/** Says how good one more allocation of the group would be in a slot. Follows the plan as it grows. */
+/** Scores a node for the group's next allocation, taking the plan's earlier placements into account. */
 export interface Scorer {
-  /** As the API names it in an allocation's metrics. */
+  /** The score's name in an allocation's metrics. */
   readonly name: string;
-  /** Higher is better, normally within -1 to 1; NaN when it has nothing to say of the slot. */
+  /** Higher is better, normally from -1 to 1. NaN if the scorer does not apply to the node. */
   score(slot: number): number;
-  /** It has nothing to say of any slot. */
+  /** True if `score` would return NaN for every node, so that the scorer can be skipped. */
   readonly isSilent: boolean;
 }

@@ -2,21 +2,21 @@ import type { Spread } from "@steppe/proto";
 import type { JobUse } from "./job-use.ts";
 import { NO_VALUE, type SpreadValues } from "./spread-values.ts";
 
-/** Which values' boosts a placement changed: of the one value that was placed on, or of all. */
+/** Whether a placement changed the boost of its own attribute value only, or the boosts of all values. */
 export type Affected = "value" | "all";
 
-/** One spread block: how welcome one more allocation is on each value of its attribute. */
+/** One spread block. It gives each value of its attribute a boost: the score for placing one more allocation there. */
 export interface SpreadBlock {
   readonly values: SpreadValues;
-  /** Where other groups are, if that matters. */
+  /** Job-wide allocation counts, if the block takes the job's other groups into account. */
   readonly jobUse?: JobUse | undefined;
-  /** Normally within -1 to 1. */
+  /** The score of an attribute value, normally from -1 to 1. */
   boost(value: number): number;
   add(value: number): Affected;
   remove(value: number): Affected;
 }
 
-/** `share` is the block's weight over the weights of all blocks; `slots` are the nodes that the group may be on. */
+/** `share` is the block's fraction of the total spread weight. `slots` are the group's feasible nodes. */
 export function createSpreadBlock(
   spread: Spread,
   values: SpreadValues,
@@ -29,12 +29,13 @@ export function createSpreadBlock(
   return new TargetedSpread(spread, values, count, share, slots);
 }
 
-/** The target that stands for every value without one of its own. */
+/** The wildcard target, which covers every value that has no explicit target. */
 const ANY = "*";
 
 /**
- * Shares by percent. What they leave over is for the other values together, and as evenly among them as can be: of
- * those the least used get what the share as a whole is due, and each of the rest less by what it is ahead.
+ * A spread with target percentages. The values without a target ("others") share the remaining percentage as evenly as
+ * possible. The least used of them get the boost of that combined share; each of the rest is scored as if the share
+ * also held its lead over the least used.
  */
 class TargetedSpread implements SpreadBlock {
   readonly values: SpreadValues;
@@ -45,11 +46,11 @@ class TargetedSpread implements SpreadBlock {
   readonly #unwanted: boolean;
   readonly #used: Map<number, number> = new Map();
   readonly #slots: Int32Array;
-  /** Values without a target, of the nodes that the group may be on. Found out when first asked for. */
+  /** The feasible nodes' attribute values that have no target. Computed lazily. */
   #others: readonly number[] | undefined;
   #usedByOthers = 0;
   #leastOfOthers = 0;
-  /** What a value gets of which none is wanted: no better than the worst so far. */
+  /** The lowest boost so far, at most -1. A value with a target of 0% gets this boost. */
   #lowest = -1;
 
   constructor(
@@ -62,7 +63,7 @@ class TargetedSpread implements SpreadBlock {
     this.values = values;
     this.#share = share;
     this.#slots = slots;
-    // In whole per cents: what differences of fractions leave would pass for a share.
+    // Subtract whole percentages: with fractions, a rounding error could be mistaken for a remaining share.
     let left = 100;
     let others: number | undefined;
     for (const { Value, Percent } of targets) {
@@ -81,7 +82,7 @@ class TargetedSpread implements SpreadBlock {
     if (desired === 0) return this.#lowest;
     const own = this.#used.get(value) ?? 0;
     const used = this.#isOther(value) ? this.#usedByOthers + Math.max(0, own - this.#leastOfOthers) : own;
-    // 0 would mean that the block has nothing to say, and the last one that a target wants would go elsewhere.
+    // Avoid 0, which is left out of the mean: the allocation that completes a target would then go elsewhere.
     return ((desired - used - 1) / desired) * this.#share || Number.MIN_VALUE;
   }
 
@@ -114,14 +115,15 @@ class TargetedSpread implements SpreadBlock {
 }
 
 /**
- * As many on each value as on any other. What a value gets hangs on the fewest and the most of the values in use. While
- * allocations spread evenly those move twice a round over the values, so that on average a placement changes the boosts
- * of a few values and not of all. Among values that are alike, those come first that other groups of the job use less.
+ * A spread without targets, which aims for the same number of allocations on every value. A boost depends on the
+ * minimum and maximum count among the values in use. In an even spread these bounds move twice per round over the
+ * values, so the average placement changes only a few boosts. Ties go to the value that the job's other groups use
+ * least.
  */
 class EvenSpread implements SpreadBlock {
   readonly values: SpreadValues;
   readonly #used: Map<number, number> = new Map();
-  /** How many values have so many allocations, by that number from 1. */
+  /** A histogram: entry `n`, from 1, is the number of values that have `n` allocations. */
   readonly #alike: number[] = [];
   #fewest = 0;
   #most = 0;
@@ -138,7 +140,7 @@ class EvenSpread implements SpreadBlock {
     return this.#boostOf(used) - this.#crowding(value, used);
   }
 
-  /** Less than half of what one allocation of the group itself makes. */
+  /** Tie-break penalty for other groups' allocations: less than half the effect of one allocation of this group. */
   #crowding(value: number, used: number): number {
     if (this.jobUse === undefined) return 0;
     const others = Math.max(0, this.jobUse.of(value) - used);
@@ -169,7 +171,7 @@ class EvenSpread implements SpreadBlock {
     return this.#bound(before, after) ? "all" : "value";
   }
 
-  /** Moves the bounds on; true when they moved. */
+  /** Updates `#fewest` and `#most` after a value's count has changed. Returns whether either bound moved. */
   #bound(before: number, after: number): boolean {
     const { fewest, most } = { fewest: this.#fewest, most: this.#most };
     this.#most = Math.max(this.#most, after);

@@ -1,10 +1,10 @@
 import { resolveTarget } from "@steppe/model";
 import { NodeFacts } from "./node-facts.ts";
 
-/** The number of a node that lacks the attribute. */
+/** The value number that stands for a missing attribute. */
 export const NO_VALUE = -1;
 
-/** The values of one attribute over the nodes, numbered in the order they were met. */
+/** Numbers the distinct values of one node attribute, in order of first appearance. */
 export class SpreadValues {
   readonly facts: NodeFacts;
   readonly #numbers: Map<string, number> = new Map();

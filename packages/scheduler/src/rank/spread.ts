@@ -2,24 +2,24 @@ import type { NodeColumns } from "@steppe/state";
 import type { SpreadBlock } from "./spread-block.ts";
 
 /**
- * The spread blocks of a group together. Nodes with the same values of all blocks' attributes are
- * a class: placing on one of them changes the term of its whole class at once, and of the other
- * classes that share a value with it. Classes are numbered from 0.
+ * Combines a group's spread blocks. Nodes that agree on every block's attribute form a class, numbered from 0. A
+ * class's term is the sum of its boosts. A placement changes the term of the node's whole class, and of the classes
+ * that share a value with that class.
  */
 export class Spreads {
   readonly name = "allocation-spread";
-  /** By class. */
+  /** The spread term of each class. */
   readonly #terms: number[] = [];
   readonly #blocks: readonly SpreadBlock[];
-  /** By slot, -1 = not asked for yet. */
+  /** The class of each slot, or -1 if it has not been computed yet. */
   readonly #classOf: Int32Array;
   readonly #classes: Map<string | number, number> = new Map();
-  /** By class: its value of each block. */
+  /** By class: the attribute value for each block. */
   readonly #valuesOf: number[][] = [];
-  /** By block and value: the classes with it. */
+  /** By block and attribute value: the classes that have the value. */
   readonly #having: Map<number, number[]>[];
 
-  /** By block: how much of what other groups changed it has taken in. */
+  /** By block: the number of entries of `jobUse.changes` already processed. */
   readonly #heard: number[];
 
   constructor(blocks: readonly SpreadBlock[], nodes: NodeColumns) {
@@ -30,7 +30,7 @@ export class Spreads {
     for (const { values } of blocks) values.facts.refresh(nodes);
   }
 
-  /** At most so many classes there are now; more may come with slots not asked for yet. */
+  /** Number of classes found so far. `classOf` may add more. */
   get size(): number {
     return this.#terms.length;
   }
@@ -43,12 +43,12 @@ export class Spreads {
     return number;
   }
 
-  /** 0: has nothing to say. */
+  /** The spread term of a class. A term of 0 is left out of the node's mean score. */
   term(number: number): number {
     return this.#terms[number] as number;
   }
 
-  /** The classes whose term changed. */
+  /** Counts an allocation on the node, and returns the classes whose term changed. */
   add(slot: number): readonly number[] {
     return this.#count(slot, 1);
   }
@@ -57,7 +57,7 @@ export class Spreads {
     return this.#count(slot, -1);
   }
 
-  /** Takes in what was placed for other groups since. The classes whose term changed. */
+  /** Processes other groups' placements since the last call, and returns the classes whose term changed. */
   catchUp(): readonly number[] {
     const changed: number[] = [];
     this.#blocks.forEach(({ jobUse }, b) => {
