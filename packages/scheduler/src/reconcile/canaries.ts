@@ -8,9 +8,9 @@ import { replacementOf } from "./replacement.ts";
 import { isCanarying } from "./rollout.ts";
 
 /**
- * Canaries that are missing. Each is named as an allocation that it would replace, the lowest
- * first, so for a while there are two of that name; those beyond get free names. What replaces a
- * canary is one, under its name.
+ * The canaries to place. A new canary shares the name of an allocation that it would replace, lowest index first, so
+ * two allocations have that name for a while. Any further canaries get free names. The replacement of a canary is also
+ * a canary, and keeps the name.
  */
 export function canariesWanted(
   canaries: Sorted,
@@ -20,7 +20,7 @@ export function canariesWanted(
   options: GroupOptions,
 ): Wanted[] {
   const { replace, lost, migrate } = canaries;
-  // One that was unknown before may have been replaced already.
+  // A lost canary may already have been replaced while it was unknown.
   const gone = lost.filter((it) => !isStoppedAtLeisure(it) && it.NextAllocation === "");
   const missed = [...replace, ...gone, ...migrate, ...awaitingReplacement(canaries)];
   const replaced = missed.map((previous) => ({

@@ -6,7 +6,7 @@ import { failureTime } from "./failure-time.ts";
 import type { GroupRollout } from "./rollout.ts";
 import type { Updates } from "./updates.ts";
 
-/** What the rules look at beside the allocation, the same for all allocations of a group. */
+/** The inputs of the classification rules that all allocations of a group share. */
 export interface GroupCase {
   readonly view: StateView;
   readonly evaluation: Evaluation;
@@ -19,7 +19,7 @@ export interface GroupCase {
   readonly now: number;
 }
 
-/** One allocation before the rules. */
+/** One allocation to classify, with the derived facts that the rules in rules.ts test. */
 export class Case {
   readonly allocation: AllocationView;
   readonly of: GroupCase;
@@ -51,22 +51,22 @@ export class Case {
     return this.of.view.nodes.get(this.allocation.NodeID);
   }
 
-  /** Its node had gone without a word, and nobody has settled yet whether it runs on. */
+  /** The allocation's node disconnected, and the scheduler has not yet decided whether the allocation continues. */
   get isUnknown(): boolean {
     return this.allocation.UnknownSince !== 0;
   }
 
-  /** How long its node may be gone, nanoseconds; 0 = it is lost at once. */
+  /** How long the node may stay disconnected before the allocation is lost, in nanoseconds. 0 means immediately. */
   get lostAfter(): number {
     return disconnectOf(this.allocation)?.LostAfter ?? 0;
   }
 
-  /** Runs the job as it is now. */
+  /** Whether the allocation runs the current version of the job. */
   get isCurrent(): boolean {
     return this.of.updates.isCurrent(this.allocation);
   }
 
-  /** When the policy of the job as it is now lets a failed allocation be replaced. */
+  /** Whether and when the current version's reschedule policy allows replacing this failed allocation. */
   get next(): NextReschedule {
     const { group, now } = this.of;
     const { RescheduleTracker } = this.allocation;

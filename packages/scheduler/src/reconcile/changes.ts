@@ -12,56 +12,55 @@ export interface Wanted {
   readonly nameIndex: number;
   readonly previous?: AllocationView;
   readonly tracker?: RescheduleTracker | undefined;
-  /** Takes effect only together with the placement. */
+  /** The stop of the previous allocation, which is drafted only if this placement succeeds. */
   readonly stop?: Stop;
-  /** Nodes better not taken again. */
+  /** Nodes on which earlier attempts failed. They get the reschedule penalty. */
   readonly penalisedNodeIds?: readonly string[];
-  /** Tried before the others are replaced. */
   readonly canary?: boolean;
-  /** What it runs, when that is not the job as it is. */
+  /** The job version to run, if not the current version. */
   readonly version?: Job;
-  /** Taken over from another region. It may find no room, which must not hold up a rollout. */
+  /** An instance taken over from another region. Failing to place it must not block a rollout. */
   readonly extra?: boolean;
 }
 
-/** Its predecessor runs until it is placed, and what that one holds is free for it. */
+/** Whether the placement replaces a running allocation, and so can use that allocation's resources. */
 export function bringsRoom({ stop }: Wanted): boolean {
   return stop !== undefined && !stop.allocation.terminal;
 }
 
-/** The running allocations that others are to replace. */
+/** The running allocations that the placements in `wanted` replace. */
 export function replacedBy(wanted: readonly Wanted[]): AllocationView[] {
   return wanted.filter(bringsRoom).map(({ stop }) => (stop as Stop).allocation);
 }
 
-/** An allocation that is to be looked at again at a time, unix nanoseconds. */
+/** An allocation that needs a follow-up evaluation at the time `at`, in Unix nanoseconds. */
 export interface Later {
   readonly allocation: AllocationView;
   readonly at: number;
 }
 
-/** What a group needs to become what its job says. */
+/** The reconciler's result for one group: the changes that bring its allocations in line with the job. */
 export interface GroupChanges {
   readonly group: TaskGroup;
   readonly stops: readonly Stop[];
   readonly inPlace: readonly AllocationView[];
-  /** Allocations that stay as they are or in place, for what they occupy. */
+  /** Allocations that keep occupying their nodes, unchanged or updated in place. */
   readonly staying: readonly AllocationView[];
-  /** Those that replace a running one first: they may use what it frees. */
+  /** Allocations to place. Replacements of running allocations come first, so that they can use the freed resources. */
   readonly wanted: readonly Wanted[];
-  /** Failed ones that are to be replaced later, and lost ones that their nodes may still be stopping. */
+  /** Delayed replacements: of failed allocations, and of lost allocations that their nodes may still be stopping. */
   readonly later: readonly Later[];
-  /** Allocations that are unknown from now on. */
+  /** Allocations to mark as unknown. */
   readonly disconnects: readonly AllocationView[];
-  /** When unknown ones are to be given up for lost. */
+  /** The deadlines at which unknown allocations become lost. */
   readonly timeouts: readonly Later[];
-  /** Of those that stay: were unknown, and are not any more. */
+  /** The allocations in `staying` that were unknown and have reconnected. */
   readonly reconnects: readonly AllocationView[];
-  /** Destructive updates that have to wait. */
+  /** Number of destructive updates that must wait for a later pass. */
   readonly heldBack: number;
-  /** The group's part of a deployment that is to begin. */
+  /** The group's state in a new deployment, if the group needs one. */
   readonly begun: DeploymentState | undefined;
-  /** The deployment under way has nothing left to do here, unless an extra instance finds room. */
+  /** The active deployment is complete for this group, unless this pass manages to place an extra instance. */
   readonly complete: boolean;
   readonly desired: DesiredUpdates;
 }

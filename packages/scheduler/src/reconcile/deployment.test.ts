@@ -22,7 +22,7 @@ function rolledOut(count: number, update: Partial<UpdateStrategy> = {}): { world
 
 const changed = (job: Job, to = "new"): Job => ({ ...job, Meta: { changed: to } });
 
-/** How many run each version. */
+/** The job version of each live allocation. */
 const versions = (world: World, job: Job) =>
   world
     .live(job)

@@ -113,7 +113,7 @@ function planned(world: World, job: Job, seed: number): Plan {
   return schedule(overlay, evaluation, { now: world.now, random: seededRandom(seed) });
 }
 
-/** What was placed or waits counts as one: which of the wanted find no place, the counts do not say. */
+/** The plan's annotated counts. Placed and queued allocations are summed, as annotations do not distinguish them. */
 function counted({ Result }: Plan) {
   const groups = Object.entries(Result?.Annotations?.DesiredTGUpdates ?? {}).map(([name, it]) => {
     const wanted = it.Place + it.Migrate + it.DestructiveUpdate + it.Canary;
@@ -123,7 +123,7 @@ function counted({ Result }: Plan) {
   return Object.fromEntries(groups.filter(([, it]) => !nothing(it)));
 }
 
-/** The same, taken from what the plan did. */
+/** The counts of `counted`, derived from the plan's actual changes. */
 function effects(world: World, plan: Plan) {
   const groups: Record<string, { wanted: number; stopped: number; inPlace: number }> = {};
   const of = (name: string) => {

@@ -8,8 +8,8 @@ import { followsPolicy } from "./rules.ts";
 type Counted = Omit<GroupChanges, "desired" | "complete">;
 
 /**
- * How many allocations of a group each kind of change concerns. What is wanted counts, whether or
- * not it finds a place: placed rows and what waits for room are together Place, Migrate, Canary and DestructiveUpdate.
+ * Counts a group's allocations by kind of change. Wanted allocations count even if their placement fails, so placed +
+ * queued = Place + Migrate + Canary + DestructiveUpdate.
  */
 export function desiredUpdates(changes: Counted, sorted: readonly Sorted[]): DesiredUpdates {
   const { stops, inPlace, staying, wanted, later, disconnects, reconnects } = changes;
@@ -32,13 +32,15 @@ export function desiredUpdates(changes: Counted, sorted: readonly Sorted[]): Des
   });
 }
 
-/** Of a group that the job no longer has. */
+/** The counts for a removed group, or for a group of a stopped job. */
 export function onlyStops(stops: readonly Stop[]): DesiredUpdates {
   return DesiredUpdates.create({ Stop: stops.length });
 }
 
 const isUpdate = ({ stop }: Wanted): boolean => stop?.reason === STOP.updating;
 
-/** So many are counted, and nothing is done about them. */
+/**
+ * Number of allocations that count towards the group's size but need no action, such as completed batch allocations.
+ */
 const settled = (sorted: Sorted): number =>
   present(sorted).length - sorted.keep.length - sorted.migrate.length - sorted.retire.length;

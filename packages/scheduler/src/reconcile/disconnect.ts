@@ -3,12 +3,12 @@ import { type AllocationView, groupOf } from "@steppe/state";
 import type { Sorted } from "./group.ts";
 import type { Updates } from "./updates.ts";
 
-/** What the group that an allocation was placed for says of nodes that go without a word. */
+/** The `disconnect` block of the allocation's group, in the allocation's own job version. */
 export function disconnectOf(allocation: AllocationView): DisconnectStrategy | undefined {
   return groupOf(allocation.Job, allocation.TaskGroup)?.Disconnect;
 }
 
-/** Whether another one runs in its stead while it is unknown. */
+/** Whether the allocation gets a replacement while it is unknown. */
 function isReplaced(allocation: AllocationView): boolean {
   return disconnectOf(allocation)?.Replace !== false;
 }
@@ -17,32 +17,36 @@ export function unreplaced(allocations: readonly AllocationView[]): AllocationVi
   return allocations.filter((it) => !isReplaced(it));
 }
 
-/** Of those whose nodes are disconnected: those that are to have a replacement, and have none. */
+/** The allocations on disconnected nodes that need a replacement and do not have one yet. */
 export function awaitingReplacement({ disconnect, unknown }: Sorted): AllocationView[] {
   return [...disconnect, ...unknown].filter((it) => isReplaced(it) && it.NextAllocation === "");
 }
 
-/** A lost one that its node stops by itself after a time; only then is it replaced. */
+/** Whether a lost allocation has `stop_on_client_after`. Its replacement waits until the node has stopped it. */
 export function isStoppedAtLeisure(lost: AllocationView): boolean {
   return (disconnectOf(lost)?.StopOnClientAfter ?? 0) > 0;
 }
 
-/** Those that count, running or not; nothing else may have their names. */
+/** The allocations that count towards the group's size, running or not. Their names are not available for reuse. */
 export function present(sorted: Sorted): AllocationView[] {
   const { keep, migrate, retire, done, spent, wait, unknown, disconnect, lost } = sorted;
   const silent = [...unreplaced(unknown), ...unreplaced(disconnect), ...lost.filter(isStoppedAtLeisure)];
   return [keep, migrate, retire, done, spent, wait, silent].flat();
 }
 
-/** The group lets it run on unseen, for a time. One that never ran has nothing to come back to. */
+/**
+ * Whether an allocation on a newly disconnected node becomes unknown rather than lost. The group must set `lost_after`,
+ * and the allocation must be running: otherwise there is nothing to resume.
+ */
 export function maySurvive(allocation: AllocationView, node: Node | undefined): boolean {
   const allowed = (disconnectOf(allocation)?.LostAfter ?? 0) > 0 && allocation.ClientStatus === "running";
   return allowed && node?.Status === "disconnected" && allocation.UnknownSince === 0;
 }
 
 /**
- * Which of two allocations of one name goes on, now that the node of one of them is back. One that
- * runs an older version, or has never run, never wins against one that does better.
+ * Chooses between a reconnected allocation and its replacement. The current job version always beats an older version.
+ * Otherwise `disconnect.reconcile` decides; by default the replacement wins only if it is running and has the higher
+ * score.
  */
 export function survivor(a: AllocationView, b: AllocationView, updates: Updates): AllocationView {
   const [original, replacement] = a.CreateIndex <= b.CreateIndex ? [a, b] : [b, a];
@@ -60,7 +64,7 @@ export function survivor(a: AllocationView, b: AllocationView, updates: Updates)
   }
 }
 
-/** When its first task started, unix nanoseconds; never, for one that has not. */
+/** When the allocation's first task started, in Unix nanoseconds. Infinity if no task has started. */
 function startedAt({ TaskStates }: AllocationView): number {
   const starts = Object.values(TaskStates).map(({ StartedAt }) => StartedAt);
   return Math.min(...starts.filter((at) => at > 0), Number.POSITIVE_INFINITY);

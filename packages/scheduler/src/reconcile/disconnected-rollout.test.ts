@@ -1,4 +1,4 @@
-// Rollouts on nodes that drain, go without a word and come back.
+// Rollouts on nodes that drain, disconnect and reconnect.
 
 import { SECOND } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
@@ -19,7 +19,7 @@ interface Shape {
   readonly seed?: number;
 }
 
-/** Its first version is rolled out and its second has begun. */
+/** A job whose first version is rolled out, and whose second rollout has begun. */
 function begun({ count, canaries, strategy, seed = 1 }: Shape): { world: World; job: Job } {
   const world = new World(seed);
   world.addNodes(...Array.from({ length: 6 }, (_, i) => mockNode({}, i)));
@@ -38,7 +38,7 @@ function begun({ count, canaries, strategy, seed = 1 }: Shape): { world: World; 
 const canariesOf = (world: World, job: Job) =>
   world.live(job).filter(({ DeploymentStatus }) => DeploymentStatus?.Canary === true);
 
-/** Those with a name to themselves, as `0 v1`. */
+/** The live allocations that hold their names, formatted as `0 v1`. */
 const held = (world: World, job: Job) =>
   world
     .live(job)
@@ -185,7 +185,7 @@ describe("any rollout on nodes that are cut off, drain and come back", () => {
           finish(world, job);
         }
         expect(violations(world.state)).toEqual([]);
-        // Where more canaries than the count were tried, the names that stay may be any of theirs.
+        // Names are not compared: with more canaries than the count, any of the canaries' names may remain.
         const standing = world.live(job).filter(({ holdsName }) => holdsName);
         expect(standing.map(({ Job }) => Job.Version)).toEqual(Array(count).fill(1));
         expect([world.live(job).length, world.deployment(job).Status]).toEqual([count, "successful"]);

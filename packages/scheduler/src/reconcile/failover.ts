@@ -1,4 +1,5 @@
-// What differs for a job that asks for regional failover, whose count changes without a new version.
+// Reconciliation of jobs with regional failover, whose count changes without a new version.
+// A version is proved once its instances have been healthy in some region.
 import type { Job, TaskGroup } from "@steppe/proto";
 import { type AllocationView, groupNameIn, groupOf, isSingleton, type JobView, provedVersions } from "@steppe/state";
 import type { Pass } from "../pass.ts";
@@ -9,16 +10,16 @@ import { Updates } from "./updates.ts";
 export interface GroupFailover {
   /** The part of the wanted count that is this region's own. */
   readonly own: number;
-  /** So many are placed even while the rollout is held. */
+  /** Number of instances to place even while the rollout is held. */
   readonly guaranteed: number;
-  /** The last proved version, if that is not the current one. */
+  /** The older version to place while the current version is not yet accepted here. See `fallbackOf`. */
   readonly fallback: Job | undefined;
-  /** An allocation of that version has failed and was not replaced. */
+  /** An allocation of the fallback version has failed and has not been replaced. */
   readonly isFallbackFailing: boolean;
-  /** The version is rolled out across regions. A region that runs nothing takes part, to learn if it is stable. */
+  /** The rollout spans regions. A region with no instances still takes part, to learn whether the version is stable. */
   readonly regional: boolean;
   isProved(allocation: AllocationView): boolean;
-  /** Of an allocation that is not up to date: it is left from a version that was given up before it was healthy. */
+  /** Whether an outdated allocation is left over from a version that was abandoned before it became healthy. */
   isAbandoned(allocation: AllocationView): boolean;
 }
 
@@ -42,25 +43,27 @@ export function failoverOf(
   const hasLease = isSingleton(pass.view, job);
   const before = fallback && groupOf(fallback, groupNameIn(fallback, { Job: job, TaskGroup: group.Name }));
   if (fallback === undefined || before === undefined) {
-    // A group that is added beside all the proved ones takes nothing over.
+    // A new group that replaces none of the fallback version's groups has no instances to take over.
     if (fallback?.TaskGroups.every(({ Name }) => groupOf(job, Name))) return { ...current, guaranteed: 0 };
-    // A first version is all there is to run, but only a takeover or a singleton's holder starts it before its turn.
+    // With no fallback, only the current version can run. It starts before the region's turn only during a takeover, or
+    // in the region that holds a singleton's lease.
     const takesOver = count > own && (pass.view.failovers.get(jobView.key)?.Covers.length ?? 0) > 0;
     const isHeld = isCanarying(state) || (rollout.waits && !takesOver && !hasLease);
     return { ...current, guaranteed: isHeld ? 0 : count };
   }
 
-  // The instances that a registration adds wait for the region's turn, if that is coming. A draining region wants only
-  // those that no other can run.
+  // Instances added by a registration wait for the region's turn, unless the rollout has stalled. A draining region
+  // does not wait, because it wants only the instances that no other region can run.
   const isDraining = pass.view.failovers.get(jobView.key)?.Covers.some(({ Region }) => Region === job.Region);
   const waitsForTurn = job.Version === jobView.rolloutVersion && !rollout.isStalled && !isDraining;
   const had = jobView.version(job.Version - 1)?.Stop ? 0 : (before.Count ?? 1);
-  // A raised count can turn extra instances into the region's own. A later takeover comes on top of those.
+  // A raised count can turn extra instances into the region's own. A later takeover adds to these inherited instances.
   const inherited = allocations.filter((it) => runsSinceBefore(it, job)).length;
   const guaranteed = waitsForTurn ? Math.max(had + count - (group.Count ?? 1), inherited + count - own) : count;
   const isFallbackFailing = allocations.some((it) => it.Job.Version === fallback.Version && isUnreplacedFailure(it));
   const toFallback = new Updates(fallback);
-  // While a turn is coming, neither a singleton is taken back, nor a good start that the new version would keep.
+  // While the region's turn is still coming, two kinds of allocation are not reverted to the fallback: a singleton's,
+  // and any allocation that is starting well and that the new version would update in place.
   const awaitsTurn = (it: AllocationView) =>
     !rollout.isStalled && (hasLease || (startsWell(it) && updates.of(it) === "in-place"));
   const isAbandoned = (it: AllocationView) =>
@@ -70,7 +73,12 @@ export function failoverOf(
 
 const NO_FALLBACK = { fallback: undefined, isFallbackFailing: false, isAbandoned: () => false } as const;
 
-/** Of the newest stable version and those after it, the oldest that runs well here; else the stable one; else a proved one. */
+/**
+ * Chooses the fallback version, in order of preference:
+ * 1. the oldest version that runs well in this region, starting from the newest stable version
+ * 2. the newest stable version
+ * 3. the newest proved version other than the current version
+ */
 function fallbackOf(
   { job, versions }: JobView,
   proved: readonly Job[],
@@ -97,7 +105,7 @@ function runsSinceBefore({ terminal, isCanary, CreateIndex }: AllocationView, ve
   return !terminal && !isCanary && CreateIndex < version.JobModifyIndex;
 }
 
-/** How the group's instance number `position`, from 0, is placed if it is missing; undefined if it has to wait. */
+/** How to place the group's missing instance number `position`, counted from 0. Undefined if the instance must wait. */
 export function missingInstance(
   position: number,
   isHeld: boolean,

@@ -1,8 +1,8 @@
 import type { AllocationView } from "@steppe/state";
 
 /**
- * When an allocation failed, unix nanoseconds: when its last task ended, as the node reported, or
- * when the servers heard of it. Never in the future, whatever the node's clock says.
+ * When an allocation failed, in Unix nanoseconds: the reported end of its last task, or else the time of its last
+ * update on the servers. Capped at `now`, because the node's clock may be ahead.
  */
 export function failureTime(allocation: AllocationView, now: number): number {
   let last = 0;

@@ -5,9 +5,9 @@ import { isHeld } from "./pace.ts";
 import { isCanarying } from "./rollout.ts";
 
 /**
- * What comes of comparing a group that has no allocations at all, by far the most frequent case, without making two
- * dozen empty lists. Undefined where more may be to decide: a deployment that looks after the group is under way,
- * or the job asks for failover.
+ * Fast path of `compareGroup` for a group without allocations, by far the most frequent case. It avoids creating two
+ * dozen empty lists. Returns undefined if the full comparison is needed: the group has an active deployment, or the job
+ * uses failover.
  */
 export function firstPlacements(given: GroupOptions): GroupChanges | undefined {
   const { group, rollout } = given.rollout.pending ? standing(given) : given;

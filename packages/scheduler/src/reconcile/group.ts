@@ -15,28 +15,28 @@ import { beginGroup, isCanarying, isCanaryOf } from "./rollout.ts";
 import { type Bucket, classify, followsPolicy, isGone } from "./rules.ts";
 import { takeSurplus } from "./surplus.ts";
 
-/** What a group of a service or batch job is compared under. */
+/** The inputs for reconciling one group of a service or batch job. */
 export interface GroupOptions extends GroupCase {
   readonly group: TaskGroup;
-  /** The group's count, with what this region has taken over from others or drained. */
+  /** The group's count, plus the instances taken over from other regions, minus the instances drained to them. */
   readonly count: number;
-  /** Only for a job that asks for regional failover. */
+  /** Set only for a job with regional failover. */
   readonly failover?: GroupFailover | undefined;
-  /** Whether an older allocation may take the new version over where it is. */
+  /** Whether an outdated allocation may stay on its node for an in-place update. */
   readonly mayStay: (allocation: AllocationView) => boolean;
 }
 
 export type Sorted = Record<Bucket, AllocationView[]>;
 
-/** Compares a group with its allocations. Only decides: nothing is placed yet. */
+/** Compares a group with its allocations and returns the necessary changes. Nodes are chosen later. */
 export function reconcileGroup(allocations: readonly AllocationView[], given: GroupOptions): GroupChanges {
   return (allocations.length === 0 ? firstPlacements(given) : undefined) ?? compareGroup(allocations, given);
 }
 
-/** The same for any allocations. */
+/** The general path of `reconcileGroup`, for any number of allocations. */
 export function compareGroup(allocations: readonly AllocationView[], given: GroupOptions): GroupChanges {
   const options = given.rollout.pending ? standing(given) : given;
-  // In a drained region, canaries are surplus like the rest.
+  // In a drained region the count is 0, and canaries are surplus like all other allocations.
   const isCanary = (it: AllocationView) => options.count > 0 && isCanaryOf(it, options.rollout);
   const canaries = sort(allocations.filter(isCanary), options);
   const others = allocations.filter((it) => !isCanary(it));
@@ -85,23 +85,25 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   };
 }
 
-/** Where other regions come first, it is as in a deployment that is paused, also before there is one. */
+/** Treats a rollout that waits for other regions as paused, even before its deployment exists. */
 export function standing(options: GroupOptions): GroupOptions {
   if (options.failover && options.rollout.status === "failed") return options;
   return { ...options, rollout: { ...options.rollout, status: "paused" } };
 }
 
-/** Nothing takes the new version over before its time, not even where it is. */
+/** Reclassifies in-place updates as destructive, so that a pending rollout holds them back too. */
 function holdAll({ current, inPlace, destructive }: Kept): Kept {
   return { current, inPlace: [], destructive: [...destructive, ...inPlace] };
 }
 
-/** A group that the job does not have, or any group of a stopped one. */
+/** The stops for a group that was removed from the job, or for any group of a stopped job. */
 export function dismissGroup(allocations: Iterable<AllocationView>, of: Omit<GroupCase, "group">): Stop[] {
   return stopsOf(sort(allocations, { ...of, group: undefined }), of);
 }
 
-/** By name, so that what the state iterates over in another order gives the same plan. */
+/**
+ * Classifies allocations into buckets, each sorted by name so that the state's iteration order cannot affect the plan.
+ */
 function sort(allocations: Iterable<AllocationView>, of: GroupCase): Sorted {
   const sorted: Sorted = {
     ignore: [],
@@ -127,14 +129,14 @@ function sort(allocations: Iterable<AllocationView>, of: GroupCase): Sorted {
 
 interface Reunion {
   readonly stops: Stop[];
-  /** Put among those to keep. */
+  /** The reconnected allocations that continue. They were added to the `keep` or `migrate` bucket. */
   readonly back: AllocationView[];
 }
 
-/** What is back meets what was placed in its stead: of each name one goes on. */
+/** Resolves reconnected allocations against their replacements: one allocation of each name continues. */
 function reunite(sorted: Sorted, { updates }: GroupOptions): Reunion {
   const finished = new Set(sorted.done.map(({ NameIndex }) => NameIndex));
-  // What ended well while it was unknown leaves its replacement nothing to do.
+  // If a batch allocation completed while it was unknown, its replacement is no longer needed.
   const needless = sorted.keep.filter(({ NameIndex }) => finished.has(NameIndex));
   sorted.keep = sorted.keep.filter(({ NameIndex }) => !finished.has(NameIndex));
   const stops: Stop[] = needless.map((allocation) => ({ allocation, reason: STOP.reconnected }));
@@ -171,7 +173,7 @@ function stopsOf({ lost, stop, migrate, retire }: Sorted, of: Pick<GroupCase, "v
   ];
 }
 
-/** Of one whose node is down nothing more will be heard. One that has failed is not lost. */
+/** An allocation on a down node is marked lost, as the node will not report again. A failed allocation stays failed. */
 function stopOf(allocation: AllocationView, { view }: Pick<GroupCase, "view">): Stop {
   const isLost = isGone(view.nodes.get(allocation.NodeID)) && allocation.ClientStatus !== "failed";
   return { allocation, reason: isLost ? STOP.lost : STOP.notNeeded };
@@ -183,7 +185,7 @@ export interface Kept {
   readonly destructive: AllocationView[];
 }
 
-/** In name order, so the same ones go first in every step of an update. */
+/** Splits by kind of update. Keeps name order, so that every step of a rollout picks allocations in the same order. */
 function divideKept(kept: readonly AllocationView[], { updates, mayStay }: GroupOptions): Kept {
   const current = kept.filter((it) => updates.of(it) === "none");
   const older = kept.filter((it) => updates.of(it) !== "none");
@@ -193,8 +195,8 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
 }
 
 /**
- * The group's part of a deployment that begins: where its version is new to it, or something has
- * to change. Canaries are tried only where something would be replaced.
+ * The group's state in a new deployment, or undefined if the group needs none. A deployment begins if the group has
+ * outdated allocations, or none of the current version. Canaries are used only for destructive updates.
  */
 export function beginning(
   allocations: readonly AllocationView[],
@@ -203,14 +205,16 @@ export function beginning(
 ): DeploymentState | undefined {
   if (!rollout.deploys) return undefined;
   const isOutdated = inPlace.length + destructive.length > 0;
-  // What was taken over on an older version catches up, now that other regions have proved this one.
+  // Instances taken over on an older version are updated, now that other regions have proved the current version.
   if (failover && rollout.status === "done" && isOutdated) return beginGroup(group, failover.own, 0);
   if (rollout.status !== "none" || (count === 0 && !failover?.regional)) return undefined;
   if (!isOutdated && allocations.some((it) => updates.isCurrent(it))) return undefined;
   return beginGroup(group, failover?.own ?? count, destructive.length > 0 ? (group.Update?.Canary ?? 0) : 0);
 }
 
-/** Each under its name, unless a promoted canary has it. */
+/**
+ * The placements for destructive updates. Each keeps its predecessor's name, unless a promoted canary has that name.
+ */
 function updatesOf(replaced: readonly AllocationView[], sorted: Sorted, { current }: Kept): Wanted[] {
   const names = new NameIndexes(present(sorted).map(({ NameIndex }) => NameIndex));
   const held = new Set(current.map(({ NameIndex }) => NameIndex));
@@ -221,7 +225,7 @@ function updateOf(allocation: AllocationView, nameIndex: number): Wanted {
   return { nameIndex, previous: allocation, stop: { allocation, reason: STOP.updating } };
 }
 
-/** What leaves a draining node is placed elsewhere under its name, its history of failures with it. */
+/** The replacements for migrating allocations. Each keeps its predecessor's name and reschedule history. */
 function moves({ migrate }: Sorted, pace: Pace, options: GroupOptions): Wanted[] {
   return migrate
     .filter((it) => !followsPolicy(it))
@@ -234,8 +238,8 @@ function moves({ migrate }: Sorted, pace: Pace, options: GroupOptions): Wanted[]
 }
 
 /**
- * Up to the count: replacements of the failed, then of the lost and the unknown, then whatever is
- * missing, unless that is held back.
+ * The placements that fill the group up to its count: replacements for failed allocations, then for lost and unknown
+ * allocations, then new allocations unless the rollout holds them back.
  */
 function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] {
   const there = present(sorted);
@@ -251,7 +255,7 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
   const outdated = new Map(sorted.outdated.map((it) => [it.NameIndex, it]));
   const missing = (): Wanted => {
     const nameIndex = names.lowest();
-    // The link hands on a sticky disk. A new version starts with no history of failures.
+    // Linking to the failed predecessor passes on its sticky disk. The new version starts with no reschedule history.
     const previous = outdated.get(nameIndex);
     return previous === undefined ? { nameIndex } : updateOf(previous, nameIndex);
   };
@@ -268,8 +272,9 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
 }
 
 /**
- * While canaries are tried, or other regions come first, what takes the place of an older allocation is as old. With
- * failover, an unproved version does not start again meanwhile.
+ * The job version for the replacement of `previous`; empty for the current version. While canaries await promotion or
+ * the rollout waits for other regions, a replacement keeps its predecessor's version. With failover, a held rollout
+ * replaces an unproved version with the fallback.
  */
 function versionFor(
   previous: AllocationView,
@@ -284,7 +289,7 @@ function versionFor(
   return version === undefined || version.CreateIndex !== Job.CreateIndex ? {} : { version };
 }
 
-/** Those that no open evaluation waits for yet. */
+/** The allocations whose replacement is delayed, and that have no pending follow-up evaluation yet. */
 function laterOf({ wait, lost, migrate }: Sorted, options: GroupOptions): Later[] {
   const { view } = options;
   const unwatched = wait.filter(({ FollowupEvalID }) => view.evaluations.get(FollowupEvalID)?.Status !== "pending");
@@ -295,7 +300,7 @@ function laterOf({ wait, lost, migrate }: Sorted, options: GroupOptions): Later[
   ];
 }
 
-/** The node stops it after being cut off for so long, and stopping takes its time. */
+/** Delays a replacement until the node has stopped the allocation: `stop_on_client_after` plus the kill timeout. */
 function stoppedLater(allocation: AllocationView, { now }: GroupOptions): Later {
   const timeouts =
     groupOf(allocation.Job, allocation.TaskGroup)?.Tasks.map(({ KillTimeout }) => KillTimeout ?? 0) ?? [];
@@ -303,7 +308,7 @@ function stoppedLater(allocation: AllocationView, { now }: GroupOptions): Later 
   return { allocation, at: now + stopAfter + Math.max(0, ...timeouts) };
 }
 
-/** When to give up what is unknown, for those that no open evaluation waits for yet. */
+/** The `lost_after` deadlines of the unknown allocations that have no pending follow-up evaluation yet. */
 function timeoutsOf({ disconnect, unknown }: Sorted, { view, now }: GroupOptions): Later[] {
   const unwatched = unknown.filter(
     ({ ClientStatus, FollowupEvalID }) =>

@@ -1,6 +1,6 @@
 /** Hands out the indexes of allocation names, `job.group[i]`: each once, the lowest first. */
 export class NameIndexes {
-  /** Below `#lowest` all are taken, whether or not they are in here. */
+  /** Every index below `#lowest` is also taken, whether or not it is in this set. */
   readonly #taken: Set<number>;
   #lowest = 0;
 
@@ -8,7 +8,7 @@ export class NameIndexes {
     this.#taken = new Set(taken);
   }
 
-  /** This one if it is free, else the lowest. */
+  /** Takes `index` if it is free, or else the lowest free index. */
   prefer(index: number): number {
     if (index < this.#lowest || this.#taken.has(index)) return this.lowest();
     this.#taken.add(index);

@@ -7,11 +7,11 @@ import { type GroupRollout, isCanarying } from "./rollout.ts";
 
 /** How fast a group may change in this pass. */
 export interface Pace {
-  /** How many running allocations may be replaced, less what else is placed. */
+  /** The limit on destructive updates. The caller subtracts the pass's other placements from it. */
   readonly destructiveMax: number;
-  /** Nothing new is placed: only what was lost or failed is replaced. */
+  /** The rollout holds back new allocations. Lost and failed allocations are still replaced. */
   readonly held: boolean;
-  /** The group's part of the deployment under way or beginning. */
+  /** The group's state in the active or new deployment. */
   readonly state: DeploymentState | undefined;
 }
 
@@ -24,20 +24,20 @@ export function paceOf(options: GroupOptions, sorted: Sorted, begun: DeploymentS
   return { destructiveMax: held ? 0 : Math.max(0, most), held, state };
 }
 
-/** Nothing new is placed. */
+/** Whether the rollout holds back new allocations: it is paused, has failed, or awaits the promotion of canaries. */
 export function isHeld({ deploys, status }: GroupRollout, state: DeploymentState | undefined): boolean {
   return deploys && (isCanarying(state) || status === "paused" || status === "failed");
 }
 
-/** Those of the deployment that are not healthy yet; with an unhealthy one, all there is room for. */
+/** Counts the deployment's allocations that are not healthy yet. Infinity if any is unhealthy, which halts updates. */
 function inFlight(sorted: Sorted, options: GroupOptions): number {
-  // For what leaves a node another one is placed in this pass.
+  // Migrating allocations are excluded, because their replacements count among this pass's placements.
   const part = present({ ...sorted, migrate: [] }).filter((it) => isPart(it, options));
   if (part.some((it) => it.isHealthy === false)) return Number.POSITIVE_INFINITY;
   return part.filter((it) => !isHealthy(it)).length;
 }
 
-/** The deployment has nothing left to do for the group, and all it placed is healthy. */
+/** Whether the deployment has no changes left for the group, and all its allocations in the group are healthy. */
 export function isComplete(
   { wanted, inPlace, later, heldBack }: Pick<GroupChanges, "wanted" | "inPlace" | "later" | "heldBack">,
   sorted: readonly Sorted[],

@@ -8,8 +8,10 @@ import { isDown } from "./rules.ts";
 const NONE: ReadonlySet<never> = new Set();
 
 /**
- * The group that an allocation counts for. One of a renamed group counts as one of a removed group if the group was split
- * and its successor has no place for it, or in a singleton's turn, where none of the new name starts before all have ended.
+ * The name of the group that an allocation is reconciled under. An allocation of a renamed group moves to the new name,
+ * but is treated as part of a removed group in two cases:
+ * - the group was split, and the allocation's index is beyond the successor's count
+ * - the job is a singleton whose turn has come, so all old allocations must end before any new allocation starts
  */
 export function groupFor(pass: Pass, rollout: JobRollout, allocation: AllocationView): string {
   const { view, job } = pass;
@@ -22,8 +24,9 @@ export function groupFor(pass: Pass, rollout: JobRollout, allocation: Allocation
 }
 
 /**
- * The allocations of removed groups that go on running in a multiregion job. All do until the region's turn. Then they
- * stand in for the added groups, of which only `max_parallel` instances may be missing.
+ * The allocations of removed groups that keep running in a multiregion job. All of them run until the region's turn.
+ * After that, enough of them stay to stand in for the added groups, each of which may lack only `max_parallel` healthy
+ * instances.
  */
 export function sparedOfRemoved(
   pass: Pass,

@@ -6,7 +6,7 @@ import type { GroupCase } from "./case.ts";
 import type { Wanted } from "./changes.ts";
 import { failureTime } from "./failure-time.ts";
 
-/** What takes the place of a failed or lost allocation. Only failures count as attempts of the reschedule policy. */
+/** The replacement for a failed or lost allocation. Only failures count as attempts under the reschedule policy. */
 export function replacementOf(previous: AllocationView, nameIndex: number, of: GroupCase): Wanted {
   if (previous.ClientStatus !== "failed") return { nameIndex, previous, tracker: previous.RescheduleTracker };
   const past = previous.RescheduleTracker?.Events ?? [];
@@ -20,7 +20,7 @@ export function replacementOf(previous: AllocationView, nameIndex: number, of: G
   };
 }
 
-/** When the delay of a failed allocation is over, unix nanoseconds. */
+/** When a failed allocation's reschedule delay ends, in Unix nanoseconds. */
 export function dueTime(allocation: AllocationView, of: GroupCase): number {
   return nextOf(allocation, of).at;
 }

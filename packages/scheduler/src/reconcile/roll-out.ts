@@ -4,7 +4,7 @@ import type { Pass } from "../pass.ts";
 import type { GroupChanges } from "./changes.ts";
 import { beginDeployment, type JobRollout } from "./rollout.ts";
 
-/** Drafts what becomes of the job's deployment: it begins, or goes on. */
+/** Attaches the plan to the job's active deployment, or drafts a new deployment if one is needed. */
 export function rollOut(
   pass: Pass,
   { active, regional, status, takesTurns }: JobRollout,
@@ -39,5 +39,5 @@ export function completeRollout(
 }
 
 const SUCCEEDS = { Status: "successful", StatusDescription: DEPLOYMENT_DESCRIPTIONS.successful };
-/** Its part is done; whether all is well is for all regions to say. */
+/** This region has finished, but a multiregion deployment stays blocked until the other regions have finished too. */
 const WAITS = { Status: "blocked", StatusDescription: DEPLOYMENT_DESCRIPTIONS.blocked };

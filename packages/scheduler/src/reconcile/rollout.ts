@@ -1,4 +1,4 @@
-// What the deployment of a job says to its groups. Reads the state; nothing here is written.
+// Derives each group's rollout status from the job's deployment. Nothing here modifies the state.
 import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
 import { type AllocationView, type DeploymentView, failsOver, type JobView, PLAN_LOG_VERSION } from "@steppe/state";
@@ -6,23 +6,23 @@ import type { Pass } from "../pass.ts";
 import { isRunnable } from "./runnable.ts";
 
 /**
- * Where the rollout of a version stands:
- * - `none`: no deployment looks after it; one begins where there is something to roll out
- * - `running`, `paused`, `failed`: its deployment
- * - `done`: it was rolled out, or another version took over; what is missing is simply placed
+ * The rollout status of a job version:
+ * - `none`: the version has no deployment; one begins if there is something to roll out
+ * - `running`, `paused`, `failed`: the status of the version's deployment
+ * - `done`: the version was rolled out or superseded; missing allocations are placed without a deployment
  */
 export type RolloutStatus = "none" | "running" | "paused" | "failed" | "done";
 
-/** The same for one group. */
+/** The rollout as it applies to one task group. */
 export interface GroupRollout {
   readonly status: RolloutStatus;
-  /** Empty unless its deployment is active. */
+  /** Empty unless the current version's deployment is active. */
   readonly deploymentId: string;
-  /** Undefined where the deployment is not about this group, or there is none. */
+  /** The group's state in the active deployment. Undefined if no active deployment includes the group. */
   readonly state: DeploymentState | undefined;
   /** The group's updates go through deployments. */
   readonly deploys: boolean;
-  /** What runs is left as it is: other regions come first, or the deployment of a job with failover is not running. */
+  /** No allocation is updated: other regions come first, or the job has failover and its deployment is not running. */
   readonly pending: boolean;
 }
 
@@ -34,30 +34,32 @@ export const NO_ROLLOUT: GroupRollout = {
   pending: false,
 };
 
-/** The rollout of the version that a pass looks at. */
+/** The rollout of the job's current version. */
 export class JobRollout {
   readonly status: RolloutStatus;
   readonly active: Deployment | undefined;
-  /** Jobs of other types just place what is missing. */
+  /** Whether the job's type has deployments. Other types simply place their missing allocations. */
   readonly #deploys: boolean;
   /** The version is rolled out region by region. */
   readonly regional: boolean;
   /**
-   * A batch job that runs in some of its regions at a time. Its deployment has no groups and no allocations: it only
-   * says whether it is this region's turn, and the leader ends it when the job has run its course.
+   * True for a batch job that runs in a limited number of regions at a time. Its deployment has no groups or
+   * allocations, and only records whether this region's turn has come. The leader ends the deployment when the job has
+   * finished.
    */
   readonly takesTurns: boolean;
-  /** Other regions come first, or one of them failed before anything was done here. */
+  /** The rollout waits for earlier regions, or another region failed before this region placed anything. */
   readonly waits: boolean;
   readonly failsOver: boolean;
-  /** No turn is coming: it has failed, is held, or has had its turn. */
+  /** This region has no turn ahead: its deployment has failed, is held, or has already had its turn. */
   readonly isStalled: boolean;
   /** With failover, only a running deployment moves allocations to its version. */
   readonly #isFrozen: boolean;
 
   constructor({ view, job, jobView }: Pass) {
     this.failsOver = failoverPolicyOf(job) !== undefined || failsOver(view, job);
-    // A scaling or a local start makes a version of its own, which must not take the registration past its turn.
+    // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
+    // roll out the unproved registration early.
     const isUnproved =
       this.failsOver && view.logVersion >= PLAN_LOG_VERSION && job.Rollout === jobView.rollout && !job.Proved;
     this.regional =
@@ -95,7 +97,7 @@ function isHeldByOthers({ deployment: { IsMultiregion, Status }, allocations }: 
   return Status === "pending" || (IsMultiregion && Status === "failed" && allocations.size === 0);
 }
 
-/** A version that has begun to run had its turn, even if that deployment has been collected. */
+/** A version with allocations has had its turn, even if its deployment has since been garbage-collected. */
 function needsTurn({ job, allocations }: JobView): boolean {
   if (!isRunnable(job) || (job.Multiregion?.Strategy?.MaxParallel ?? 0) === 0) return false;
   return ![...allocations].some(({ Job }) => Job.Version === job.Version && Job.CreateIndex === job.CreateIndex);
@@ -107,7 +109,7 @@ function statusOf({ active, deployment }: DeploymentView): RolloutStatus {
   return deployment.Status === "paused" || deployment.Status === "pending" ? "paused" : "running";
 }
 
-/** A canary of the deployment under way, not promoted yet. */
+/** Whether the allocation is an unpromoted canary of the active deployment. */
 export function isCanaryOf(allocation: AllocationView, { deploymentId }: GroupRollout): boolean {
   return deploymentId !== "" && allocation.DeploymentID === deploymentId && isCanary(allocation);
 }
@@ -120,7 +122,7 @@ export function isCanarying(state: DeploymentState | undefined): boolean {
   return state !== undefined && state.DesiredCanaries > 0 && !state.Promoted;
 }
 
-/** A group's part in a deployment that begins. */
+/** A group's initial state in a new deployment. */
 export function beginGroup({ Update }: TaskGroup, total: number, canaries: number): DeploymentState {
   return DeploymentState.create({
     AutoRevert: Update?.AutoRevert ?? false,

@@ -27,7 +27,7 @@ const first = (world: World, job: Job) => {
   return allocation;
 };
 
-/** The same with one canary of its next version. */
+/** Like `running`, plus one canary of the job's next version. */
 function canarying(): { world: World; job: Job } {
   const given = running(mockJob, (job) => {
     for (const { Update } of job.TaskGroups) Object.assign(Update ?? {}, { Canary: 1 });
@@ -45,7 +45,7 @@ const setDisconnect = (strategy: Partial<DisconnectStrategy> | undefined) => (jo
 };
 const soon = { Attempts: 0, Interval: 0, Delay: 5 * SECOND, DelayFunction: "constant", MaxDelay: 0, Unlimited: true };
 
-/** One story a rule, named after it. */
+/** One scenario for each rule, keyed by the rule's name. */
 const STORIES: Readonly<Record<string, () => void>> = {
   "told to stop, but a batch task of this version ended well first": () => {
     const { world, job } = running(mockBatchJob);
@@ -303,7 +303,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
     const before = first(world, job);
     world.setStatus(before.NodeID, "down");
     world.settle();
-    // The task may take its kill timeout of 5 s on top.
+    // The follow-up also waits for the task's kill timeout of 5 s.
     world.now = world.evaluation(before.FollowupEvalID).WaitUntil;
     expect(world.now).toBe(1_000_000 * SECOND + 65 * SECOND);
     world.settle();
@@ -368,7 +368,7 @@ const STORIES: Readonly<Record<string, () => void>> = {
   },
 };
 
-/** The first allocation, whose node went without a word. */
+/** A running job, after the node of its first allocation has disconnected. */
 function disconnected(strategy: Partial<DisconnectStrategy> | undefined) {
   const { world, job } = running(mockJob, setDisconnect(strategy));
   const before = first(world, job);

@@ -6,21 +6,21 @@ import { maySurvive } from "./disconnect.ts";
 import { isCanary, isCanarying, isCanaryOf } from "./rollout.ts";
 
 /**
- * What an allocation is to its group:
- * - `ignore`: the past; neither counted nor touched
- * - `done`: a batch allocation that did its work; counted, and its name stays taken
- * - `spent`: failed, and not to be replaced; counted, since the group would otherwise try for ever
- * - `wait`: failed, to be replaced later; counted until then
+ * The reconciler's classification of an allocation. "Counted" means that it counts towards the group's size.
+ * - `ignore`: ended or stopping; neither counted nor changed
+ * - `done`: a finished batch allocation; counted, and its name stays taken
+ * - `spent`: failed, and not to be replaced; counted, since the group would otherwise retry for ever
+ * - `wait`: failed or lost, to be replaced later; counted until then
  * - `replace`: failed or stopped by its node, to be replaced now
  * - `outdated`: failed in an older version; not counted, and the next allocation of its name succeeds it
  * - `lost`: its node is down; to be replaced
- * - `stop`: nobody wants it
- * - `disconnect`: its node has gone without a word, and it may run on there
- * - `unknown`: so it was found before, and still is
- * - `reconnect`: its node is back and runs it still
- * - `migrate`: it is to leave its node
- * - `retire`: the same, of a batch job whose node is drained: its work is given up and not begun again
- * - `keep`: runs, and may
+ * - `stop`: no longer wanted
+ * - `disconnect`: its node has just disconnected, and may still be running it
+ * - `unknown`: marked unknown by an earlier pass, and not reconnected yet
+ * - `reconnect`: its node has reconnected and still runs it
+ * - `migrate`: marked for migration off its node
+ * - `retire`: an unfinished batch allocation on a draining node; stopped and not replaced
+ * - `keep`: live, and may continue
  */
 export type Bucket =
   | "ignore"
@@ -38,12 +38,12 @@ export type Bucket =
   | "retire"
   | "keep";
 
-/** What is due so soon is done at once: clocks drift, and an evaluation costs more. */
+/** A deadline this close counts as reached: clocks drift, and the wait is not worth another evaluation. */
 const DUE_WITHIN = SECOND;
 
 type Rule = readonly [name: string, holds: (it: Case) => boolean, bucket: Bucket];
 
-/** Service and batch. The first rule that holds decides. */
+/** The classification rules for service and batch jobs. The first matching rule decides. */
 export const RULES: readonly Rule[] = [
   ["batch, stopped by the drain of its node: not begun again in this version", isRetired, "done"],
   ["told to stop, but a batch task of this version ended well first", isDoneThoughTold, "done"],
@@ -88,7 +88,7 @@ export function classify(allocation: AllocationView, of: GroupCase): Bucket {
   return "keep";
 }
 
-/** The servers cannot reach it: what ran there counts as lost. */
+/** Whether the servers cannot reach the node. Unlike `isGone`, this includes a disconnected node. */
 export function isDown(node: Node | undefined): boolean {
   return node === undefined || node.Status === "down" || node.Status === "disconnected";
 }
@@ -101,7 +101,10 @@ function isInterrupted(it: Case): boolean {
   return wasStoppedByNode(it.allocation) && it.allocation.NextAllocation === "" && !isLeftCanary(it);
 }
 
-/** Whether or not there is room elsewhere, as in Nomad. One that a user stopped is placed again. */
+/**
+ * As in Nomad, a batch allocation stopped by a drain is not replaced, even if other nodes have capacity. An allocation
+ * stopped by a user is replaced.
+ */
 function isDrainedBatch(it: Case): boolean {
   return it.isBatch && it.allocation.Migrate && it.node?.DrainStrategy !== undefined;
 }
@@ -111,7 +114,10 @@ function isRetired(it: Case): boolean {
   return isDrained && it.isBatch && it.wanted && it.isCurrent;
 }
 
-/** One that was to go on elsewhere did not end by itself, however well its tasks took the signal. */
+/**
+ * A batch allocation that succeeded although it was asked to stop. A migrated allocation is excluded: its tasks were
+ * interrupted, even if they exited cleanly on the signal.
+ */
 function isDoneThoughTold(it: Case): boolean {
   return (
     it.isTold &&
@@ -124,7 +130,7 @@ function isDoneThoughTold(it: Case): boolean {
   );
 }
 
-/** The plan's stop took effect, its placement did not: the node had been filled by another worker. */
+/** An earlier plan stopped the failed allocation, but its replacement was rejected: another worker filled the node. */
 function isAwaitingReplacement(it: Case): boolean {
   const { DesiredDescription, NextAllocation } = it.allocation;
   const stopped = it.isTold && it.hasFailed && DesiredDescription === ALLOCATION_DESCRIPTIONS.rescheduled;
@@ -135,7 +141,7 @@ function isOldBatch(it: Case): boolean {
   return it.allocation.clientTerminal && it.isBatch && !it.isCurrent;
 }
 
-/** While canaries are tried or the rollout stands still, the older version is still what should run. */
+/** False while canaries await promotion or the rollout is paused or failed: the older version should still run then. */
 function isOldFailure(it: Case): boolean {
   const { state, status } = it.of.rollout;
   if (isCanarying(state) || status === "paused" || status === "failed") return false;
@@ -150,12 +156,14 @@ function isDue(it: Case): boolean {
   return it.hasFailed && it.next.eligible && it.next.at <= it.of.now + DUE_WITHIN;
 }
 
-/** Nobody can have it running any more, or stop it. */
+/** Whether the node is down or removed, and so can neither run nor stop its allocations. */
 export function isGone(node: Node | undefined): boolean {
   return node === undefined || node.Status === "down";
 }
 
-/** The follow-up evaluation says that the time is over, and so does the clock where that one was lost. */
+/**
+ * Whether `lost_after` has elapsed: this is the timeout's evaluation or, in case that was lost, the time has passed.
+ */
 function isExpired(it: Case): boolean {
   if (!it.isUnknown || it.allocation.ClientStatus !== "unknown") return false;
   const { FollowupEvalID, UnknownSince } = it.allocation;
@@ -166,7 +174,7 @@ function isAway(it: Case): boolean {
   return it.isUnknown && (it.allocation.ClientStatus === "unknown" || it.node?.Status !== "ready");
 }
 
-/** A user stopped it with `reschedule=true`: the group's reschedule policy says whether and when it is replaced. */
+/** Whether a user stopped this batch allocation with `reschedule=true`, so that the reschedule policy applies to it. */
 export function followsPolicy({ Job, Migrate, Reschedule }: AllocationView): boolean {
   return Job.Type === "batch" && Migrate && Reschedule;
 }
@@ -180,7 +188,10 @@ function isUnreplaced(it: Case): boolean {
   return isOpen && it.wanted && (!it.isBatch || it.isCurrent);
 }
 
-/** Such as while its node, which is cut off, has time to stop it; until then two might run. */
+/**
+ * Whether the replacement waits for a follow-up evaluation. For example, a disconnected node gets time to stop the
+ * allocation, because an earlier replacement could run alongside it.
+ */
 function isAwaitingFollowUp(it: Case): boolean {
   const { evaluation, view, now } = it.of;
   if (!isUnreplaced(it) || it.allocation.FollowupEvalID === evaluation.ID) return false;
@@ -196,7 +207,10 @@ function isLeftCanary(it: Case): boolean {
   return isCanary(it.allocation) && !isCanaryOf(it.allocation, it.of.rollout);
 }
 
-/** An unhealthy allocation of a deployment is its watcher's to judge, and one of a failed deployment stays as it is. */
+/**
+ * Whether a deployment prevents rescheduling a failed allocation. In an active deployment, the deployment watcher
+ * decides for allocations that are not marked healthy. In a failed deployment, allocations are not rescheduled.
+ */
 function isHeldByDeployment(it: Case): boolean {
   const { rollout } = it.of;
   const { DeploymentID, isHealthy, Reschedule } = it.allocation;

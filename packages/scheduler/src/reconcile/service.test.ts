@@ -42,8 +42,8 @@ const racks = (most: string): Constraint => ({
 });
 
 /**
- * Two nodes, each a rack of its own, and two groups of so many; how many of each found a place. The group's constraints
- * are the first one's.
+ * Schedules two groups of `count` allocations on two nodes in different racks, and returns the number placed for each
+ * group. `of.group` constrains only the first group.
  */
 function placedOfTwoGroups(of: { job?: Constraint[]; group?: Constraint[] }, count = 2): number[] {
   const world = cluster(2);

@@ -15,7 +15,9 @@ import { JobRollout, NO_ROLLOUT } from "./rollout.ts";
 import { isRunnable } from "./runnable.ts";
 import { Updates } from "./updates.ts";
 
-/** Service and batch jobs: each group has its count of allocations, wherever they fit best. */
+/**
+ * Schedules a service or batch job: reconciles each group with its count, then places allocations on the best nodes.
+ */
 export function* scheduleService(pass: Pass): Steps<void> {
   const rollout = new JobRollout(pass);
   const allocations = Map.groupBy(pass.jobView.allocations, (it) => groupFor(pass, rollout, it));
@@ -29,7 +31,7 @@ export function* scheduleService(pass: Pass): Steps<void> {
   const spared = sparedOfRemoved(pass, rollout, changes, [...allocations.values()].flat());
   for (const [name, dismissed] of allocations) dismiss(pass, name, dismissed, spared);
   rollOut(pass, rollout, changes);
-  // Only now, that all stops are known, is it known what is free.
+  // Placement comes after the stops of all groups, because the stops determine which resources are free.
   for (const change of changes) occupy(pass, change);
   yield* placeGroups(pass, changes);
   completeRollout(pass, rollout, changes);
@@ -43,7 +45,7 @@ export function* scheduleService(pass: Pass): Steps<void> {
   );
 }
 
-/** Decides for one group, and drafts what of it needs no place. */
+/** Reconciles one group, and drafts the changes that need no placement. */
 function reconcile(
   pass: Pass,
   group: TaskGroup,
@@ -87,8 +89,8 @@ function dismiss(
 }
 
 /**
- * An older allocation may take the new version over where it is, if that may run there. Among
- * themselves and with those that run the new version already, they keep the distinct_* rules.
+ * Returns a test of whether an outdated allocation can be updated in place. Its node must be feasible for the new
+ * version, and the distinct_* rules must hold among the up-to-date allocations and those accepted so far.
  */
 function mayStay(
   pass: Pass,
@@ -112,7 +114,7 @@ function mayStay(
   };
 }
 
-/** What runs on counts for the distinct_* rules of all groups before any of them is placed. */
+/** Counts a group's running allocations in the distinct_* rules. Must run for all groups before any group is placed. */
 function occupy(pass: Pass, { group, staying, wanted }: GroupChanges): void {
   const rules = pass.distinct.of(group.Name);
   if (rules.isEmpty) return;

@@ -4,9 +4,13 @@ import { isHealthy, isUnreplacedFailure } from "./failover.ts";
 import type { GroupOptions, Sorted } from "./group.ts";
 
 /**
- * Removes from the buckets what is more than the count: first what would migrate, then what is
- * unknown, then older ones whose name a promoted canary has, then the highest names. A job with
- * failover gives up failed allocations before all of these, and unhealthy ones before the highest names.
+ * Removes the allocations beyond the group's count from the buckets, and returns them. They are chosen in this order:
+ * 1. failed allocations (only with failover)
+ * 2. migrating allocations
+ * 3. unknown allocations
+ * 4. outdated allocations that share their name with a promoted canary
+ * 5. unhealthy allocations (only with failover)
+ * 6. the allocations with the highest name indexes
  */
 export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationView[] {
   const { count, updates, failover } = options;
@@ -25,18 +29,21 @@ export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationVi
   return [...failed, ...leaving, ...unknown, ...doubled, ...unhealthy, ...cutEnd(sorted.keep, excess())];
 }
 
-/** A task that has restarted may be in a crash loop, and running only for the moment. */
+/**
+ * Ranks an allocation from 0 (healthy) to 4 (first to stop). Restarts count against it, because a task that is running
+ * now may be in a crash loop.
+ */
 function ailmentOf(allocation: AllocationView, { group, now }: GroupOptions): number {
   const isStarting = !allocation.isHealthy && now - allocation.CreateTime < (group.Update?.MinHealthyTime ?? 0);
   if (isStarting || allocation.ClientStatus !== "running" || allocation.FailingChecks?.Unhealthy) return 4;
-  // An in-place update leaves an allocation without a verdict, although it may have run well for long.
+  // An in-place update clears the health status even of a long-healthy allocation, so unset ranks better than false.
   if (!isHealthy(allocation)) return allocation.isHealthy === false ? 3 : 2;
   return Object.values(allocation.TaskForms).some(({ Restarts }) => Restarts > 0) ? 1 : 0;
 }
 
 const FAILED = ["replace", "wait", "spent"] as const;
 
-/** Left alone, they would keep a deployment from completing, and fill the places of the next takeover. */
+/** Takes surplus failed allocations, which would block a deployment and count as instances of the next takeover. */
 function takeFailed(sorted: Sorted, excess: number): AllocationView[] {
   const failed = FAILED.flatMap((bucket) => sorted[bucket]).filter(isUnreplacedFailure);
   const surplus = cutEnd(failed, excess + failed.length);
@@ -51,7 +58,7 @@ function take(sorted: Sorted, bucket: keyof Sorted, allocations: AllocationView[
   return allocations;
 }
 
-/** Nothing for a count below 1. */
+/** Removes and returns the last `count` items, or none if `count` is below 1. */
 function cutEnd(list: AllocationView[], count: number): AllocationView[] {
   return list.splice(Math.max(0, list.length - count));
 }

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { violations } from "../testing/invariants.ts";
 import { World } from "../testing/world.ts";
 
-/** On five nodes, of which `begin` has rolled out the first version. */
+/** A system job whose first version is rolled out, on five nodes by default. */
 function begin(update: Partial<NonNullable<Job["Update"]>> = {}, nodes = 5): { world: World; job: Job } {
   const world = new World();
   world.addNodes(...Array.from({ length: nodes }, (_, i) => mockNode({}, i)));
@@ -99,7 +99,7 @@ describe("a system job's deployment", () => {
     world.settle();
     expect(world.deployment(job).JobVersion).toBe(2);
     world.rollOut(job);
-    // Nodes that the failed version never came to have taken the new one over in place.
+    // The allocations that the failed version never reached were updated in place.
     expect(versions(world, job)).toEqual([2, 2, 2, 2, 2]);
     expect(world.live(job).every(({ Job }) => Job.Meta.changed === undefined)).toBe(true);
   });

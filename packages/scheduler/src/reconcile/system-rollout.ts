@@ -1,32 +1,32 @@
-// How an update of a system job goes over its nodes: as a deployment, as those of service jobs.
+// Rolling updates of system jobs, which use deployments just as service jobs do.
 import type { DeploymentState, TaskGroup } from "@steppe/proto";
 import type { AllocationView } from "@steppe/state";
 import { beginGroup, type GroupRollout, isCanarying } from "./rollout.ts";
 
-/** A group of a system job and where it stands. Filled allocation by allocation, then `settle`d. */
+/** The reconciliation state of one group of a system job. The caller records every allocation, then calls `settle`. */
 export class GroupOnNodes {
   readonly group: TaskGroup;
   /** Slots that need no further allocation. */
   readonly served: Set<number> = new Set();
-  /** By slot: the running allocation that the next one there replaces. */
+  /** By slot: the running allocation that this pass replaces. */
   readonly replaced: Map<number, AllocationView> = new Map();
   /** By slot: the newest allocation that has ended or is being stopped, and has no successor yet. */
   readonly vacated: Map<number, AllocationView> = new Map();
-  /** Those of `replaced` that are tried before the others follow. */
+  /** The slots in `replaced` whose replacements are canaries. */
   readonly canaries: Set<number> = new Set();
-  /** Run an older version that the new one cannot take over, by slot. */
+  /** By slot: the allocation that needs a destructive update. */
   readonly outdated: Map<number, AllocationView> = new Map();
-  /** Live allocations of the deployment under way. */
+  /** The live allocations of the active deployment. */
   readonly part: AllocationView[] = [];
-  /** Some allocation runs the job as it is. */
+  /** Whether any allocation runs the current version of the job. */
   hasCurrent = false;
-  /** Older allocations take the new version over where they are. */
+  /** Number of allocations that can be updated in place. */
   inPlace = 0;
-  /** One of the deployment's failed, and is wanted still. */
+  /** Whether an allocation of the active deployment has failed while its desired status is still "run". */
   hasFailed = false;
-  /** The group's part of a deployment that is to begin. */
+  /** The group's state in a new deployment, if the group needs one. */
   begun: DeploymentState | undefined = undefined;
-  /** Nodes that were to get an allocation in this pass, whether or not they had room. */
+  /** Number of nodes that needed an allocation in this pass, whether or not they had capacity. */
   open = 0;
   readonly #rollout: GroupRollout;
 
@@ -35,17 +35,20 @@ export class GroupOnNodes {
     this.#rollout = rollout;
   }
 
-  /** Until its region's turn, no allocation takes the new version over, not even where it is. */
+  /** Until the region's turn, no allocation is updated, not even in place. */
   get isPending(): boolean {
     return this.#rollout.pending;
   }
 
-  /** Once settled: there is a deployment, or one begins, and it waits for other regions. Nothing is placed. */
+  /** Whether an existing or new deployment waits for other regions, so that nothing is placed. Valid after `settle`. */
   get isHeld(): boolean {
     return this.isPending && (this.begun !== undefined || this.#rollout.status !== "none");
   }
 
-  /** Its successor names it: the node then starts one after the other, and clients can follow the replacement. */
+  /**
+   * Records an allocation as the predecessor of the next allocation on its node. With that link, the node runs the two
+   * in sequence, and clients can follow the replacement.
+   */
   vacate(slot: number, allocation: AllocationView): void {
     const isNewest = allocation.CreateIndex >= (this.vacated.get(slot)?.CreateIndex ?? 0);
     if (isNewest && allocation.NextAllocation === "") this.vacated.set(slot, allocation);
@@ -56,8 +59,8 @@ export class GroupOnNodes {
   }
 
   /**
-   * Once all allocations are known: which of the outdated are replaced in this pass. `nodes`: how many the group can
-   * run on.
+   * Chooses the outdated allocations to replace in this pass, once all allocations are recorded. `nodes` is the number
+   * of feasible nodes.
    */
   settle(nodes: number): void {
     this.begun = this.#begin(nodes);
@@ -73,7 +76,7 @@ export class GroupOnNodes {
     }
   }
 
-  /** The deployment under way has nothing left to do here. */
+  /** Whether the active deployment is complete for this group. */
   get complete(): boolean {
     const { state, status } = this.#rollout;
     if (state === undefined || status !== "running" || isCanarying(state)) return false;
@@ -81,7 +84,7 @@ export class GroupOnNodes {
     return this.part.every((it) => it.isHealthy === true);
   }
 
-  /** Canaries are tried only where something runs that they would replace: on so many per cent of the nodes. */
+  /** For a system job, `canary` is a percentage of the nodes. Each canary needs an outdated allocation to replace. */
   #begin(nodes: number): DeploymentState | undefined {
     const { status, deploys } = this.#rollout;
     if (!deploys || status !== "none" || nodes === 0) return undefined;

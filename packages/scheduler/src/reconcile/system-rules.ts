@@ -6,15 +6,16 @@ import { isDown, isGone } from "./rules.ts";
 import type { Updates } from "./updates.ts";
 
 /**
- * What an allocation of a system job is to its node:
- * - `ignore`: the past; the node needs one all the same
- * - `settled`: nothing runs, and nothing shall: the node is served
- * - `lost`, `drain`: its node can or shall not run it
- * - `disconnect`: its node has gone without a word, and it may run on there
- * - `unknown`: so it was found before, and still is
- * - `reconnect`: its node is back and runs it still
- * - `stop`: the group does not belong there
- * - `keep`: runs, and may
+ * The reconciler's classification of an allocation of a system or sysbatch job:
+ * - `ignore`: ended or stopping; the node still needs an allocation
+ * - `settled`: ended, and the node gets no new allocation
+ * - `lost`: its node is down, or disconnected for too long
+ * - `drain`: marked for migration off its node
+ * - `disconnect`: its node has just disconnected, and may still be running it
+ * - `unknown`: marked unknown by an earlier pass, and not reconnected yet
+ * - `reconnect`: its node has reconnected and still runs it
+ * - `stop`: the group should no longer run on the node
+ * - `keep`: live, and may continue
  */
 export type SystemBucket =
   | "ignore"
@@ -36,13 +37,13 @@ export interface SystemCase {
   readonly updates: Updates;
   /** Unix nanoseconds. */
   readonly now: number;
-  /** The job has the group and it suits the node, whether or not the node takes new placements. */
+  /** The job still runs the group and the node is feasible for it, even if the node accepts no new placements. */
   readonly belongs: boolean;
 }
 
 type Rule = readonly [name: string, holds: (it: SystemCase) => boolean, bucket: SystemBucket];
 
-/** System and sysbatch. The first rule that holds decides. */
+/** The classification rules for system and sysbatch jobs. The first matching rule decides. */
 const SYSTEM_RULES: readonly Rule[] = [
   ["told to stop, but a sysbatch task of this version ended well first", isDoneThoughTold, "settled"],
   ["lost, sysbatch: it may have done its work unseen", isLostOnce, "settled"],
@@ -84,7 +85,9 @@ function hasEndedOnce(it: SystemCase): boolean {
   );
 }
 
-/** Else a task that cannot run would be placed again as fast as it fails. */
+/**
+ * An evaluation triggered by a failure does not replace failed allocations, or a broken task would loop without delay.
+ */
 function isOwnFailure({ allocation, evaluation, updates }: SystemCase): boolean {
   return (
     allocation.ClientStatus === "failed" && evaluation.TriggeredBy === "alloc-failure" && updates.isCurrent(allocation)

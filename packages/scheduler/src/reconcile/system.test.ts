@@ -87,7 +87,7 @@ describe("system jobs", () => {
   it("no room on a node: the others get theirs, and a blocked evaluation waits for that one", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0));
-    // Too near in priority to be preempted.
+    // The filler's priority is too close to the system job's for preemption.
     const filler = mockJob({ Priority: 95 });
     world.process(world.register(filler));
     world.addNodes(mockNode({}, 1));

@@ -17,7 +17,7 @@ import { GroupOnNodes } from "./system-rollout.ts";
 import { classifySystem, type SystemBucket } from "./system-rules.ts";
 import { Updates } from "./updates.ts";
 
-/** System and sysbatch jobs: each group once on every node that suits it. */
+/** Schedules a system or sysbatch job: one allocation of each group on every feasible node. */
 export function* scheduleSystem(pass: Pass): Steps<void> {
   const groups = isRunnable(pass.job) ? pass.job.TaskGroups : [];
   const rollout = new JobRollout(pass);
@@ -45,14 +45,14 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
 }
 
 /**
- * Nodes that joined after this index get no allocation. A sysbatch job runs on the nodes that were there when it was
- * launched, or when a user last ran or evaluated it. Other evaluations, such as that of a failed allocation, do not
- * spread it.
+ * The log index after which newly joined nodes get no allocation. A sysbatch job runs on the nodes that existed when it
+ * was launched, or when a user last ran or evaluated it. Other evaluations, such as for a failed allocation, do not
+ * extend the job to new nodes.
  */
 function launchIndexOf({ job, jobView, view, evaluation }: Pass, updates: Updates): number {
   const isAsked = (it: Evaluation | undefined): it is Evaluation => it?.TriggeredBy === "job-register";
   if (job.Type !== "sysbatch" || isAsked(evaluation)) return Number.POSITIVE_INFINITY;
-  // It has not begun, as when it waited for its region's turn.
+  // The current version has not started yet, for example because it waited for the region's turn.
   if (![...jobView.allocations].some((it) => updates.isCurrent(it))) return Number.POSITIVE_INFINITY;
   const evaluations = [...(view.evaluations.ofJob(job.Namespace, job.ID)?.ids ?? [])].map((id) =>
     view.evaluations.get(id),
@@ -102,7 +102,7 @@ function compare(
   keep(pass, allocation, on, updates, bucket === "keep" || bucket === "reconnect");
 }
 
-/** It is given up when the node stays away for longer than the group allows. */
+/** Marks the allocation as unknown, and schedules the evaluation that marks it as lost after `lost_after`. */
 function disconnect(pass: Pass, allocation: AllocationView): void {
   pass.draft.disconnect(allocation);
   scheduleTimeouts(pass, [{ allocation, at: pass.context.now + (disconnectOf(allocation)?.LostAfter ?? 0) }]);
@@ -160,8 +160,9 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
 }
 
 /**
- * One allocation on one node, in the stead of the one that runs there. False when there is no
- * room; then the older one runs on. A node that a distinct_* rule forbids needs none at all.
+ * Places one allocation on the node, replacing the outdated allocation there, if any. Returns false if the node lacks
+ * capacity; the outdated allocation then keeps running. A node that a distinct_* rule forbids needs no allocation, and
+ * counts as a success.
  */
 function placeOn(pass: Pass, on: GroupOnNodes, rows: Rows, slot: number, claimant: Claimant): boolean {
   const ask = askOf(on.group);

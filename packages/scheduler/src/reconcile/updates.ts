@@ -4,7 +4,7 @@ import { type AllocationView, groupOf } from "@steppe/state";
 
 export type Update = ReturnType<typeof groupUpdate>;
 
-/** What allocations of older versions of a job need to become ones of the newest. Compares each pair of groups once. */
+/** Decides whether an allocation needs an in-place or a destructive update. Compares each pair of groups only once. */
 export class Updates {
   readonly #job: Job;
   readonly #known: Map<TaskGroup, Update> = new Map();
@@ -17,7 +17,7 @@ export class Updates {
     return Job.Version === this.#job.Version && Job.CreateIndex === this.#job.CreateIndex;
   }
 
-  /** `none` only for the version as it is: an older one that asks for the same moves to it in place. */
+  /** Returns `none` only for the current version. An older version with an identical group is updated in place. */
   of(allocation: AllocationView): Update {
     if (this.isCurrent(allocation)) return "none";
     const before = groupOf(allocation.Job, allocation.TaskGroup);
