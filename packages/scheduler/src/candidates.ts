@@ -8,16 +8,17 @@ import { FILTERED, type Verdicts } from "./feasible/verdicts.ts";
 import { DIMENSIONS, type Room } from "./room.ts";
 
 /**
- * The nodes that a group may be placed on, as far as only node and specification matter, and what became of the rest.
+ * The feasible nodes for a task group, regardless of what runs on them, and the metrics of the filtered nodes. A slot
+ * is a node's index in `NodeColumns`.
  */
 export class Candidates {
-  /** Feasible slots that take placements, ascending; `restrict` leaves some out. */
+  /** Slots of the feasible nodes that accept placements, in ascending order. `restrict` narrows the list. */
   slots: Int32Array;
   readonly #nodes: NodeColumns;
   readonly #verdicts: Verdicts;
   readonly #pool: string;
   readonly #sifted: Sifted;
-  /** Left out by `restrict`. */
+  /** Number of slots that `restrict` has removed. */
   #leftOut = 0;
 
   constructor(nodes: NodeColumns, verdicts: Verdicts, pool: string) {
@@ -28,7 +29,7 @@ export class Candidates {
     this.slots = this.#sifted.slots;
   }
 
-  /** Explains a placement, or why there is none, in the state that the room, the rules and the claimant are in. */
+  /** Metrics for the next placement, counting the candidates that a rule now forbids or that lack a resource. */
   metric(ask: Ask, room: Room, rules: DistinctRules, claimant: Claimant): AllocMetric {
     const metric = this.overview();
     for (const slot of this.slots) {
@@ -40,7 +41,7 @@ export class Candidates {
     return metric;
   }
 
-  /** The same when every candidate would do. */
+  /** Metrics of the feasibility checks alone. They equal `metric` when the allocation fits on every candidate. */
   overview(): AllocMetric {
     const { evaluated, inPool, available, filtered, classFiltered } = this.#sifted;
     return AllocMetric.create({
@@ -54,7 +55,7 @@ export class Candidates {
     });
   }
 
-  /** Leaves the other feasible slots out of what `metric` looks at. */
+  /** Narrows the candidates to `slots`. The other feasible nodes no longer count as evaluated in the metrics. */
   restrict(slots: Int32Array): void {
     this.#leftOut += this.slots.length - slots.length;
     this.slots = slots;
@@ -72,7 +73,7 @@ export class Candidates {
     this.#bumpClass(metric.ClassExhausted, slot);
   }
 
-  /** Nodes without a class are in no class's count. */
+  /** Increments the count of the node's class, if the node has a class. */
   #bumpClass(counts: Record<string, number>, slot: number): void {
     const name = this.#nodes.nodes[slot]?.NodeClass ?? "";
     if (name !== "") bump(counts, name);

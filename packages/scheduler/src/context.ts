@@ -2,16 +2,16 @@ import type { Random } from "@steppe/model";
 import type { VerdictCache } from "./feasible/verdict-cache.ts";
 import type { Underway } from "./underway.ts";
 
-/** What a pass cannot take from the state. The same view, evaluation and context give the same plan. */
+/** The scheduler's inputs besides the state. The same view, evaluation and context always produce the same plan. */
 export interface SchedulerContext {
-  /** Unix nanoseconds; decides what is due. */
+  /** The current time in Unix nanoseconds, which decides whether delays and timeouts have expired. */
   readonly now: number;
-  /** Ids, and which of equally good nodes is taken. */
+  /** Generates IDs, chooses dynamic ports and breaks ties between nodes. */
   readonly random: Random;
-  /** Nanoseconds from some point on, for how long placing took; without it, metrics say 0. */
+  /** A monotonic clock in nanoseconds, for the `AllocationTime` metric. Without a clock, the metric is 0. */
   readonly stopwatch?: () => number;
-  /** Kept by the worker from pass to pass. */
+  /** Feasibility results that the worker reuses across evaluations. */
   readonly cache?: VerdictCache;
-  /** Other plans of the worker, that the state does not show yet. */
+  /** The worker's in-flight plans, which the state does not reflect yet. */
   readonly underway?: Underway;
 }

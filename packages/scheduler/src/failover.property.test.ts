@@ -57,7 +57,10 @@ test("any counts during any rollout: the wanted count runs at each step, and end
   );
 });
 
-/** Outside a running deployment, it only adds or only stops, and adds nothing that was never healthy or stable. */
+/**
+ * Changes the count. Outside a running deployment, the change must only add or only stop allocations, and must not
+ * start a version that was never healthy or stable.
+ */
 function changeCount(world: FailoverWorld, extra: number): void {
   const [before, { ID, Status }] = [world.live(world.job), world.deployment(world.job)];
   const after = world.extra(extra).live(world.job);

@@ -7,7 +7,7 @@ import type { Later } from "./reconcile/changes.ts";
 /** Failed allocations that are due within this time of each other share an evaluation. */
 const BATCH_WINDOW = 5 * SECOND;
 
-/** One evaluation for each batch of failed allocations that are to be replaced later, at the time of its first. */
+/** Creates one follow-up evaluation for each batch of delayed replacements, due at the batch's earliest time. */
 export function scheduleFollowUps(pass: Pass, later: readonly Later[]): void {
   for (const batch of batches(later)) {
     const [first] = batch as [Later];
@@ -19,7 +19,7 @@ export function scheduleFollowUps(pass: Pass, later: readonly Later[]): void {
   }
 }
 
-/** One evaluation for all that are unknown until the same moment: none is given up before its time. */
+/** Creates one evaluation for each disconnect deadline. Batching deadlines would mark some allocations lost early. */
 export function scheduleTimeouts(pass: Pass, timeouts: readonly Later[]): void {
   const byTime = new Map<number, AllocationView[]>();
   for (const { allocation, at } of timeouts) byTime.set(at, [...(byTime.get(at) ?? []), allocation]);
@@ -28,7 +28,7 @@ export function scheduleTimeouts(pass: Pass, timeouts: readonly Later[]): void {
   }
 }
 
-/** Ascending; the window of a batch opens with its first. */
+/** Sorts by due time and splits into batches. Each batch spans `BATCH_WINDOW` from its first item. */
 export function batches(later: readonly Later[]): Later[][] {
   const result: Later[][] = [];
   let opened = Number.NEGATIVE_INFINITY;

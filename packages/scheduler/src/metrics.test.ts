@@ -9,7 +9,8 @@ import { World } from "./testing/world.ts";
 const id = (i: number) => mockNode({}, i).ID;
 
 /**
- * Nodes 0 and 1 suit, 2 is of another class and filtered, 3 is full, 4 is elsewhere, 5 is in another pool, 6 is down.
+ * Nodes 0 and 1 fit. Node 2 has another class and is filtered, 3 is full, 4 is in another datacenter, 5 is in another
+ * pool, and 6 is down.
  */
 function mixed(): World {
   const world = new World();

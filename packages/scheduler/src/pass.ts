@@ -19,7 +19,7 @@ import type { SpreadValues } from "./rank/spread-values.ts";
 import { Room } from "./room.ts";
 import type { Scratch } from "./scratch.ts";
 
-/** One evaluation of a job that is there, under way. */
+/** The working state of one scheduling pass: the processing of one evaluation of an existing job. */
 export class Pass {
   readonly view: StateView;
   readonly evaluation: Evaluation;
@@ -27,13 +27,13 @@ export class Pass {
   readonly jobView: JobView;
   readonly job: Job;
   readonly draft: Draft;
-  /** Where allocations of the job stand, as far as distinct_* constraints ask. */
+  /** Tracks the job's allocations for its distinct_hosts and distinct_property constraints. */
   readonly distinct: JobDistinct;
   readonly #cache: VerdictCache;
   readonly #verdicts: Map<TaskGroup, Verdicts> = new Map();
-  /** Slots, by group. */
+  /** The slots of this pass's placements, by group name. */
   readonly #placed: Map<string, number[]> = new Map();
-  /** By attribute of the job's spread blocks. */
+  /** Job-wide allocation counts, for each attribute of the job-level spread blocks. */
   readonly #jobUse: Map<string, JobUse> = new Map();
   readonly #spreadValues: Map<string, SpreadValues> = new Map();
   #ground: { readonly room: Room; readonly holdings: HoldingsOverlay } | undefined = undefined;
@@ -57,7 +57,7 @@ export class Pass {
     return this.#cache.scratch;
   }
 
-  /** What the groups before needed while they were placed is given out again. */
+  /** Starts a new batch of groups, recycling the scratch buffers of the previous batch. */
   beginGroups(): void {
     this.#cache.groupScratch.reuse();
   }
@@ -76,7 +76,7 @@ export class Pass {
 
   /** Chooses ports and devices for the group's allocations. */
   claimant(group: TaskGroup): Claimant {
-    // A seed of its own only where ports are chosen: the random numbers of other plans stay the same.
+    // Draw a seed only for dynamic ports, so that plans without them keep the same random sequence.
     const seed = claimAskOf(group).dynamicPorts > 0 ? this.#drawSeed() : 0;
     return new Claimant(group, this.view.nodes, this.holdings, seed);
   }
@@ -87,7 +87,7 @@ export class Pass {
     return { nodes: this.view.nodes, room: this.room, seed: this.#seed, touched: this.#touched, scratch };
   }
 
-  /** Starts timing; gives the nanoseconds since. */
+  /** Starts a timer, and returns a function that reads the elapsed nanoseconds. */
   stopwatch(): () => number {
     const { stopwatch } = this.context;
     if (stopwatch === undefined) return () => 0;
@@ -95,7 +95,7 @@ export class Pass {
     return () => Math.max(0, Math.round(stopwatch() - start));
   }
 
-  /** `version`: the job that the group is of, when it is not the job as it is. */
+  /** The group's feasibility verdicts. Pass `version` if the group belongs to an older version of the job. */
   verdicts(group: TaskGroup, version: Job = this.job): Verdicts {
     let verdicts = this.#verdicts.get(group);
     if (verdicts === undefined) {
@@ -105,9 +105,7 @@ export class Pass {
     return verdicts;
   }
 
-  /**
-   * What an older version of the job asks of where its allocations stand, with all that run on and are placed so far.
-   */
+  /** The distinct_* rules of an older job version, counting the allocations that this plan keeps or has placed. */
   distinctOf(version: Job): JobDistinct {
     const distinct = new JobDistinct(version, this.view.nodes, this.scratch);
     const stopped = new Set(this.draft.stopped);
@@ -117,7 +115,7 @@ export class Pass {
     return distinct;
   }
 
-  /** Notes a placement. Those of an older version count for the job as it is, too. */
+  /** Records a placement. A placement of an older `version` also counts in the current version's distinct_* rules. */
   placed(group: string, slot: number, version: Job | undefined): void {
     const slots = this.#placed.get(group);
     if (slots === undefined) this.#placed.set(group, [slot]);
@@ -130,7 +128,7 @@ export class Pass {
     return this.#placed.has(Name);
   }
 
-  /** The job's pool may have its own. */
+  /** The algorithm of the job's node pool overrides the region's scheduler configuration. */
   get algorithm(): Algorithm {
     const ofPool = this.view.nodePools.get(this.job.NodePool)?.SchedulerConfiguration?.SchedulerAlgorithm;
     const name = ofPool || this.view.schedulerConfiguration.SchedulerAlgorithm;
@@ -141,7 +139,7 @@ export class Pass {
     return this.#cache.affinity(version, group, this.view.nodes);
   }
 
-  /** Undefined when the group has no spread blocks. `slots`: where it may be. */
+  /** Returns undefined if neither the group nor the job has spread blocks. `slots` are the group's feasible nodes. */
   spreads(group: TaskGroup, slots: Int32Array, version: Job = this.job): Spreads | undefined {
     const blocks = [...group.Spreads, ...version.Spreads];
     if (blocks.length === 0) return undefined;
@@ -156,14 +154,14 @@ export class Pass {
     return new Spreads(made, this.view.nodes);
   }
 
-  /** One numbering for the whole pass, although the cache may evict it. */
+  /** Pins the numbering of an attribute's values for the whole pass, because the cache may evict it. */
   #valuesOf(attribute: string): SpreadValues {
     const values = this.#spreadValues.get(attribute) ?? this.#cache.spreadValues(attribute, this.view.nodes);
     this.#spreadValues.set(attribute, values);
     return values;
   }
 
-  /** All stops are drafted before the first group asks. */
+  /** Counts the job's allocations by attribute value. The reconciler's stops are all drafted before the first call. */
   #useOf(attribute: string): JobUse {
     let use = this.#jobUse.get(attribute);
     if (use === undefined) {
@@ -180,7 +178,7 @@ export class Pass {
     return use;
   }
 
-  /** What the plan evicts; undefined when jobs of this type may not. */
+  /** The plan's evictions. Undefined if preemption is disabled for the job's type. */
   get evictions(): Evictions | undefined {
     if (!mayPreempt(this.view.schedulerConfiguration, this.job.Type)) return undefined;
     this.#evictions ??= new Evictions(this.view.nodes, this.job, this.room, this.holdings);
@@ -192,8 +190,8 @@ export class Pass {
   }
 
   /**
-   * What is free once all stops drafted so far are done. Made when first asked for: a pass that only stops things needs
-   * none.
+   * The nodes' resources and claims after the stops drafted so far. Built lazily, because a pass that only stops
+   * allocations does not need them.
    */
   #open(): { readonly room: Room; readonly holdings: HoldingsOverlay } {
     if (this.#ground === undefined) {
@@ -214,12 +212,12 @@ export class Pass {
     return Math.floor(this.context.random.fraction() * 0x1_0000_0000);
   }
 
-  /** The group may run on the node, whether or not the node takes new placements. */
+  /** Whether the node is feasible for the group, even if the node accepts no new placements. */
   isFeasible(group: TaskGroup, nodeId: string): boolean {
     const slot = this.view.nodes.slot(nodeId);
     return slot >= 0 && this.verdicts(group).codes[slot] === FEASIBLE;
   }
 }
 
-/** Of a spread block that names none. */
+/** The default weight of a spread block. */
 const SPREAD_WEIGHT = 50;

@@ -10,15 +10,15 @@ import { NONE } from "./rank/reschedule-penalty.ts";
 import { bringsRoom, type GroupChanges, replacedBy, type Wanted } from "./reconcile/changes.ts";
 
 /**
- * Groups that are placed side by side, at most: each keeps columns over all nodes meanwhile. With
- * 10,000 nodes that is about 10 MB.
+ * Maximum number of groups whose placements are interleaved. Each of them holds arrays over all nodes, which comes to
+ * about 10 MB with 10,000 nodes.
  */
 const SIDE_BY_SIDE_MAX = 32;
 
 /**
- * Places what the groups want, and says what found no place. Groups take turns, so that nodes
- * fill with a mix: a group alone would fill nodes up with its own kind, and what it asks little
- * of would be left over on each. Older versions, if any are wanted, come last.
+ * Places the groups' wanted allocations, and records the failed placements in the draft. Groups take turns, so that
+ * each node gets a mix: a single group would exhaust one resource of a node and leave the others unused. Allocations of
+ * older job versions are placed last.
  */
 export function* placeGroups(pass: Pass, changes: readonly GroupChanges[]): Steps<void> {
   const versions = changes.flatMap((it) => versionsOf(pass.job, it));
@@ -38,14 +38,14 @@ export function* placeGroups(pass: Pass, changes: readonly GroupChanges[]): Step
   }
 }
 
-/** What a group wants of one version of its job; undefined for the job as it is. */
+/** A group's wanted allocations of one job version. `version` is undefined for the current version. */
 interface VersionOfGroup extends Pick<GroupChanges, "group" | "wanted" | "staying"> {
   readonly version: Job | undefined;
-  /** Of the group in the job as it is, which may have renamed it. */
+  /** The group's name in the current job version. It differs from `group.Name` if the group was renamed. */
   readonly name: string;
 }
 
-/** Newest first. */
+/** Splits a group's wanted allocations by job version, newest first. */
 function versionsOf(job: Job, { group, wanted, staying }: GroupChanges): VersionOfGroup[] {
   const name = group.Name;
   if (wanted.length === 0) return [];
@@ -60,7 +60,7 @@ function versionsOf(job: Job, { group, wanted, staying }: GroupChanges): Version
   });
 }
 
-/** The group that is furthest behind goes next; of those alike, the first. */
+/** Always advances the group with the largest fraction left to place. Ties go to the first group. */
 function takeTurns(turns: readonly GroupTurns[]): void {
   for (;;) {
     let next = turns[0] as GroupTurns;
@@ -73,7 +73,7 @@ function takeTurns(turns: readonly GroupTurns[]): void {
   }
 }
 
-/** One group's way through what it wants. */
+/** Places one group's wanted allocations, one for each call of `step`. */
 class GroupTurns {
   readonly #pass: Pass;
   readonly #of: VersionOfGroup;
@@ -81,7 +81,7 @@ class GroupTurns {
   readonly #rows: Rows;
   readonly #volumes: VolumeRule | undefined;
   readonly #stopwatch: () => number;
-  /** There is no node at all that it could be placed on: what explains one failure explains each. */
+  /** The initial metrics if no node is feasible, in which case they explain every failed placement. */
   readonly #hopeless: AllocMetric | undefined;
   #done = 0;
   #waiting = 0;
@@ -100,19 +100,19 @@ class GroupTurns {
     this.#hopeless = candidates.slots.length === 0 ? metric : undefined;
   }
 
-  /** The share still to be tried. */
+  /** The fraction of the wanted allocations that has not been tried yet. */
   get left(): number {
     return 1 - this.#done / this.#of.wanted.length;
   }
 
   step(): void {
     const it = this.#of.wanted[this.#done++] as Wanted;
-    // Once there is no place, there is none for the next either, unless it brings its own.
+    // After one placement fails, the next fails too, unless it frees resources by replacing a running allocation.
     const slot =
       this.#full && !bringsRoom(it) ? NOWHERE : place(this.#pass, this.#placer, this.#rows, it, this.#volumes);
     const placed = slot !== NOWHERE;
     if (placed) this.#pass.placed(this.#of.group.Name, slot, this.#of.version);
-    // Where each has volumes of its own, the next one may find its.
+    // With a volume rule, the allowed nodes can differ by allocation, so the next placement may still succeed.
     this.#full ||= !placed && !bringsRoom(it) && this.#volumes === undefined;
     if (!placed) this.#waiting += 1;
   }
@@ -135,7 +135,7 @@ function createPlacer(
   candidates: Candidates,
   volumes: VolumeRule | undefined,
 ): GroupPlacer {
-  // Those to be replaced occupy their place until they are.
+  // An allocation that is due for replacement occupies its node until the replacement is placed.
   const slots = [...staying, ...replacedBy(wanted)].map(({ NodeID }) => pass.view.nodes.slot(NodeID));
   const occupied = slots.filter((slot) => slot >= 0);
   const distinct = version === undefined ? pass.distinct.of(group.Name) : pass.distinctOf(version).of(group.Name);
@@ -159,7 +159,7 @@ function createPlacer(
 
 const NOWHERE = -1;
 
-/** The slot that was found. */
+/** Places one allocation and adds it to `rows`. Returns the chosen slot, or `NOWHERE`. */
 function place(pass: Pass, placer: GroupPlacer, rows: Rows, wanted: Wanted, volumes: VolumeRule | undefined): number {
   const { nameIndex, previous, tracker, stop, canary } = wanted;
   const before = bringsRoom(wanted) ? stop?.allocation : undefined;

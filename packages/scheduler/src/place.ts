@@ -18,13 +18,13 @@ import type { Spreads } from "./rank/spread.ts";
 import type { Room } from "./room.ts";
 import type { Scratch } from "./scratch.ts";
 
-/** What the groups of one job are placed against: it moves on with each placement. */
+/** The state that the placers of a job's groups share, updated by each placement. */
 export interface PlacementContext {
   readonly nodes: NodeColumns;
   readonly room: Room;
-  /** Chooses among equal nodes. */
+  /** Breaks ties between nodes with equal scores. */
   readonly seed: number;
-  /** Slots where a placer changed something, for the others; ~slot where an allocation went. */
+  /** A log of changed slots, which the other placers replay: `slot` for a placement, `~slot` for a release. */
   readonly touched: number[];
   readonly scratch: Scratch;
 }
@@ -33,45 +33,45 @@ export interface PlacementContext {
 export interface PlacedGroup {
   readonly count: number;
   readonly ask: Ask;
-  /** Slots of its allocations that run and go on. */
+  /** Slots of the group's running allocations. */
   readonly occupied: readonly number[];
-  /** The distinct_* constraints that bind it; they know of what is occupied. */
+  /** The distinct_* and volume rules of the group. The distinct_* rules already count `occupied`. */
   readonly rules: DistinctRules;
-  /** Gives out ports and devices. */
+  /** Assigns ports, devices and cores. */
   readonly claimant: Claimant;
   readonly algorithm: Algorithm;
   readonly affinity: NodeAffinity | undefined;
-  /** Know nothing yet of what is occupied. */
+  /** The group's spread blocks, with empty counts. The placer adds `occupied` to them. */
   readonly spreads: Spreads | undefined;
-  /** Undefined: the group may not evict others. */
+  /** Undefined if the group may not preempt other allocations. */
   readonly evictions: Evictions | undefined;
 }
 
 export interface Place {
   readonly slot: number;
   readonly score: number;
-  /** What is evicted for it. */
+  /** The allocations that this placement preempts. */
   readonly victims: readonly AllocationView[];
-  /** Undefined when it has nothing to itself. */
+  /** Undefined if the allocation needs no ports, devices or cores. */
   readonly claims: Taken | undefined;
 }
 
-/** How many nodes' scores an allocation's metrics tell. */
+/** Number of top node scores reported in an allocation's metrics. */
 const SCORES_KEPT = 5;
 
-/** Slots scored together: what is worked out on the way stays in the processor's first cache. */
+/** Number of slots scored in one batch, small enough for the intermediate arrays to stay in the L1 cache. */
 const CHUNK = 1024;
 
 /**
- * Places allocations of one group, each on the best of all nodes. Every candidate is scored once
- * at the start and kept in a ranking; a placement changes the score of the chosen node, and with
- * spread blocks the terms of whole classes of nodes, which the ranking moves as one.
+ * Places each allocation of one group on the best of all nodes. Every candidate is scored once at the start and kept in
+ * a ranking. A placement changes the score of the chosen node. With spread blocks it also changes the spread term of
+ * whole classes of nodes, and the ranking moves each class as a unit.
  *
- * 1. The ranking holds exactly the candidates that fit and are not parked; scores in it are current.
- * 2. A node is parked when it came up as the best and a distinct rule forbade it. Only an
- *    allocation that goes can make it allowed again, so the parked come back at `release`.
- * 3. Several placers may take turns: each takes in what the others touched before it places.
- * 4. What can be placed only by evicting others is ranked apart, from the first time that it is asked for.
+ * 1. The ranking holds exactly the candidates that fit and are not parked, with up-to-date scores.
+ * 2. A node is parked when it ranks best but a distinct rule forbids it. Only stopping an allocation can make the rule
+ *    allow the node again, so `release` unparks all nodes.
+ * 3. Several placers may take turns. Before placing, each placer rescores the slots that the others touched.
+ * 4. Nodes that fit only after preemption have a separate ranking, built on first use.
  */
 export class GroupPlacer {
   readonly #ask: Ask;
@@ -85,7 +85,7 @@ export class GroupPlacer {
   readonly #ranking: Ranking;
   readonly #evictions: Evictions | undefined;
   #preemptor: Preemptor | undefined = undefined;
-  /** How much of `touched` it has taken in. */
+  /** Number of entries of `context.touched` that this placer has processed. */
   #caughtUp: number;
   readonly #parked: Set<number> = new Set();
   readonly #isCandidate: Uint8Array;
@@ -112,7 +112,7 @@ export class GroupPlacer {
     this.#fill();
   }
 
-  /** Explains the next placement, or why there is none. */
+  /** Metrics that explain the next placement, or why it would fail. */
   metric(): AllocMetric {
     this.#catchUp();
     const allFit = this.#rules.allowsAll && this.#ranking.size === this.#candidates.slots.length;
@@ -124,8 +124,8 @@ export class GroupPlacer {
   }
 
   /**
-   * Where the next one goes; undefined when there is no place. Slots in `penalised` are taken only
-   * where the rest is worse still; when `among` is given, there is no choice but these.
+   * Places the next allocation, or returns undefined if no node fits. Slots in `penalised` get the reschedule penalty.
+   * If `among` is given, only those slots are considered, and nothing is preempted.
    */
   place(penalised: readonly number[] = NONE, among?: readonly number[]): Place | undefined {
     this.#catchUp();
@@ -139,7 +139,7 @@ export class GroupPlacer {
     return { slot, score, victims: NO_VICTIMS, claims };
   }
 
-  /** An allocation of this group stops: what it held may be used. */
+  /** Frees the resources of an allocation of this group that the plan is about to stop. */
   release(slot: number, { Ask: ask, Claims }: Pick<AllocationView, "Ask" | "Claims">): void {
     if (slot < 0) return;
     this.#catchUp();
@@ -153,7 +153,7 @@ export class GroupPlacer {
     this.#touch(~slot);
   }
 
-  /** It does not stop after all. */
+  /** Undoes `release`, for an allocation that keeps running after all. */
   restore(slot: number, { Ask: ask, Claims }: Pick<AllocationView, "Ask" | "Claims">): void {
     if (slot < 0) return;
     this.#claimant.restore(slot, Claims);
@@ -169,7 +169,7 @@ export class GroupPlacer {
     this.#touch(slot);
   }
 
-  /** Caught up already, and with its own as well. */
+  /** Logs a change for the other placers. This placer must be caught up already, and skips its own entry. */
   #touch(slot: number): void {
     this.#context.touched.push(slot);
     this.#caughtUp = this.#context.touched.length;
@@ -256,7 +256,7 @@ export class GroupPlacer {
     return { ...found, claims };
   }
 
-  /** Evicting others does not change what the distinct rules say: they count allocations of the job alone. */
+  /** Preemption cannot change this result: distinct rules count this job's allocations, which are never victims. */
   #mayStand(slot: number): boolean {
     return this.#rules.isEmpty || this.#rules.allows(slot);
   }
@@ -307,7 +307,7 @@ export class GroupPlacer {
   }
 }
 
-/** A target that is just met scores the smallest number above 0, so that it counts. */
+/** A spread target that is exactly met scores `Number.MIN_VALUE` so that it counts in the mean. Metrics show 0. */
 const shownBoost = (boost: number): number => (Math.abs(boost) < Number.EPSILON ? 0 : boost);
 
 const NO_VICTIMS: readonly AllocationView[] = [];

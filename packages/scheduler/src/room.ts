@@ -1,16 +1,16 @@
 import type { Ask, NodeColumns } from "@steppe/state";
 import type { Scratch } from "./scratch.ts";
 
-/** What ran out on a node, in the words of the API's metrics. */
+/** The resources that a node can run out of, named as in the `DimensionExhausted` metric. */
 export const DIMENSIONS = ["cpu", "memory", "disk"] as const;
 
-/** What would stay free with one more ask, as shares of the whole. */
+/** The fractions of each node's CPU and memory that would stay free after one more allocation. */
 export interface FreeShares {
   readonly cpu: Float64Array;
   readonly memory: Float64Array;
 }
 
-/** Resources of all nodes as the plan changes them; the state's own columns stay as they are. */
+/** The CPU, memory and disk usage of all nodes, including the plan's changes. The state's columns are not modified. */
 export class Room {
   readonly #cpu: Readonly<Float64Array>;
   readonly #memory: Readonly<Float64Array>;
@@ -33,7 +33,7 @@ export class Room {
     this.#usedDisk.set(usedDisk.subarray(0, length));
   }
 
-  /** Slot -1 is nowhere. */
+  /** Reserves `ask` on the node, `times` times. Ignores slot -1, which stands for a missing node. */
   take(slot: number, ask: Ask, times = 1): void {
     this.#add(slot, ask, times);
   }
@@ -46,7 +46,7 @@ export class Room {
     return this.lacking(slot, ask) === -1;
   }
 
-  /** Those of the slots in which an ask fits, from the start of `into`, with what stays free; how many. */
+  /** Writes the slots where `ask` fits to `into`, and their remaining fractions to `free`. Returns the slot count. */
   fitting(slots: Int32Array, ask: Ask, into: Int32Array, free: FreeShares): number {
     const { cpu, memoryMb, diskMb, cores } = ask;
     const { cpu: freeCpu, memory: freeMemory } = free;
@@ -75,14 +75,14 @@ export class Room {
     return count;
   }
 
-  /** The first of `DIMENSIONS` that does not suffice, by its position; -1 when all do. */
+  /** The index in `DIMENSIONS` of the first insufficient resource, or -1 if `ask` fits. */
   lacking(slot: number, ask: Ask): number {
     if ((this.#usedCpu[slot] as number) + this.#cpuOf(slot, ask) > (this.#cpu[slot] as number)) return 0;
     if ((this.#usedMemory[slot] as number) + ask.memoryMb > (this.#memory[slot] as number)) return 1;
     return (this.#usedDisk[slot] as number) + ask.diskMb > (this.#disk[slot] as number) ? 2 : -1;
   }
 
-  /** How much more than is free there an ask wants, of each; 0 where it suffices. */
+  /** The amount by which `ask` exceeds each free resource of the node; 0 for a resource that suffices. */
   shortage(slot: number, ask: Ask): Omit<Ask, "cores"> {
     const lacks = (used: Float64Array, has: Readonly<Float64Array>, wants: number) =>
       Math.max(0, (used[slot] as number) + wants - (has[slot] as number));
@@ -93,7 +93,7 @@ export class Room {
     };
   }
 
-  /** The fraction that stays free with one more ask; of a node that has none at all, none. */
+  /** The fraction of the node's CPU that would stay free after `ask`; 0 for a node without CPU capacity. */
   freeCpu(slot: number, ask: Ask): number {
     return freeFraction((this.#usedCpu[slot] as number) + this.#cpuOf(slot, ask), this.#cpu[slot] as number);
   }

@@ -20,7 +20,7 @@ interface JobShape {
   readonly constraint: Constraint | undefined;
   readonly ports: "none" | "static" | "dynamic" | "both";
   readonly gpus: number;
-  /** In place of MHz. */
+  /** Whole cores, requested instead of MHz. */
   readonly cores: number;
   readonly spread: boolean;
   readonly affinity: boolean;
@@ -107,7 +107,7 @@ function nodeOf(i: number): Node {
   );
 }
 
-/** A step of a cluster's history; numbers are taken modulo what there is. */
+/** One step of a cluster's history. Indexes wrap around the number of jobs, nodes or allocations. */
 type Step =
   | { readonly kind: "register"; readonly which: number; readonly shape: JobShape; readonly env: number }
   | {
@@ -218,7 +218,7 @@ function take(world: World, step: Step): void {
   }
 }
 
-/** What a user does to a job's deployment; refusals change nothing. */
+/** Applies a user's action to the job's deployment. A rejected action changes nothing. */
 function steer(world: World, job: Job, how: "promote" | "pause" | "resume" | "fail"): void {
   const DeploymentID = world.state.deployments.latest(job.Namespace, job.ID)?.deployment.ID;
   if (DeploymentID === undefined) return;
@@ -293,7 +293,7 @@ describe("any history of a cluster", () => {
         for (const [i, it] of shapes.entries()) world.register({ ...jobOf(it, 50 + i) });
         for (let round = 0; world.due().length > 0; round++) {
           expect(round).toBeLessThan(100);
-          // One evaluation a job at a time, as the broker hands them out; all plans are of the same old state.
+          // Like the broker, take one evaluation per job. All plans are computed from the same state, so they race.
           const plans = onePerJob(world).map((it) => world.plan(it));
           for (const plan of plans) {
             world.apply(plan);
@@ -327,7 +327,7 @@ describe("any history of a cluster", () => {
   });
 });
 
-/** A rollout: which of the not yet healthy turns healthy next, or what else happens. */
+/** A rollout scenario: the order in which allocations become healthy, mixed with other events. */
 const rollout = fc.record({
   seed: fc.nat(),
   count: fc.integer({ min: 1, max: 8 }),
@@ -354,7 +354,7 @@ describe("any rollout on a cluster with room", () => {
           expect(round).toBeLessThan(60);
           finishRollout(world, job);
         }
-        // One that was lost behind the end of the rollout is not part of it.
+        // The replacement of an allocation that was lost after the rollout ended is not part of the deployment.
         world.heal(job);
         const live = world.live(job);
         expect(names({ live })).toEqual(Array.from({ length: count }, (_, i) => i));
@@ -433,7 +433,7 @@ function happen(world: World, job: Job, event: number | string): void {
     world.report(chosen, "failed", {}, false);
     world.mayReplace(chosen);
   }
-  // Three may go: the others have room for all.
+  // At most three nodes go down, so that the other five can hold all allocations.
   const ready = [...world.state.nodes.slotOf.keys()].filter((id) => world.state.nodes.get(id)?.Status === "ready");
   if (event === "down" && ready.length > 5) world.setStatus(ready.sort()[0] ?? "", "down");
   if (event === "promote" || event === "pause" || event === "resume") steer(world, job, event);
@@ -467,10 +467,7 @@ const withCount = (job: Job, count: number): Job => ({
   TaskGroups: job.TaskGroups.map((group) => ({ ...group, Count: count })),
 });
 
-/**
- * The most allocations of a job's one group that any way to place them gives, found by trying every one. None is placed
- * yet.
- */
+/** The most allocations of the job's only group that can be placed, by exhaustive search. None may be placed yet. */
 function mostPlaces(world: World, job: Job): number {
   const count = job.TaskGroups[0]?.Count ?? 0;
   const open = [...world.state.nodes.slotOf.values()].filter((slot) => world.state.nodes.usable[slot] === 1);
@@ -488,7 +485,7 @@ function mostPlaces(world: World, job: Job): number {
   return most;
 }
 
-/** What the constraints say of allocations in these slots. */
+/** Whether allocations in the slots `placed` satisfy the job's constraints. */
 function keepsRules(world: World, { Constraints }: Job, placed: readonly number[]): boolean {
   const nodes = placed.map((slot) => world.state.nodes.nodes[slot] as Node);
   const mostAlike = (key: (node: Node) => string) =>
@@ -509,7 +506,7 @@ function keepsRules(world: World, { Constraints }: Job, placed: readonly number[
   });
 }
 
-/** Room for so many more of the job's allocations, and enough ports, devices and cores that no live one has. */
+/** Whether the node has enough free resources, ports, devices and cores for `times` more allocations of the job. */
 function hasRoom(world: World, slot: number, { TaskGroups }: Job, times: number): boolean {
   if (times === 0) return true;
   const { nodes } = world.state;

@@ -18,17 +18,17 @@ const SCHEDULERS: Readonly<Record<string, (pass: Pass) => Steps<void>>> = {
 };
 
 /**
- * Compares what the evaluation's job wants with what runs, and decides what has to change. Always
- * gives a plan, with how the evaluation ends in its `Result`: complete, failed, or blocked again.
- * Synchronous, and reads nothing but its arguments; the view is not changed.
+ * Compares the evaluation's job with its allocations, and plans the necessary changes. Always returns a plan, whose
+ * `Result` holds the evaluation's new status: complete, failed, or still blocked. Synchronous; reads only its
+ * arguments, and does not modify the view.
  */
 export function schedule(view: StateView, evaluation: Evaluation, context: SchedulerContext): Plan {
   return atOnce(scheduling(view, evaluation, context));
 }
 
 /**
- * The same in steps, for jobs of many groups. The view must not change, nor the context's cache serve another pass,
- * until the last one.
+ * `schedule` as a generator that yields between groups, for jobs with many groups. Until it finishes, the view must not
+ * change, and no other pass may use the context's cache.
  */
 export function* scheduling(view: StateView, evaluation: Evaluation, context: SchedulerContext): Steps<Plan> {
   const job = view.jobs.get(evaluation.Namespace, evaluation.JobID);

@@ -1,14 +1,14 @@
 /**
- * Columns over all nodes that a pass needs while it lasts. A worker's next pass gets the same ones again, at least as
- * long as it asks for: at 10,000 nodes they are half a megabyte, and fresh memory costs more than most of what is done
- * with it.
+ * A pool of typed arrays over all nodes, which a worker reuses from pass to pass. At 10,000 nodes they take half a
+ * megabyte, and allocating them costs more than most of the work done on them. A returned array may be longer than
+ * requested.
  */
 export class Scratch {
   readonly #ints: Shelf<Int32Array> = new Shelf((length) => new Int32Array(length));
   readonly #floats: Shelf<Float64Array> = new Shelf((length) => new Float64Array(length));
   readonly #bytes: Shelf<Uint8Array> = new Shelf((length) => new Uint8Array(length));
 
-  /** A new pass begins: what was given out before is given out again. */
+  /** Returns all arrays to the pool. Their previous users must no longer access them. */
   reuse(): void {
     this.#ints.reuse();
     this.#floats.reuse();
@@ -19,7 +19,7 @@ export class Scratch {
     return this.#ints.next(length).fill(value, 0, length);
   }
 
-  /** With whatever is in it. */
+  /** Unlike `ints` and `bytes`, does not clear the array. */
   floats(length: number): Float64Array {
     return this.#floats.next(length);
   }

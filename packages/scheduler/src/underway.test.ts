@@ -12,7 +12,7 @@ function jobOf(ID: string, Count: number): Job {
 
 function world() {
   const world = new World();
-  // Room for seven.
+  // The node has capacity for seven allocations.
   world.addNodes(mockNode({}, 0));
   const underway = new Underway(world.state);
   const plan = (job: Job) =>

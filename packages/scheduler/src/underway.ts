@@ -2,7 +2,7 @@ import type { Placements, Plan } from "@steppe/proto";
 import { type Ask, askOf, groupOf, type JobView, type NodeColumns, type StateView } from "@steppe/state";
 import type { Room } from "./room.ts";
 
-/** So many allocations alike, on one node. */
+/** A number of identical allocations on one node. */
 interface Share {
   readonly nodeId: string;
   readonly ask: Ask;
@@ -10,8 +10,9 @@ interface Share {
 }
 
 /**
- * What plans that are on their way will take, should they be applied whole. A pass that counts it as taken does not
- * meet them; what they stop or evict is not counted as free. Of ports, devices and cores nothing is said.
+ * The resources that a worker's in-flight plans will use if they are fully applied. A pass counts these resources as
+ * taken, so that its own plan does not conflict with them. Stops and evictions are not counted as free. Ports, devices
+ * and cores are not tracked.
  */
 export class Underway {
   readonly #view: Pick<StateView, "jobs">;
@@ -21,7 +22,7 @@ export class Underway {
     this.#view = view;
   }
 
-  /** Nothing is on its way to any node. */
+  /** Whether no in-flight plan has placements. */
   get isEmpty(): boolean {
     return this.#plans.size === 0;
   }
@@ -33,7 +34,7 @@ export class Underway {
     this.#plans.set(plan, shares);
   }
 
-  /** It was applied or refused, or nobody can tell. */
+  /** Forgets a plan that was applied or rejected, or whose outcome cannot be determined. */
   remove(plan: Plan): void {
     this.#plans.delete(plan);
   }

@@ -26,15 +26,15 @@ import { STOP, type StopReason } from "./stop-reasons.ts";
 const DRAINED =
   "a node drain stopped unfinished allocations of this batch job, and they are not rescheduled; to run them elsewhere, register the job again, or stop them manually before draining";
 
-/** A group of which not all could be placed. */
+/** Explains why some allocations of a group could not be placed. */
 interface Shortfall {
   readonly metric: AllocMetric;
   readonly verdicts: Verdicts;
 }
 
-/** A plan as it grows. `finish` turns it into the message, ids and closing of the evaluation included. */
+/** A plan under construction. `finish` builds the `Plan` message, with allocation IDs and the evaluation's result. */
 export class Draft {
-  /** Live allocations that the plan stops, for what they free. */
+  /** The live allocations that the plan stops. Their resources are available to its placements. */
   readonly stopped: AllocationView[] = [];
   readonly #view: StateView;
   readonly #evaluation: Evaluation;
@@ -51,7 +51,7 @@ export class Draft {
   readonly #queued: Map<string, number> = new Map();
   readonly #shortfalls: Map<string, Shortfall> = new Map();
   readonly #desired: Map<string, DesiredUpdates> = new Map();
-  /** What a reader of the evaluation should know. */
+  /** A note for the user, which becomes the evaluation's `StatusDescription`. */
   #note = "";
   readonly #deploymentUpdates: DeploymentStatusUpdate[] = [];
   #deployment: Deployment | undefined = undefined;
@@ -82,23 +82,23 @@ export class Draft {
     append(this.#inPlace, allocation.TaskGroup, allocation.ID);
   }
 
-  /** Its node is disconnected: it is unknown, and holds what it has there. */
+  /** Marks an allocation on a disconnected node as unknown. The allocation keeps its resources on the node. */
   disconnect(allocation: AllocationView): void {
     this.#disconnects.push(allocation.ID);
   }
 
-  /** It was unknown, and runs on. */
+  /** Marks an unknown allocation as reconnected, so that it keeps running. */
   reconnect(allocation: AllocationView): void {
     this.#reconnects.push(allocation.ID);
   }
 
-  /** A deployment that all placements and in-place updates of this plan become part of. */
+  /** Creates a deployment, which all placements and in-place updates of this plan join. */
   begin(deployment: Deployment): void {
     this.#deployment = deployment;
     this.#deploymentId = deployment.ID;
   }
 
-  /** The same for a deployment that is there. */
+  /** Makes the plan's placements and in-place updates join an existing deployment. */
   partOf(deploymentId: string): void {
     this.#deploymentId = deploymentId;
   }
@@ -107,26 +107,26 @@ export class Draft {
     this.#deploymentUpdates.push(update);
   }
 
-  /** What a dry run is to show for the group. */
+  /** Sets the counts of changes that a dry run shows for the group. */
   annotate(group: string, desired: DesiredUpdates): void {
     this.#desired.set(group, desired);
   }
 
-  /** The same, to be counted up. */
+  /** The group's dry-run counts, for the caller to increment. */
   updatesOf(group: string): DesiredUpdates {
     const desired = this.#desired.get(group) ?? DesiredUpdates.create();
     this.#desired.set(group, desired);
     return desired;
   }
 
-  /** `version`: what the rows run, when it is not the job as it is. */
+  /** Starts a list of placements for the group. Pass `version` if they run an older version of the job. */
   rows(group: TaskGroup, version?: Job): Rows {
     const rows = new Rows(group, this.#view.nodes, this.#scratch, version?.Version);
     this.#rows.push(rows);
     return rows;
   }
 
-  /** So many allocations of the group wait for a place. */
+  /** Records that `waiting` allocations of the group could not be placed. */
   fallShort(group: string, waiting: number, metric: AllocMetric, verdicts: Verdicts): void {
     metric.CoalescedFailures = waiting - 1;
     const { cpu = 0, memory = 0 } = metric.DimensionExhausted;
@@ -145,7 +145,7 @@ export class Draft {
     this.#shortfalls.set(group, { metric, verdicts });
   }
 
-  /** The evaluation that replaces these failed allocations when its time comes. */
+  /** Adds a delayed evaluation, and links the allocations that wait for it. */
   followUp(evaluation: Evaluation, allocations: readonly AllocationView[]): void {
     this.#evaluations.push(evaluation);
     this.#followUps.push(FollowUps.create({ EvalID: evaluation.ID, AllocIDs: allocations.map(({ ID }) => ID) }));
@@ -153,7 +153,7 @@ export class Draft {
 
   finish(): Plan {
     const Result = this.#close();
-    // Not through Plan.create, which would copy the columns.
+    // The fields are not passed to Plan.create, which would copy the placement columns.
     return {
       ...Plan.create(),
       EvalID: this.#evaluation.ID,
@@ -191,12 +191,15 @@ export class Draft {
     };
   }
 
-  /** How the evaluation ends. What found no place goes on in a blocked one, which stays the same until it finds one. */
+  /**
+   * Builds the evaluation's result. Failed placements are handed to a new blocked evaluation. An evaluation that is
+   * already blocked stays blocked instead, until all placements succeed.
+   */
   #close(): PlanResult {
     for (const rows of this.#rows) {
       if (rows.evictions > 0) this.updatesOf(rows.group).Preemptions += rows.evictions;
     }
-    // Not given to PlanResult.create, which would copy the metrics.
+    // The fields are not passed to PlanResult.create, which would copy the metrics.
     const result: PlanResult = {
       ...PlanResult.create(),
       Status: "complete",
@@ -218,7 +221,7 @@ export class Draft {
     return { ...result, BlockedEval: blocked.ID };
   }
 
-  /** Nodes of which classes may take what is left: of those that suit any group that fell short. */
+  /** The node classes that can unblock the evaluation: the classes eligible for any group with failed placements. */
   #wakeUp(): Pick<Evaluation, "ClassEligibility" | "EscapedComputedClass"> {
     const ClassEligibility: Record<string, boolean> = {};
     let EscapedComputedClass = false;

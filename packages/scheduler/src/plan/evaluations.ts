@@ -1,7 +1,7 @@
 import { EVALUATION_DESCRIPTIONS } from "@steppe/model";
 import { Evaluation, type Job } from "@steppe/proto";
 
-/** Waits for capacity, for what this evaluation could not place. */
+/** An evaluation that waits for capacity for the allocations that `parent` could not place. */
 export function blockedEvaluation(
   parent: Evaluation,
   job: Job | undefined,
@@ -17,7 +17,7 @@ export function blockedEvaluation(
   };
 }
 
-/** Replaces failed allocations once their delay is over. */
+/** An evaluation that replaces failed allocations once their reschedule delay is over. */
 export function rescheduleEvaluation(parent: Evaluation, job: Job, id: string, waitUntil: number): Evaluation {
   return {
     ...childOf(parent, job, id),
@@ -28,7 +28,7 @@ export function rescheduleEvaluation(parent: Evaluation, job: Job, id: string, w
   };
 }
 
-/** Gives up for lost what is unknown for too long. */
+/** An evaluation that marks allocations as lost if they are still unknown at `waitUntil`. */
 export function disconnectEvaluation(parent: Evaluation, job: Job, id: string, waitUntil: number): Evaluation {
   return {
     ...childOf(parent, job, id),

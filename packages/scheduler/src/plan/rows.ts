@@ -4,7 +4,7 @@ import type { AllocationView, NodeColumns } from "@steppe/state";
 import type { Taken } from "../claims/claimant.ts";
 import type { Scratch } from "../scratch.ts";
 
-/** What a row says beside its place. */
+/** The optional fields of a placement. */
 export interface RowExtras {
   readonly previousId?: string | undefined;
   readonly tracker?: RescheduleTracker | undefined;
@@ -18,10 +18,10 @@ export class Rows {
   readonly #placements: Placements;
   readonly #ask: ClaimAsk;
   readonly #nodes: NodeColumns;
-  /** By slot: position in NodeIDs, -1 when not there. */
+  /** By slot: the node's index in `NodeIDs`, or -1 if the node is not listed yet. */
   readonly #positions: Int32Array;
 
-  /** `version`: of the job, when it is not the plan's. */
+  /** `version` is the job version of the placements, if it differs from the plan's. */
   constructor(group: TaskGroup, nodes: NodeColumns, scratch: Scratch, version?: number) {
     this.#placements = Placements.create({ TaskGroup: group.Name });
     if (version !== undefined) this.#placements.JobVersion = version;
@@ -34,7 +34,7 @@ export class Rows {
     return this.#placements.TaskGroup;
   }
 
-  /** Allocations that its rows evict. */
+  /** Number of allocations that these placements preempt. */
   get evictions(): number {
     return Object.values(this.#placements.Evictions).reduce((sum, { AllocIDs }) => sum + AllocIDs.length, 0);
   }
@@ -43,7 +43,7 @@ export class Rows {
     return this.#placements.NameIndexes.length;
   }
 
-  /** Shared by the rows. */
+  /** Sets the metrics, which all rows share. */
   explain(metric: AllocMetric): void {
     this.#placements.Metrics = metric;
   }
@@ -62,7 +62,7 @@ export class Rows {
     if (claims !== undefined) this.#addClaims(claims);
   }
 
-  /** Of the ports only those that the group leaves open. */
+  /** Records devices, cores and dynamic ports. Static ports are omitted, because the group specifies them. */
   #addClaims({ Ports, Devices, Cores }: Taken): void {
     const asks = this.#ask.ports;
     for (let i = 0; i < asks.length; i++) {
@@ -72,7 +72,7 @@ export class Rows {
     for (const core of Cores) this.#placements.Cores.push(core);
   }
 
-  /** The columns, with an id for each row. */
+  /** Generates a 16-byte allocation ID for each row, and returns the columns. */
   finish(random: Random): Placements {
     this.#placements.AllocIDs = random.bytes(16 * this.length);
     return this.#placements;

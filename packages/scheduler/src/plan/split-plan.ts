@@ -9,15 +9,14 @@ import {
   Stops,
 } from "@steppe/proto";
 
-/** Upper bounds in bytes: of a tag with a length, and of the columns of a row (id, name, node, score, canary). */
+/** Upper bounds on encoded bytes: a protobuf tag with its length, and one row (ID, name, node, score, canary). */
 const HEADER = 8;
 const ROW = 16 + 5 + 5 + 8 + 5;
 
 /**
- * Cuts a plan into parts of at most `maxBytes`, to be committed in order. Stops come first, so that
- * the placements of each part find the names and the room they need; only the last part ends the
- * evaluation. A part is larger only where one row, or the end of the evaluation, is. A plan that is
- * all or nothing is so within each part only.
+ * Splits a plan into parts of at most `maxBytes`, to be committed in order. Stops come first, to free the names and
+ * resources that the placements need. Only the last part carries the evaluation's result. A part exceeds the limit only
+ * if a single row, or that result, does. An `AllAtOnce` plan is atomic only within each part.
  */
 export function splitPlan(plan: Plan, maxBytes: number): Plan[] {
   if (Plan.encode(plan).finish().length <= maxBytes) return [plan];
@@ -35,7 +34,7 @@ export function splitPlan(plan: Plan, maxBytes: number): Plan[] {
   return parts.finish();
 }
 
-/** Fills part after part. */
+/** Accumulates the parts of a plan, opening a new part when the current one is full. */
 class Parts {
   readonly #plan: Plan;
   readonly #header: Plan;
@@ -57,7 +56,7 @@ class Parts {
     };
     this.#bytesMax = bytesMax;
     this.#part = this.#open();
-    // The parts behind the first find it in the state.
+    // Only the first part carries a new deployment. Later parts find the deployment in the state.
     if (plan.Deployment !== undefined) this.#part.Deployment = plan.Deployment;
     this.#headerBytes = sizeOf(this.#part);
     this.#bytes = this.#headerBytes;
@@ -67,7 +66,7 @@ class Parts {
     return this.#part;
   }
 
-  /** Makes room for so many bytes, and so many more where they begin a new part; true when they do. */
+  /** Reserves `bytes`. If they do not fit, opens a new part, also reserves `moreInNew` there, and returns true. */
   take(bytes: number, moreInNew = 0): boolean {
     const begins = this.#bytes + bytes > this.#bytesMax && this.#bytes > this.#headerBytes;
     if (begins) {
@@ -94,7 +93,7 @@ class Parts {
   }
 }
 
-/** What each part has a piece of. */
+/** Empty values for the lists that are split across parts. */
 const emptied = () => ({
   Stops: [],
   Disconnects: [],
@@ -121,7 +120,7 @@ function splitFollowUps(parts: Parts, followUps: FollowUps): void {
   splitIds(parts, followUps.AllocIDs, header, (AllocIDs) => parts.part.FollowUps.push({ ...followUps, AllocIDs }));
 }
 
-/** Puts a list under a header, and what does not fit under the same header in the next part. */
+/** Splits IDs across parts. `begin` attaches a new list to the current part, at a cost of `header` bytes. */
 function splitIds(parts: Parts, ids: readonly string[], header: number, begin: (ids: string[]) => void): void {
   let list: string[] | undefined;
   for (const id of ids) {
@@ -157,7 +156,7 @@ function splitPlacements(parts: Parts, placements: Placements): void {
   cut?.close();
 }
 
-/** The ports of a row are as many in each, and so are its cores. */
+/** Every row of a group has the same number of dynamic ports, and the same number of cores. */
 const portsARow = ({ DynamicPorts, NameIndexes }: Placements): number => DynamicPorts.length / NameIndexes.length;
 const coresARow = ({ Cores, NameIndexes }: Placements): number => Cores.length / NameIndexes.length;
 
@@ -179,7 +178,7 @@ function nodeBytes({ Nodes, NodeIDs }: Placements, row: number): number {
   return (NodeIDs[Nodes[row] as number] as string).length + HEADER;
 }
 
-/** Some of the rows of a group's placements, with a dictionary of their own. */
+/** A consecutive range of a group's placements, with its own `NodeIDs` dictionary. */
 class PlacementsPart {
   readonly placements: Placements;
   readonly #whole: Placements;
@@ -218,7 +217,7 @@ class PlacementsPart {
     if (evicted !== undefined) this.placements.Evictions[at] = evicted;
   }
 
-  /** Rows are neighbours, so their ids are one piece. */
+  /** The rows are consecutive, so their IDs are a single slice of `AllocIDs`. */
   close(): void {
     const first = this.#rows[0] as number;
     this.placements.AllocIDs = this.#whole.AllocIDs.subarray(16 * first, 16 * (first + this.#rows.length));

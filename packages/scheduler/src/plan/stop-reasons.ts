@@ -3,7 +3,7 @@ import { ALLOCATION_DESCRIPTIONS } from "@steppe/model";
 /** Why an allocation is to stop. Stops with the same reason share a header in the plan. */
 export interface StopReason {
   readonly description: string;
-  /** Set where the node can no longer say what became of it. */
+  /** "lost" if the node can no longer report the allocation's status itself. */
   readonly clientStatus: "" | "lost";
 }
 

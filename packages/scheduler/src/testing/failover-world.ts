@@ -11,7 +11,9 @@ import {
 import { FAILOVER_LOG_VERSION } from "@steppe/state";
 import { World } from "./world.ts";
 
-/** One region of a job with failover. The test plays the other regions, and each step runs what it makes due. */
+/**
+ * One region of a job with failover. The test plays the other regions. Each step also processes all due evaluations.
+ */
 export class FailoverWorld extends World {
   readonly job: Job = mockJob();
 
@@ -32,7 +34,7 @@ export class FailoverWorld extends World {
     return this.deployment(this.job).Status;
   }
 
-  /** Of the live allocations, sorted. */
+  /** The job version of each live allocation, sorted. */
   get versions(): number[] {
     return this.live(this.job)
       .map(({ Job }) => Job.Version)
@@ -68,7 +70,7 @@ export class FailoverWorld extends World {
     return this.#settled();
   }
 
-  /** Everything turns healthy. As with the deployment's watcher, only news of its own allocations is evaluated. */
+  /** Reports new allocations as healthy. Like the deployment watcher, evaluates only if one is in the deployment. */
   turnHealthy(): this {
     const news = this.live(this.job).filter(({ isHealthy }) => isHealthy === undefined);
     for (const allocation of news) this.report(allocation, "running", {}, true);

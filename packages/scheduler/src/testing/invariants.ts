@@ -3,7 +3,7 @@ import type { TaskGroup } from "@steppe/proto";
 import type { AllocationView, JobView, StateView } from "@steppe/state";
 import { operandOf } from "../feasible/operand.ts";
 
-/** What must hold in every state; the violations found, in words. Written apart from the code it judges. */
+/** Describes each violation of the invariants that every state must meet. Independent of the scheduler's code. */
 export function violations(view: StateView): string[] {
   return [
     ...overCommitted(view),
@@ -31,10 +31,7 @@ function overCommitted({ nodes }: StateView): string[] {
   return found;
 }
 
-/**
- * Ports of one address, devices and cores of one node that two allocations have; claims that are not what was asked
- * for.
- */
+/** Finds ports, devices and cores that two allocations hold, and claims that differ in number from the request. */
 function clashes({ nodes }: StateView): string[] {
   const found: string[] = [];
   for (const [id, slot] of nodes.slotOf) {
@@ -70,14 +67,14 @@ const portsAsked = (group: TaskGroup | undefined): number =>
 const devicesAsked = (group: TaskGroup | undefined): number =>
   (group?.Tasks ?? []).flatMap((it) => it.Resources?.Devices ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
 
-/** A canary shares its name with what it is to replace, until that is stopped. */
+/** Finds duplicate allocation names. A canary may share the name of the allocation that it will replace. */
 function doubledNames(view: StateView, { job, allocations }: JobView): string[] {
   const latest = view.deployments.latest(job.Namespace, job.ID)?.deployment;
   const canaries = new Set(Object.values(latest?.TaskGroups ?? {}).flatMap(({ PlacedCanaries }) => PlacedCanaries));
   const seen = new Set<string>();
   const found: string[] = [];
   for (const allocation of allocations) {
-    // One whose node is disconnected may have a replacement, which then has the name.
+    // An allocation on a disconnected node may have passed its name to a replacement.
     if (!allocation.holdsName) continue;
     const isCanary = canaries.has(allocation.ID) || allocation.DeploymentStatus?.Canary === true;
     const own = isCanary ? `canary ${allocation.Name} of ${allocation.DeploymentID}` : allocation.Name;
@@ -88,7 +85,7 @@ function doubledNames(view: StateView, { job, allocations }: JobView): string[] 
   return found;
 }
 
-/** Constraints of its job that a freshly placed allocation breaks. */
+/** The job-level constraints that a newly placed allocation violates. */
 export function brokenConstraints(view: StateView, allocation: AllocationView): string[] {
   const node = view.nodes.get(allocation.NodeID);
   if (node === undefined) return [`${allocation.Name} is on a node that is gone`];

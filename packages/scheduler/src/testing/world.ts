@@ -20,7 +20,7 @@ import { schedule } from "../schedule.ts";
 type Kind = NonNullable<Command["Kind"]>;
 
 /**
- * A region's state with no servers around it: commands apply at once, evaluations are processed when a test says so.
+ * A region's state without servers. Commands apply immediately, and the test decides when evaluations are processed.
  */
 export class World {
   readonly state: State = new State();
@@ -33,7 +33,7 @@ export class World {
     this.random = seededRandom(seed);
   }
 
-  /** Applies one command. Goes through its bytes, as the log does. */
+  /** Applies one command, after encoding and decoding it as the log would. */
   run(kind: Kind): Outcome {
     const entry = Entry.create({ Time: this.now, Commands: [{ IDSeed: this.random.bytes(16), Kind: kind }] });
     const { outcomes } = apply(this.state, this.state.index + 1, Entry.decode(Entry.encode(entry).finish()));
@@ -65,13 +65,13 @@ export class World {
     });
   }
 
-  /** As the leader's drainer does. */
+  /** Marks allocations for migration, as the leader's drainer does. */
   migrate(...allocations: AllocationView[]): void {
     const value = { Term: this.#leaseTerm(), AllocIDs: allocations.map(({ ID }) => ID) };
     this.run({ $case: "MigrateAllocations", value });
   }
 
-  /** The evaluation that came of it. */
+  /** Registers the job and returns the resulting evaluation. */
   register(job: Job): Evaluation {
     const value = {
       Job: job,
@@ -96,7 +96,7 @@ export class World {
     return this.evaluation(this.run({ $case: "EvaluateJob", value }).EvalID);
   }
 
-  /** `healthy` is what the node says for the deployment that the allocation is part of. */
+  /** Reports an allocation's client status, as its node would. `healthy` is the allocation's deployment health. */
   report(allocation: AllocationView, status: string, tasks: Record<string, TaskState> = {}, healthy?: boolean): void {
     const { ID, DeploymentID } = allocation;
     const update = {
@@ -114,7 +114,7 @@ export class World {
     this.run({ $case: "UpdateAllocations", value });
   }
 
-  /** As a node does that has stopped the allocation by itself. */
+  /** Reports that the node stopped the allocation on its own initiative. */
   reportStoppedByNode(allocation: AllocationView): void {
     const Events = [{ Type: "Killing", KillReason: STOPPED_BY_NODE }, { Type: "Killed" }];
     this.report(allocation, "complete", { task: TaskState.create({ State: "dead", Events }) });
@@ -127,13 +127,13 @@ export class World {
     return entry.deployment;
   }
 
-  /** One step of a rollout: all that runs turns out healthy, and the scheduler looks again. */
+  /** One step of a rollout: reports all live allocations as healthy, then evaluates the job. */
   heal(job: Job): Plan {
     for (const allocation of this.live(job)) this.report(allocation, "running", {}, true);
     return this.process(this.evaluate(job));
   }
 
-  /** Goes on until the deployment has nothing left to wait for. */
+  /** Repeats `heal` until the deployment is no longer running. */
   rollOut(job: Job): void {
     for (let steps = 0; this.deployment(job).Status === "running"; steps++) {
       if (steps > 100) throw new Error(`the deployment of ${job.ID} does not come to an end`);
@@ -141,20 +141,20 @@ export class World {
     }
   }
 
-  /** As the deployment's watcher does when allocations turned unhealthy. */
+  /** Allows the allocations to be rescheduled, as the deployment watcher does when they become unhealthy. */
   mayReplace(...allocations: AllocationView[]): void {
     const Advances = allocations.map(({ ID, DeploymentID }) => ({ DeploymentID, ReplaceAllocIDs: [ID] }));
     this.run({ $case: "AdvanceDeployments", value: { Term: this.#leaseTerm(), Advances } });
   }
 
-  /** As the leader's failover duty does: `Count` is added to each group's count. */
+  /** Adds `Count` to each group's count, as the leader's failover duty does. */
   setExtra({ Namespace, ID: JobID, TaskGroups }: Job, Count: number): void {
     const Extra = Count === 0 ? [] : TaskGroups.map(({ Name }) => ({ Name, Count }));
     const Jobs = [JobFailover.create({ Namespace, JobID, Extra, Covers: Count > 0 ? [{ Region: "lost" }] : [] })];
     this.run({ $case: "SetFailovers", value: { Term: this.#leaseTerm(), Jobs, Index: 0 } });
   }
 
-  /** Of the lease that leader-only commands need; claimed when none is held. */
+  /** The lease term that leader-only commands need. Claims the lease if nobody holds it. */
   #leaseTerm(): number {
     const { lease } = this.state;
     if (lease !== undefined && lease.Expires > this.now) return lease.Term;
@@ -181,7 +181,7 @@ export class World {
     return this.run({ $case: "ApplyPlan", value: plan });
   }
 
-  /** Schedules until the evaluation has ended; the last plan. */
+  /** Plans the evaluation, applies the plan and returns it. Throws if any part of the plan is rejected. */
   process(evaluation: Evaluation): Plan {
     const plan = this.plan(this.evaluation(evaluation.ID));
     const { RejectedNodes, Refusal } = this.apply(plan);
@@ -197,7 +197,7 @@ export class World {
     );
   }
 
-  /** Processes whatever is due, and what comes of it. */
+  /** Processes due evaluations, including newly created ones, until none is left. */
   settle(): void {
     for (let rounds = 0; ; rounds++) {
       const [next] = this.due();
@@ -207,7 +207,7 @@ export class World {
     }
   }
 
-  /** As capacity that appears does. */
+  /** Processes all blocked evaluations, as happens when capacity becomes available. */
   unblock(): void {
     for (const evaluation of [...this.state.evaluations.byId.values()]) {
       if (evaluation.Status === "blocked" && isOpen(this.evaluation(evaluation.ID))) this.process(evaluation);
@@ -222,7 +222,7 @@ export class World {
     return this.allocations(job).filter(({ terminal }) => !terminal);
   }
 
-  /** Sorted, as `web[0]`. */
+  /** The sorted names of the live allocations, such as `web[0]`. */
   names(job: Job): string[] {
     return this.live(job)
       .map(({ TaskGroup, NameIndex }) => `${TaskGroup}[${NameIndex}]`)
