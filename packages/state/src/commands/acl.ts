@@ -3,7 +3,7 @@ import { AclNames, AclObjects, type ChangeAcl, type Outcome } from "@steppe/prot
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
-/** Writes and removes whatever access is decided by; all of a command takes effect, or nothing. */
+/** Writes and deletes ACL objects atomically. */
 export function changeAcl(state: State, step: Step, command: ChangeAcl): Outcome {
   const { Put = AclObjects.create(), Remove = AclNames.create(), Bootstrap, ResetIndex, Copied } = command;
   const { acl } = state;
@@ -54,7 +54,7 @@ function stamped({ acl }: State, { index }: Step, put: AclObjects): AclObjects {
   };
 }
 
-/** What is to be removed and is not there; of policies nobody minds. */
+/** Returns an error message if an object to delete does not exist. Deleting an unknown policy is no error. */
 function missing({ acl }: State, { Tokens, Roles, AuthMethods, BindingRules }: AclNames): string | undefined {
   const unknown = Tokens.filter((it) => !acl.tokens.has(it));
   if (unknown.length > 0) return `Cannot delete nonexistent tokens: ${unknown.join(", ")}`;
@@ -63,7 +63,7 @@ function missing({ acl }: State, { Tokens, Roles, AuthMethods, BindingRules }: A
   return BindingRules.some((it) => !acl.bindingRules.has(it)) ? "ACL binding rule not found" : undefined;
 }
 
-/** What is written refers to something that is not there, or takes what another one has. */
+/** Returns an error message for a dangling reference, a duplicate role name or a second default auth method. */
 function conflict({ acl }: State, put: AclObjects): string | undefined {
   for (const { ID, Name, Policies } of put.Roles) {
     const other = [...acl.roles.values()].find((it) => it.Name === Name);

@@ -18,8 +18,8 @@ import { evaluateRobbed, preempt } from "./preempt.ts";
 import { withPromotion } from "./promote-registration.ts";
 
 /**
- * Commits what still fits of a plan, and ends its evaluation when that was all of it. Otherwise
- * the outcome names the nodes whose rows were refused, and the worker decides again.
+ * Commits the placements of a plan that still fit, and ends the plan's evaluation if all of them do. Otherwise the
+ * outcome lists the nodes with rejected placements, and the worker schedules again.
  */
 export function applyPlan(state: State, step: Step, plan: Plan): Outcome {
   const evaluation = state.evaluations.get(plan.EvalID);
@@ -64,13 +64,16 @@ export function applyPlan(state: State, step: Step, plan: Plan): Outcome {
   return done(step, { Placed: checked.rows.length, RejectedNodes: [...rejectedNodes] });
 }
 
-/** The plan was made for this job and no other version of it. */
+/** Whether the plan was made for the job's current version. */
 function describes(plan: Plan, job: JobState | undefined): boolean {
   if (job === undefined) return plan.JobCreateIndex === 0;
   return plan.JobCreateIndex === job.job.CreateIndex && plan.JobModifyIndex === job.job.JobModifyIndex;
 }
 
-/** Nobody paused, promoted or ended the deployment since; and where one begins, no other is there. */
+/**
+ * Whether the plan's view of the deployment still holds: an existing deployment has not been paused, promoted or ended
+ * since the plan was made, and a new deployment would be the job's only active one.
+ */
 function agrees(state: State, plan: Plan, job: JobState | undefined): boolean {
   if (plan.Deployment !== undefined) return job !== undefined && activeDeployment(state, job) === undefined;
   if (plan.DeploymentID === "") return true;
@@ -78,7 +81,7 @@ function agrees(state: State, plan: Plan, job: JobState | undefined): boolean {
   return entry?.active === true && entry.decidedIndex <= plan.SnapshotIndex;
 }
 
-/** The deployment that the plan's rows become part of; made where the plan begins it. */
+/** Returns the deployment that the plan's allocations join, and creates it if the plan starts a new one. */
 function begin(state: State, step: Step, job: JobState, plan: Plan): DeploymentEntry | undefined {
   if (plan.Deployment === undefined) return state.deployments.get(plan.DeploymentID);
   const { CreateIndex, ModifyIndex, JobModifyIndex, Version } = job.job;
@@ -104,7 +107,7 @@ function stoppedBy(state: State, plan: Plan): Set<AllocationState> {
   return stopped;
 }
 
-/** Live allocations that lose their name, while they go on holding their resources. */
+/** The live allocations that the plan marks as disconnected. They give up their names but keep their resources. */
 function disconnectedBy(state: State, plan: Plan): Set<AllocationState> {
   const disconnected = new Set<AllocationState>();
   for (const id of plan.Disconnects) {
@@ -116,7 +119,7 @@ function disconnectedBy(state: State, plan: Plan): Set<AllocationState> {
 
 function disconnect(state: State, step: Step, disconnected: ReadonlySet<AllocationState>): void {
   for (const allocation of disconnected) {
-    // The agent hears of it when it is back, and tells what runs.
+    // On reconnecting, the node agent sees this change and reports the allocation's real status.
     state.changeAllocation(step, allocation, true, (it) => {
       it.ClientStatus = "unknown";
       it.ClientDescription = ALLOCATION_DESCRIPTIONS.unknown;
@@ -125,7 +128,10 @@ function disconnect(state: State, step: Step, disconnected: ReadonlySet<Allocati
   }
 }
 
-/** What was unknown takes its name again. Returns the nodes of those whose name another one has. */
+/**
+ * Gives reconnected allocations their names back. An allocation whose name is now held by another is rejected; returns
+ * the node IDs of the rejected allocations.
+ */
 function reconnect(state: State, step: Step, job: JobState, plan: Plan): string[] {
   if (plan.Reconnects.length === 0) return [];
   const refused: string[] = [];
@@ -162,7 +168,7 @@ function stop(state: State, step: Step, plan: Plan): void {
   }
 }
 
-/** The specification changed in nothing that a running task would notice: the allocation takes the new version over. */
+/** Moves running allocations to the new job version, for changes that their tasks would not notice. */
 function updateInPlace(state: State, step: Step, job: JobState, plan: Plan, placing: Placing): void {
   for (const { TaskGroup, AllocIDs } of plan.InPlaceUpdates) {
     const group = groupOf(job.job, TaskGroup);
@@ -181,7 +187,7 @@ function updateInPlace(state: State, step: Step, job: JobState, plan: Plan, plac
 
 interface Placing {
   readonly evalId: string;
-  /** By group header of the plan. */
+  /** The shared `Origin` for each element of `plan.Placements`. */
   readonly origins: Map<Placements, Origin>;
   readonly deployment: DeploymentEntry | undefined;
   readonly joined: Joined;
@@ -189,7 +195,7 @@ interface Placing {
   readonly robbed: Set<JobState>;
 }
 
-/** Makes a running allocation part of a deployment, which then waits to hear how it fares. */
+/** Adds a running allocation to the deployment, and clears its health so that the deployment awaits a new report. */
 function join(state: State, allocation: AllocationState, { deployment, joined }: Placing): void {
   if (deployment === undefined || own(deployment.deployment.TaskGroups, allocation.TaskGroup) === undefined) return;
   if (allocation.DeploymentID === deployment.deployment.ID) return;
@@ -215,7 +221,7 @@ function place(state: State, step: Step, job: JobState, row: Row, placing: Placi
   allocation.Score = placements.Scores[n] ?? 0;
   const PreviousAllocation = placements.PreviousAllocations[n] ?? "";
   const RescheduleTracker = placements.RescheduleTrackers[n];
-  // Most are the first of their name.
+  // Fast path: most allocations replace no earlier allocation.
   const isFirst = PreviousAllocation === "" && RescheduleTracker === undefined;
   if (!isFirst) allocation.amend({ PreviousAllocation, RescheduleTracker });
   if (victims.length > 0) {
@@ -230,7 +236,7 @@ function place(state: State, step: Step, job: JobState, row: Row, placing: Placi
   });
 }
 
-/** Made with the first row of a group that is placed. */
+/** The `Origin` shared by the allocations of `placements`, created on first use. */
 function originOf(state: State, { moment }: Step, placements: Placements, { evalId, origins }: Placing): Origin {
   let origin = origins.get(placements);
   if (origin === undefined) {
@@ -283,7 +289,7 @@ function finish(state: State, step: Step, plan: Plan, job: JobState | undefined)
   if (failsOver(state, job.job)) followPlacements(state, step, job);
 }
 
-/** Where the blocked evaluation waits for the same, the two share them. */
+/** The plan's placement failures. Reuses the blocked evaluation's object if it is equal, to save memory. */
 function failuresOf(state: State, { FailedTGAllocs, BlockedEval }: PlanResult): PlanResult["FailedTGAllocs"] {
   const waiting = state.evaluations.get(BlockedEval)?.FailedTGAllocs;
   if (waiting === undefined) return FailedTGAllocs;

@@ -3,7 +3,7 @@ import type { AutopilotConfiguration, Outcome, SetAutopilotConfiguration } from 
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
-/** What holds until an operator says otherwise: Nomad's own numbers. */
+/** The defaults are Nomad's. */
 export function defaultAutopilotConfiguration(): AutopilotConfiguration {
   return {
     CleanupDeadServers: true,
@@ -19,7 +19,7 @@ export function defaultAutopilotConfiguration(): AutopilotConfiguration {
   };
 }
 
-/** Replaces the configuration; with CheckIndex only the one that the writer saw. */
+/** Replaces the configuration. With `CheckIndex`, the write is a check-and-set on `ModifyIndex`. */
 export function setAutopilotConfiguration(state: State, step: Step, command: SetAutopilotConfiguration): Outcome {
   const { Config: config, CheckIndex, ModifyIndex } = command;
   if (config === undefined) return refuse(step, "invalid", "autopilot configuration must be specified");
@@ -34,7 +34,7 @@ export function setAutopilotConfiguration(state: State, step: Step, command: Set
   return done(step, { Updated: true });
 }
 
-/** Its switches as bits and its numbers added up, for the digest. */
+/** Reduces the configuration to one 32-bit word for the state digest. */
 function wordOf(config: AutopilotConfiguration): number {
   const { CleanupDeadServers, EnableRedundancyZones, DisableUpgradeMigration, EnableCustomUpgrades } = config;
   const switches = [CleanupDeadServers, EnableRedundancyZones, DisableUpgradeMigration, EnableCustomUpgrades];

@@ -9,7 +9,7 @@ function blocked() {
   ledger.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: ledger.id() }) } });
   const register = () =>
     ledger.run({ $case: "RegisterJob", value: { ...RegisterJob.create(), Job: mockJob({ ID: "web" }) } }).EvalID;
-  /** Ends the evaluation, with a blocked one for what found no place. */
+  /** Completes the evaluation, and creates a blocked evaluation for the failed placements. */
   const block = (evalId: string, failed = AllocMetric.create(), told = failed): string => {
     const fields = { ID: ledger.id(), Namespace: "default", JobID: "web", Type: "service", Status: "blocked" };
     const index = { SnapshotIndex: ledger.state.index };

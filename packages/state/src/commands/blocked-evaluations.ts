@@ -8,14 +8,14 @@ interface JobName {
   readonly JobID: string;
 }
 
-/** Blocked evaluations of a job that have nothing to wait for any more. `keep` is one that has. */
+/** Cancels the job's blocked evaluations, except the one with the ID `keep`. */
 export function cancelBlocked(state: State, step: Step, job: JobName, description: string, keep = ""): void {
   for (const id of state.evaluations.ofJob(job.Namespace, job.JobID)?.blocked ?? []) {
     if (id !== keep) cancel(state, step, id, description);
   }
 }
 
-/** Evaluations of a job that wait for room, or for their time. */
+/** Cancels the job's blocked evaluations, and the pending ones that are delayed by `WaitUntil`. */
 export function cancelWaiting(state: State, step: Step, job: JobName, description: string): void {
   cancelBlocked(state, step, job, description);
   for (const id of state.evaluations.ofJob(job.Namespace, job.JobID)?.ids ?? []) {
@@ -33,7 +33,7 @@ function cancel(state: State, step: Step, id: string, StatusDescription: string)
   state.putEvaluation(step, { ...evaluation, ...canceled, ModifyIndex: step.index, ModifyTime: step.time });
 }
 
-/** A job waits in at most one evaluation: a new one takes the place of those that are there. */
+/** A job has at most one blocked evaluation, so a new one cancels the earlier ones. */
 export function supersedeBlocked(state: State, step: Step, blocked: Evaluation): void {
   cancelBlocked(state, step, blocked, blockedEvaluationExists(blocked.JobID), blocked.ID);
 }

@@ -6,12 +6,12 @@ import { instanceKey, instanceKeys } from "../tables/holdings.ts";
 import { HoldingsOverlay } from "../tables/holdings-overlay.ts";
 import { addressFor } from "../tables/node-networks.ts";
 
-/** What a row has to itself: nothing, something, or something that it may not have. */
+/** The ports, devices and cores that a placement claims (undefined for none), or "refused" if any is unavailable. */
 export type RowClaims = { readonly claims: Claims | undefined } | "refused";
 
 const NOTHING: RowClaims = { claims: undefined };
 
-/** Ports, devices and cores on all nodes, as the plan frees and takes them. */
+/** Tracks the ports, devices and cores that a plan frees and takes on each node, and checks placements against them. */
 export class ClaimCheck {
   readonly #state: State;
   readonly #overlay: HoldingsOverlay;
@@ -23,8 +23,8 @@ export class ClaimCheck {
   }
 
   /**
-   * Reads a row's claims, and refuses them when any of it is taken at this point of the log, or is not the node's to
-   * give.
+   * Reads the claims of one placement. Refuses them if a port, device or core is in use at this point of the log, or
+   * the node does not offer it.
    */
   read(group: TaskGroup, placements: Placements, row: number, slot: number): RowClaims {
     const ask = claimAskOf(group);
@@ -36,7 +36,7 @@ export class ClaimCheck {
     return { claims };
   }
 
-  /** What a row evicts leaves what it holds to the row. */
+  /** Frees the claims of preempted allocations, so that the preempting placement can take them. */
   free(slot: number, victims: readonly AllocationState[]): void {
     for (const { Claims } of victims) this.#overlay.free(slot, Claims);
   }
@@ -54,7 +54,7 @@ export class ClaimCheck {
     if (networks === undefined || (ask.ports.length > 0 && !networks.valid)) return undefined;
     const Cores = placements.Cores.slice(row * ask.coreCount, (row + 1) * ask.coreCount);
     const claims: Claims = { Ports: [], HostIPs: [], Devices: placements.Devices[row]?.Devices ?? [], Cores };
-    /** By place of the address and port: the same one may not come twice. */
+    /** The (address, port) pairs that this placement has claimed so far, to detect duplicates. */
     const given = new Set<number>();
     let dynamic = row * ask.dynamicPorts;
     for (const it of ask.ports) {
@@ -98,7 +98,7 @@ export class ClaimCheck {
   }
 }
 
-/** The node has these devices, healthy, and they are what was asked for as far as their name and number say. */
+/** Whether the assigned devices match the request in name and count, and exist on the node and are healthy. */
 function isThere({ request, count }: DeviceAsk, given: AllocatedDeviceResource, node: Node): boolean {
   if (given.DeviceIDs.length !== count || !isDeviceKind(request.Name, given)) return false;
   const healthy = new Set<string>();

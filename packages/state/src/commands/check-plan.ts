@@ -6,10 +6,10 @@ import { type VolumeUser, volumeUserOf, writersConflict } from "../tables/host-v
 import type { JobState } from "../tables/jobs.ts";
 import { ClaimCheck } from "./check-claims.ts";
 
-/** One accepted row of a plan. */
+/** An accepted placement: one row of the plan's columnar `Placements`. */
 export interface Row {
   readonly id: string;
-  /** The version it runs. */
+  /** The job version that the allocation will run. */
   readonly version: Job;
   readonly group: TaskGroup;
   readonly placements: Placements;
@@ -17,10 +17,10 @@ export interface Row {
   readonly isCanary: boolean;
   readonly nameIndex: number;
   readonly slot: number;
-  /** The node table's own text: a plan brings one of its own, which its allocations would keep. */
+  /** The node table's instance of the ID string, so that allocations do not retain each plan's duplicate. */
   readonly nodeId: string;
   readonly claims: Claims | undefined;
-  /** Allocations that make room for it. */
+  /** The allocations that this placement preempts. */
   readonly victims: readonly AllocationState[];
 }
 
@@ -30,11 +30,12 @@ export interface CheckedPlan {
 }
 
 /**
- * Decides which placements of a plan take effect, in the state at this point of the log: the node
- * is there, takes placements and has room once the plan's own stops and the row's evictions are
- * done; the ports and devices that the row names are free there, and so is a volume with a single
- * writer; the allocation's name is free; its id is new. This, and not the worker, is what keeps nodes
- * from being over-committed and names from being doubled.
+ * Decides which placements of a plan take effect, against the state at this point of the log. A placement needs:
+ * - a usable node that has room, after the plan's stops and the placement's own preemptions;
+ * - its ports, devices and single-writer volumes to be free on that node;
+ * - a free allocation name and a new allocation ID.
+ *
+ * This check, not the worker, is what prevents over-committed nodes and duplicate allocation names.
  */
 export function checkPlan(
   state: State,
@@ -91,7 +92,7 @@ export function checkPlan(
   return { rows, rejectedNodes };
 }
 
-/** `rows`: accepted so far. */
+/** Whether `next` conflicts over a single-writer volume with a live allocation, or with the `rows` accepted so far. */
 function hasOtherWriter(
   { nodes }: State,
   slot: number,
@@ -108,7 +109,7 @@ function hasOtherWriter(
   );
 }
 
-/** What a row evicts, as far as it still holds room on the row's node. */
+/** The allocations that a placement preempts, omitting any that no longer hold resources on its node. */
 function victimsOf(
   state: State,
   { Evictions }: Placements,
@@ -125,10 +126,10 @@ function victimsOf(
 
 const NO_VICTIMS: readonly AllocationState[] = [];
 
-/** Free resources a node, as the plan fills them. */
+/** Tracks each node's free CPU, memory and disk while a plan is checked. */
 class Room {
   readonly #state: State;
-  /** By slot: what the plan takes so far; negative where its stops free more. */
+  /** By node slot: the resources that the plan has taken so far. Negative if the plan frees more than it takes. */
   readonly #taken: Map<number, Use> = new Map();
 
   constructor(state: State, stopped: ReadonlySet<AllocationState>) {
@@ -173,7 +174,7 @@ class Room {
   }
 }
 
-/** MHz, MB and MB. */
+/** CPU in MHz, memory and disk in MB. */
 interface Use {
   cpu: number;
   memory: number;
@@ -183,21 +184,21 @@ interface Use {
 const NOTHING: Readonly<Use> = { cpu: 0, memory: 0, disk: 0 };
 
 /**
- * Allocation names in use. Service and batch jobs have one allocation a name, and while a canary is
- * tried one more; system jobs have one a node and group, all named alike.
+ * Tracks the allocation names in use. Service and batch jobs have one allocation per name, plus at most one canary.
+ * System jobs have one allocation per node and group, and all of a group's allocations have the same name.
  */
 class Names {
   readonly #job: JobState;
   readonly #state: State;
   readonly #stopped: ReadonlySet<AllocationState>;
   readonly #perNode: boolean;
-  /** How many of a name the plan stops. */
+  /** By allocation name: the number of its holders that the plan stops or disconnects. */
   readonly #freed: Map<string, number> = new Map();
   readonly #canaries: Set<string>;
-  /** By group: name indexes, or for jobs with one allocation a node their slots. */
+  /** By group: the name indexes that the plan has taken, or the node slots for a system or sysbatch job. */
   readonly #taken: Map<string, Set<number>> = new Map();
 
-  /** What is disconnected leaves its name to a replacement. */
+  /** Disconnected allocations, like stopped ones, free their names for replacements. */
   constructor(
     state: State,
     job: JobState,
@@ -263,8 +264,8 @@ class Names {
 }
 
 /**
- * Tells whether a plan's reconnect may not have its name: another one has, which is not there as a canary beside it.
- * Holds while allocations come back, and nothing else changes.
+ * Returns a predicate for whether a reconnecting allocation's name is taken. A canary and a non-canary may share a
+ * name. The predicate stays valid only while reconnects are the sole changes to the state.
  */
 export function nameCheck(state: State, job: JobState): (allocation: AllocationState) => boolean {
   const canaries = Map.groupBy(canariesOf(state, job), nameOf);
@@ -276,7 +277,7 @@ export function nameCheck(state: State, job: JobState): (allocation: AllocationS
   };
 }
 
-/** Names that canaries have and go on to have. */
+/** The names held by the job's canaries, except those in `leaving`. */
 function canaryNames(state: State, job: JobState, leaving: ReadonlySet<AllocationState>): Set<string> {
   const staying = canariesOf(state, job).filter((it) => it.holdsName && !leaving.has(it));
   return new Set(staying.map(nameOf));

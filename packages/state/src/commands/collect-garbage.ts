@@ -9,8 +9,8 @@ import type { AllocationView, StateView } from "../view.ts";
 import { termPassed } from "./lease.ts";
 
 /**
- * Takes away what was found to be needed by nothing. It was found on a replica that may have been
- * behind, so each thing is looked at once more: what lives stays. Counts in summaries stay, too.
+ * Deletes the objects that garbage collection selected. The selection may come from a stale replica, so each object is
+ * checked again, and kept if it is live. Job summaries keep counting the allocations that had ended.
  */
 export function collectGarbage(state: State, step: Step, command: CollectGarbage): Outcome {
   if (command.Term !== 0 && termPassed(state, command.Term)) {
@@ -64,7 +64,7 @@ function collectEvaluation(state: State, step: Step, evaluation: Evaluation | un
 function collectAllocation(state: State, step: Step, id: string): boolean {
   const allocation = state.allocations.get(id);
   if (allocation === undefined || !isCollectable(state, allocation)) return false;
-  // The summary must not count it as starting for ever.
+  // An allocation that never started is subtracted from the summary, or it would count as starting for ever.
   state.removeAllocation(step, allocation, allocation.clientTerminal ? "counted" : undefined);
   return true;
 }
@@ -84,7 +84,7 @@ function collectNode(state: State, step: Step, id: string): boolean {
   return true;
 }
 
-/** A user throws evaluations away, most likely a flood of pending ones. */
+/** Deletes evaluations at a user's request, typically to clear a flood of pending ones. */
 export function deleteEvaluations(state: State, step: Step, { EvalIDs }: DeleteEvaluations): Outcome {
   if (!state.schedulerConfiguration.PauseEvalBroker) {
     return refuse(step, "refused", "eval broker is enabled; eval broker must be paused to delete evals");
@@ -106,7 +106,7 @@ function isInUse(state: State, { ID, Namespace, JobID }: Evaluation): boolean {
 
 const COUNTS = ["Complete", "Failed", "Running", "Starting", "Lost", "Unknown"] as const;
 
-/** Counts again what each job's allocations and children are; allocations that were collected are no longer counted. */
+/** Rebuilds each job's summary from its allocations and children. Garbage-collected allocations no longer count. */
 export function reconcileSummaries(state: State, step: Step, _command: ReconcileSummaries): Outcome {
   for (const job of state.jobs.byKey.values()) {
     const summary = state.changeSummary(step, job);

@@ -1,4 +1,4 @@
-// What moves a deployment along: its counts as its allocations come and report, and its status.
+// The lifecycle of a deployment: its status changes, and the counts of its task groups.
 import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
 import { PLAN_LOG_VERSION } from "../log-version.ts";
@@ -10,13 +10,13 @@ import type { DeploymentEntry } from "../tables/deployments.ts";
 import type { JobState } from "../tables/jobs.ts";
 import type { JobView, StateView } from "../view.ts";
 
-/** The one deployment of a job that may still change what runs. */
+/** The job's active deployment. Only the latest deployment can be active. */
 export function activeDeployment(state: State, job: JobState): DeploymentEntry | undefined {
   const latest = state.deployments.latest(job.job.Namespace, job.job.ID);
   return latest?.active ? latest : undefined;
 }
 
-/** Changes its course; plans made before no longer hold. */
+/** Records a decision such as a pause, promotion or failure. Plans made earlier for the deployment become stale. */
 export function decide(state: State, step: Step, entry: DeploymentEntry, fields: Partial<Deployment>): void {
   entry.decidedIndex = step.index;
   state.putDeployment(step, { ...entry.deployment, ...fields });
@@ -24,7 +24,10 @@ export function decide(state: State, step: Step, entry: DeploymentEntry, fields:
   if (version !== undefined && provesVersion(entry.deployment, version)) markProved(state, entry);
 }
 
-/** For an active deployment, or one that has just ended: its version is the job's newest. */
+/**
+ * Marks the deployment's job version as proved (see `proof.ts`). The deployment must be active or have just ended, so
+ * that its version is the job's newest.
+ */
 export function markProved(state: State, { deployment }: DeploymentEntry): void {
   const job = state.jobs.get(deployment.Namespace, deployment.JobID);
   if (job !== undefined && needsProof(state, job)) job.amendVersion(deployment.JobVersion, { Proved: true });
@@ -39,7 +42,7 @@ export function cancelActive(state: State, step: Step, job: JobState, StatusDesc
   if (entry !== undefined) decide(state, step, entry, { Status: "cancelled", StatusDescription });
 }
 
-/** Ends it well; the version it brought is one to go back to, unless that is a multiregion job's and unproved. */
+/** Marks the deployment successful, and its job version stable unless that is an unproved multiregion version. */
 export function succeed(state: State, step: Step, entry: DeploymentEntry, description = ""): void {
   decide(state, step, entry, {
     Status: "successful",
@@ -58,10 +61,10 @@ export function markStable(state: State, step: Step, job: JobState, version: num
   state.touchJob(step, job);
 }
 
-/** By group: what a plan placed, or updated in place, for a deployment. */
+/** By group: the allocations that a plan added to a deployment, by placement or in-place update. */
 export type Joined = Map<string, { placed: number; readonly canaries: string[] }>;
 
-/** Makes an allocation part of a deployment; `countJoined` follows, once for the whole plan. */
+/** Adds an allocation to a deployment and tallies it in `joined`. Call `countJoined` once after the whole plan. */
 export function joinDeployment(entry: DeploymentEntry, allocation: AllocationState, joined: Joined): void {
   const { TaskGroup } = allocation;
   allocation.DeploymentID = entry.deployment.ID;
@@ -76,22 +79,21 @@ export function countJoined(state: State, step: Step, entry: DeploymentEntry, jo
   amendGroups(state, step, entry, joined, (group, { placed, canaries }) => ({
     PlacedAllocs: group.PlacedAllocs + placed,
     PlacedCanaries: [...group.PlacedCanaries, ...canaries],
-    // The first allocation starts the clock.
+    // The group's first allocation starts its progress deadline.
     RequireProgressBy: group.RequireProgressBy || deadlineFrom(group, step.time),
   }));
 }
 
-/** 0 without a deadline, as the API shows a time that is none. */
+/** The group's progress deadline, counted from `time`; 0, the API's unset time, if the group has none. */
 export function deadlineFrom({ ProgressDeadline }: DeploymentState, time: number): number {
   return ProgressDeadline === 0 ? 0 : time + ProgressDeadline;
 }
 
-/** Where canaries wait to be promoted. */
 export function awaitsPromotion(deployment: Deployment): boolean {
   return Object.values(deployment.TaskGroups).some((group) => group.DesiredCanaries > 0 && !group.Promoted);
 }
 
-/** What a running deployment says of itself. */
+/** The `StatusDescription` of a running deployment. */
 export function runningDescription(deployment: Deployment): string {
   if (!awaitsPromotion(deployment)) return DEPLOYMENT_DESCRIPTIONS.running;
   const withCanaries = Object.values(deployment.TaskGroups).filter(({ DesiredCanaries }) => DesiredCanaries > 0);
@@ -99,13 +101,16 @@ export function runningDescription(deployment: Deployment): string {
   return auto ? DEPLOYMENT_DESCRIPTIONS.autoPromotion : DEPLOYMENT_DESCRIPTIONS.needsPromotion;
 }
 
-/** The version to go back to. A rollback changes one region, so it must not change whether the job is a singleton. */
+/**
+ * The stable version to roll back to. A rollback affects one region only, so it must not change whether the job is a
+ * singleton, or its voters.
+ */
 export function rollbackVersion({ logVersion }: StateView, { job, versions }: JobView): Job | undefined {
   const votersOf = (it: Job) => (logVersion < PLAN_LOG_VERSION ? undefined : singletonPolicyOf(it)?.voters.join());
   return versions.findLast((it) => it.Stable && votersOf(it) === votersOf(job));
 }
 
-/** Changes groups by what each is given. There may be thousands, so the deployment is copied once for all of them. */
+/** Applies `change` to each group in `given`. There may be thousands of groups, so the deployment is copied once. */
 export function amendGroups<T>(
   state: State,
   step: Step,
@@ -122,7 +127,7 @@ export function amendGroups<T>(
     amended += 1;
   }
   if (amended === 0) return;
-  // Each key is written once: to overwrite one, V8 may walk the hidden classes of all that follow it.
+  // Write each key only once: to overwrite a key, V8 may walk the hidden classes of all later keys.
   const TaskGroups = recordOf(new Map([...Object.entries(deployment.TaskGroups), ...changed]));
   state.putDeployment(step, { ...deployment, TaskGroups }, amended);
 }

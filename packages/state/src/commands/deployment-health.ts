@@ -1,29 +1,27 @@
-// How allocations fare in their deployment, and its counts of that.
+// The deployment health of allocations, and each deployment's counts of healthy and unhealthy allocations.
 import type { AllocDeploymentStatus } from "@steppe/proto";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
 import { amendGroups, deadlineFrom } from "./deployment-course.ts";
 
-/** What counts change by when allocations turn healthy or unhealthy. */
+/** The change in a group's counts when allocations turn healthy or unhealthy. */
 export interface Turned {
   readonly healthy: number;
   readonly unhealthy: number;
-  /** Some turned healthy, which is progress. */
+  /** At least one allocation turned healthy, which extends the progress deadline. */
   readonly isProgress: boolean;
 }
 
 type Said = Pick<AllocDeploymentStatus, "Healthy" | "Timestamp">;
 
-/**
- * A node or a user says how an allocation fares. What is known to be unhealthy stays so, unless a user says otherwise.
- */
+/** Sets an allocation's health and updates its deployment's counts. Overrides a known health, as only a user may. */
 export function takeHealth(state: State, step: Step, allocation: AllocationState, said: Said): void {
   const turned = judge(state, step, allocation, said);
   if (turned !== undefined) countHealth(state, step, allocation.DeploymentID, [[allocation.TaskGroup, turned]]);
 }
 
-/** The same without the counts, which are the caller's to keep; undefined when nothing changed. */
+/** Sets an allocation's health. Returns the change in counts for the caller to apply, or undefined if there is none. */
 export function judge(state: State, step: Step, allocation: AllocationState, said: Said): Turned | undefined {
   const before = allocation.isHealthy;
   const { Healthy, Timestamp } = said;
@@ -33,7 +31,7 @@ export function judge(state: State, step: Step, allocation: AllocationState, sai
   return TURNED[Number(Healthy)]?.[before === undefined ? 0 : 1];
 }
 
-/** By whether it is healthy now, and by whether the opposite was known before. */
+/** Indexed by [the allocation is healthy now][it had the opposite health before]. */
 const TURNED: readonly (readonly Turned[])[] = [
   [
     { healthy: 0, unhealthy: 1, isProgress: false },
@@ -62,7 +60,7 @@ export function countHealth(
   }));
 }
 
-/** Counts of many allocations, told to each deployment once. */
+/** Sums the health changes of many allocations, so that each deployment is written once. */
 export class HealthTally {
   readonly #groups: Map<string, Map<string, Turned>> = new Map();
 

@@ -1,4 +1,4 @@
-// Keeps a deployment under way in step with counts that regional failover changes.
+// Adjusts the targets of an active deployment when regional failover changes the job's counts.
 import { failoverSettingsChanged, groupUpdate, own, preferencesChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
 import { PLAN_LOG_VERSION, PREFERENCES_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
@@ -11,7 +11,7 @@ import { wantedCount } from "../wanted-count.ts";
 import { activeDeployment, amendGroups, deadlineFrom, decide, runningDescription } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
 
-/** Also refuses plans made for the previous counts, which might complete the deployment. */
+/** Adjusts the deployment to new counts. Plans made for the old counts become stale, since they might complete it. */
 export function followCounts(state: State, step: Step, job: JobState): void {
   const entry = activeDeployment(state, job);
   if (entry === undefined) return;
@@ -19,7 +19,10 @@ export function followCounts(state: State, step: Step, job: JobState): void {
   decide(state, step, entry, {});
 }
 
-/** Extra instances on an older version report no health to the deployment, so it needs an evaluation to go on. */
+/**
+ * Adjusts the deployment's targets after a plan. Failover's extra instances on an older version report no health to the
+ * deployment, so a new evaluation has to advance it.
+ */
 export function followPlacements(state: State, step: Step, job: JobState): void {
   if (adjustTargets(state, step, job)?.Status === "running") createEvaluation(state, step, job.job, "region-failover");
 }
@@ -54,7 +57,10 @@ function adjustTargets(state: State, step: Step, job: JobState): Deployment | un
   return entry.deployment;
 }
 
-/** A bad version changes the counts itself, by making its region short. That must not put off its failure. */
+/**
+ * Whether a change of counts leaves the group's progress deadline as it is. An unhealthy version can itself trigger
+ * failover and so change the counts, which must not postpone the failure of its deployment.
+ */
 function keepsDeadline({ logVersion }: State, group: DeploymentState): boolean {
   const isBehind = group.HealthyAllocs < Math.min(group.PlacedAllocs, group.DesiredTotal);
   return group.RequireProgressBy === 0 || (isBehind && logVersion >= REGIONAL_JOBS_LOG_VERSION);
@@ -70,18 +76,18 @@ function targetsOf(
   const wanted = wantedCount(state, job, group);
   if (wanted === 0) return { DesiredTotal: 0, DesiredCanaries: 0 };
   const updated = allocations.filter(({ DeploymentID }) => DeploymentID === ID).length;
-  // Its turn is over, and it updates nothing more.
+  // This region's turn in the rollout is over, so the deployment updates no more allocations.
   if (Status === "blocked" || Status === "unblocking") return { DesiredTotal: Math.min(wanted, updated) };
-  // Extra instances count once they are placed: a lack of room for them is no fault of the version.
+  // Failover's extra instances count only once placed, so that a lack of capacity does not fail the deployment.
   const total = Math.min(wanted, Math.max(group.Count ?? 1, allocations.length));
   const updatedEarlier = allocations.filter(({ Job }) => Job.Version === job.Version).length - updated;
   const DesiredTotal = Math.max(0, total - updatedEarlier);
-  // A group that ran nothing needed no canaries until now.
+  // A group with no allocations needed no canaries. It does once it has old allocations to replace.
   const needsCanaries = updated === 0 && !job.Stable && allocations.some((it) => needsReplacing(state, it, job, group));
   return needsCanaries ? { DesiredTotal, DesiredCanaries: group.Update?.Canary ?? 0 } : { DesiredTotal };
 }
 
-/** Live, or a failure that the deployment has yet to replace. */
+/** An allocation counts towards the targets if it is live, or has failed in this deployment and awaits replacement. */
 function isCounted(allocation: AllocationState, { ID }: Deployment): boolean {
   if (allocation.isCanary || allocation.DesiredStatus !== "run") return false;
   return allocation.holdsName || (allocation.DeploymentID === ID && allocation.ClientStatus === "failed");

@@ -40,7 +40,7 @@ import { termPassed } from "./lease.ts";
 import { isRegisteredVersion, promoteRegistration } from "./promote-registration.ts";
 import { carrySource, putJob } from "./register-job.ts";
 
-/** Canaries that are all healthy become ordinary allocations; the next evaluation replaces the others. */
+/** Promotes the canaries if enough are healthy. The next evaluation replaces the old version's allocations. */
 export function promoteDeployment(state: State, step: Step, command: PromoteDeployment): Outcome {
   if (command.Global) return promoteGlobally(state, step, command);
   const found = find(state, step, command, "can't promote terminal deployment");
@@ -66,7 +66,10 @@ export function promoteDeployment(state: State, step: Step, command: PromoteDepl
   return evaluated(state, step, entry);
 }
 
-/** The deployment only names the registration. It may be waiting for its turn, or have succeeded already. */
+/**
+ * Promotes a multiregion registration in all its regions. The deployment only identifies the registration, so it may
+ * still be waiting for its turn, or have succeeded already.
+ */
 function promoteGlobally(state: State, step: Step, { DeploymentID }: PromoteDeployment): Outcome {
   const entry = state.deployments.get(DeploymentID);
   const job = entry && state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID);
@@ -86,7 +89,7 @@ function promoteGlobally(state: State, step: Step, { DeploymentID }: PromoteDepl
   return { ...(entry.active ? evaluated(state, step, entry) : answer(step, entry)), Rollout: job.rollout };
 }
 
-/** How many each group has. */
+/** The number of healthy canaries in each group. */
 function healthyCanaries({ allocations }: DeploymentEntry): Map<string, number> {
   const counts = new Map<string, number>();
   for (const it of allocations) {
@@ -116,7 +119,7 @@ function promote(state: State, step: Step, entry: DeploymentEntry, names: Readon
   }
 }
 
-/** While it is paused, nothing new is begun and no deadline passes. */
+/** Pauses or resumes a deployment. A paused deployment starts no updates and has no progress deadline. */
 export function pauseDeployment(state: State, step: Step, command: PauseDeployment): Outcome {
   const { DeploymentID, Pause } = command;
   const ended = `can't ${Pause ? "pause" : "resume"} terminal deployment`;
@@ -167,7 +170,7 @@ function rollbackText(description: string, version: number | undefined, differs:
   return differs ? rollbackDescription(description, version) : rollbackNoOpDescription(description, version);
 }
 
-/** The other regions let it go on, or end. */
+/** Changes a multiregion deployment's status as the rollout progresses in the other regions. */
 export function moveDeployment(state: State, step: Step, command: MoveDeployment): Outcome {
   const found = find(state, step, command, "can't move terminal deployment");
   if (!("entry" in found)) return found;
@@ -180,12 +183,12 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   if (Status === "successful") succeed(state, step, entry, isExplained ? StatusDescription : undefined);
   else decide(state, step, entry, { Status, StatusDescription, Holds: storesPlan ? command.Holds : [] });
   const job = state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID);
-  // The deployment had nothing to run, and now has.
+  // The deployment was blocked with nothing to run, and now has instances to run, so its targets change.
   if (storesPlan && job !== undefined && From === "blocked" && Status === "pending") followCounts(state, step, job);
   return evaluated(state, step, entry);
 }
 
-/** Only a deployment that waits for other regions can be let go. */
+/** Overrides a deployment's wait for other regions: a held deployment starts, and a blocked one succeeds. */
 export function unblockDeployment(state: State, step: Step, { DeploymentID }: UnblockDeployment): Outcome {
   const found = find(state, step, { DeploymentID, Term: 0 }, "can't unblock terminal deployment");
   if (!("entry" in found)) return found;
@@ -201,7 +204,7 @@ export function unblockDeployment(state: State, step: Step, { DeploymentID }: Un
   return evaluated(state, step, found.entry);
 }
 
-/** The logs of earlier versions recorded a hold only in the description, and have to replay as they were applied. */
+/** Earlier log versions recorded a hold only in the description, and their entries must replay unchanged. */
 function isHeld({ logVersion }: State, { Status, Holds, StatusDescription }: Deployment): boolean {
   if (logVersion >= PLAN_LOG_VERSION) return Status === "pending" && Holds.length > 0;
   return logVersion >= FAILOVER_LOG_VERSION && StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held);
@@ -233,7 +236,7 @@ function setHealth(state: State, step: Step, id: string, Healthy: boolean): void
   );
 }
 
-/** The leader saw health change: one evaluation a deployment. Those that ended meanwhile are left alone. */
+/** Creates an evaluation for each deployment whose health the leader saw change, unless it has ended since. */
 export function advanceDeployments(state: State, step: Step, command: AdvanceDeployments): Outcome {
   if (termPassed(state, command.Term)) return refuse(step, "stale-term", "the lease term has passed");
   for (const { DeploymentID, ReplaceAllocIDs } of command.Advances) {
@@ -253,7 +256,7 @@ export function advanceDeployments(state: State, step: Step, command: AdvanceDep
 
 type Found = { readonly entry: DeploymentEntry } | Outcome;
 
-/** The active deployment that a command is about, or why it cannot be. */
+/** Looks up the command's active deployment, or returns a refusal. `ended` is the message for a terminal deployment. */
 function find(state: State, step: Step, of: { DeploymentID: string; Term: number }, ended: string): Found {
   if (of.Term !== 0 && termPassed(state, of.Term)) return refuse(step, "stale-term", "the lease term has passed");
   const entry = state.deployments.get(of.DeploymentID);
@@ -265,7 +268,7 @@ function answer(step: Step, { deployment }: DeploymentEntry, fields: Partial<Out
   return done(step, { DeploymentModifyIndex: deployment.ModifyIndex, ...fields });
 }
 
-/** With the evaluation that acts on what changed. */
+/** Creates an evaluation to act on the deployment's change, and returns the command's outcome. */
 function evaluated(state: State, step: Step, entry: DeploymentEntry): Outcome {
   const { ID, Namespace, JobID, EvalPriority } = entry.deployment;
   const job = state.jobs.get(Namespace, JobID);

@@ -9,7 +9,7 @@ import { cancelActive } from "./deployment-course.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource } from "./register-job.ts";
 
-/** Stops a job, or with Purge removes it and all it had. An unknown job is no error. */
+/** Stops a job, or with `Purge` deletes it with its allocations and deployments. An unknown job is no error. */
 export function deregisterJob(state: State, step: Step, command: DeregisterJob): Outcome {
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job === undefined) return done(step);
@@ -18,7 +18,7 @@ export function deregisterJob(state: State, step: Step, command: DeregisterJob):
   if (command.NoShutdownDelay) hurry(job);
   if (command.Purge) state.removeJob(step, job);
   else stop(state, step, job);
-  // A stopped job waits for neither room nor time, and would not be dead while it did.
+  // A blocked or delayed evaluation would keep the stopped job from becoming dead.
   cancelWaiting(state, step, command, `job ${command.JobID} stopped`);
   const evaluates = spec.Periodic === undefined && !isDispatchable(state, spec);
   const current = command.Purge ? { ...spec, JobModifyIndex: step.index } : job.job;
@@ -52,8 +52,8 @@ function stop(state: State, step: Step, job: JobState): void {
 }
 
 /**
- * Node agents hear of it with the stop that the scheduler gives, or that they are gone, so nothing else has to know
- * yet.
+ * Sets `NoShutdownDelay` without recording a change. Node agents are notified later, when the scheduler stops the
+ * allocations or a purge deletes them.
  */
 function hurry(job: JobState): void {
   for (const allocation of job.allocations) if (!allocation.terminal) allocation.amend({ NoShutdownDelay: true });

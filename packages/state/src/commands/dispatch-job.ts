@@ -6,7 +6,7 @@ import type { JobState } from "../tables/jobs.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { putJob } from "./register-job.ts";
 
-/** Starts one child of a parameterized job. A token that a child was started with starts no other. */
+/** Creates a child of a parameterized job. A repeated idempotency token returns the existing child. */
 export function dispatchJob(state: State, step: Step, command: DispatchJob): Outcome {
   const template = state.jobs.get(command.Namespace, command.JobID);
   if (template === undefined) return refuse(step, "refused", "parameterized job not found");
@@ -16,7 +16,7 @@ export function dispatchJob(state: State, step: Step, command: DispatchJob): Out
   if (known !== undefined) return done(step, { JobID: known.ID, JobCreateIndex: known.CreateIndex });
 
   let child = dispatchedChild(template.job, command, step.time, step.mint());
-  // Eight digits of the id leave room for chance.
+  // A child's ID has only eight random digits, so it may collide.
   while (state.jobs.get(child.Namespace, child.ID) !== undefined) {
     child = dispatchedChild(template.job, command, step.time, step.mint());
   }

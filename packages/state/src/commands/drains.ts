@@ -15,9 +15,8 @@ import { termPassed } from "./lease.ts";
 import { withEvent } from "./node-events.ts";
 
 /**
- * Begins, changes or ends the drain of a node. Nothing is moved here: the leader's drainer does
- * that, at the pace of each group. A node that drains takes no placements, and takes them again only when
- * somebody says so.
+ * Starts, updates or cancels a node's drain. The leader's drainer migrates the allocations later, at each group's pace.
+ * A draining node becomes ineligible, and stays so until it is explicitly marked eligible.
  */
 export function updateNodeDrain(state: State, step: Step, command: UpdateNodeDrain): Outcome {
   const node = state.nodes.get(command.NodeID);
@@ -67,7 +66,7 @@ function withDrainEnded(node: Node, step: Step, status: string, meta: Record<str
   return { ...node, DrainStrategy: undefined, Drain: false, LastDrain, ModifyIndex: step.index };
 }
 
-/** Nothing that the drain was to move is left. A drain that was ended in the meantime stays as it is. */
+/** Completes the drains of nodes with nothing left to migrate. Skips a node whose drain has ended meanwhile. */
 export function completeDrains(state: State, step: Step, command: CompleteDrains): Outcome {
   if (termPassed(state, command.Term)) return refuse(step, "stale-term", "the lease term has passed");
   for (const id of command.NodeIDs) {
@@ -78,14 +77,14 @@ export function completeDrains(state: State, step: Step, command: CompleteDrains
   return done(step);
 }
 
-/** Marks what is to leave its node, with one evaluation a job that places it elsewhere. */
+/** Marks allocations for migration, and creates one evaluation per job to place them elsewhere. */
 export function migrateAllocations(state: State, step: Step, command: MigrateAllocations): Outcome {
   if (termPassed(state, command.Term)) return refuse(step, "stale-term", "the lease term has passed");
   const evaluations = new NodeEvaluations(state, step, "node-drain");
   for (const id of command.AllocIDs) {
     const allocation = state.allocations.get(id);
     if (allocation === undefined || allocation.terminal || allocation.Migrate) continue;
-    // The agent has nothing to do yet: it hears of it when the scheduler stops the allocation.
+    // The node agent is not notified until the scheduler stops the allocation.
     state.changeAllocation(step, allocation, false, (it) => {
       it.amend({ Migrate: true });
     });

@@ -6,7 +6,7 @@ import type { AllocationState } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { createEvaluation } from "./evaluations.ts";
 
-/** Evaluations that one command makes of a change to nodes: one a job, however many of its nodes are concerned. */
+/** Creates the evaluations for one command's changes to nodes: one per job, however many nodes affect the job. */
 export class NodeEvaluations {
   readonly #ids: string[] = [];
   readonly #state: State;
@@ -24,7 +24,7 @@ export class NodeEvaluations {
     return { EvalIDs: this.#ids, EvalCreateIndex: this.#ids.length > 0 ? this.#step.index : 0 };
   }
 
-  /** Jobs with live allocations on the nodes must look at them again. */
+  /** Evaluates the jobs that have live allocations on the nodes. */
   jobsOn(nodes: readonly Node[]): this {
     for (const node of nodes) {
       for (const allocation of this.#state.nodes.allocationsOf(node.ID)) {

@@ -6,7 +6,7 @@ import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import { termPassed } from "./lease.ts";
 
-/** A pending evaluation of a job, written at this step. */
+/** Creates and stores a pending evaluation of the job. */
 export function createEvaluation(
   state: State,
   step: Step,
@@ -34,7 +34,7 @@ export function createEvaluation(
   return evaluation;
 }
 
-/** Whether it is a template for dispatches. Earlier log versions took its children for templates too. */
+/** Whether the job is a parameterized parent. Earlier log versions treated dispatched children as parents too. */
 export function isDispatchable({ logVersion }: Pick<State, "logVersion">, job: Job): boolean {
   return logVersion >= LAUNCHES_LOG_VERSION ? isParameterized(job) : job.ParameterizedJob !== undefined;
 }
@@ -58,7 +58,7 @@ export function evaluateJob(state: State, step: Step, command: EvaluateJob): Out
   return done(step, { EvalID: evaluation.ID, EvalCreateIndex: step.index, JobModifyIndex: job.job.ModifyIndex });
 }
 
-/** Evaluations as the leader decided. One that ended in the meantime stays ended. */
+/** Stores the evaluations that the leader created or updated. Skips any evaluation that has ended meanwhile. */
 export function upsertEvaluations(state: State, step: Step, command: UpsertEvaluations): Outcome {
   if (termPassed(state, command.Term)) return refuse(step, "stale-term", "the lease term has passed");
   for (const evaluation of command.Evaluations) {

@@ -6,7 +6,7 @@ import { LOG_VERSION } from "../log-version.ts";
 import { Ledger } from "../testing/ledger.ts";
 import { wantedCount } from "../wanted-count.ts";
 
-/** The region us. `register` returns how many instances it wants then. */
+/** The region "us". `register` returns the region's wanted count after the registration. */
 function region() {
   const ledger = new Ledger();
   ledger.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });

@@ -1,4 +1,5 @@
-// What a region's leader and its operators record about other regions, and the counts that follow from it.
+// Failover commands: the status of regions, as recorded by this region's leader and operators, and the extra instance
+// counts that result from it.
 import { regionsOf, registeredCounts, sameMessage } from "@steppe/model";
 import {
   type Job,
@@ -42,7 +43,7 @@ export function setFailovers(state: State, step: Step, { Term, Jobs, Index }: Se
   if (termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
   for (const decision of Jobs) {
     const job = state.jobs.get(decision.Namespace, decision.JobID);
-    // It was purged or changed while the leader decided.
+    // Skip a job that was purged or changed while the leader was deciding.
     if (job === undefined || (state.logVersion >= PLAN_LOG_VERSION && Index > 0 && job.job.JobModifyIndex > Index))
       continue;
     const counts = () => job.job.TaskGroups.map((group) => wantedCount(state, job.job, group)).join();
@@ -56,7 +57,10 @@ export function setFailovers(state: State, step: Step, { Term, Jobs, Index }: Se
   return done(step);
 }
 
-/** Extra instances follow a group that the next version renames. A raised count takes the place of those that cover no region. */
+/**
+ * Carries failover's extra counts over to the job's next version, following renamed groups. If the extra instances
+ * cover for no other region, an increase in the group's own count absorbs them.
+ */
 export function carryExtras(state: State, step: Step, job: JobState, next: Job): void {
   const decision = state.failovers.get(job.key);
   if (decision === undefined || state.logVersion < PLAN_LOG_VERSION) return;
@@ -70,8 +74,8 @@ export function carryExtras(state: State, step: Step, job: JobState, next: Job):
 }
 
 /**
- * A registration may move counts from this region to others. The instances here are then kept as extras, which the leader
- * stops once the others are healthy. Call it before the new registration is recorded.
+ * A registration may move counts from this region to others. This region then keeps its instances as extras, which the
+ * leader stops once the other regions are healthy. Call this before the new registration is recorded.
  */
 export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, registration: OwedCopies): void {
   const { Write: previous, Earlier = [] } = state.registrations.get(job.key) ?? {};
@@ -80,7 +84,7 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
     state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
   const nameIn = (version: Job | undefined, TaskGroup: string) =>
     version && state.logVersion >= PLAN_LOG_VERSION ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
-  // After a revert here, the other regions may run the counts of either registration.
+  // After a local revert, other regions may run the counts of the previous registration or of the revert's target.
   const reverted = state.logVersion >= PLAN_LOG_VERSION && Earlier.find(({ Rollout }) => Rollout === before.Rollout);
   const raisedIn = (region: string, group: string) => {
     const [was, inForce, is] = [previous, reverted || previous, registration].map((it) =>
@@ -95,7 +99,7 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
   const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
     const raised = regionsOf(job.job).reduce((sum, region) => sum + raisedIn(region, Name), 0);
-    // What `carryExtras` does from its log version on.
+    // A raised count absorbs the extras that cover no region. In later log versions, `carryExtras` does this.
     const kept = decision.Covers.length === 0 && state.logVersion < PLAN_LOG_VERSION ? (extras.get(Name) ?? 0) : 0;
     const moved = Math.max(-kept, Math.min((groupOf(before, nameIn(before, Name))?.Count ?? 0) - Count, raised));
     return moved === 0 ? [] : { Name, moved };

@@ -36,7 +36,7 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   });
 }
 
-/** A user's word on whether a version is one to go back to. */
+/** Marks a job version as stable or unstable at a user's request. Rollbacks choose among the stable versions. */
 export function setJobStability(state: State, step: Step, command: SetJobStability): Outcome {
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job?.version(command.JobVersion) === undefined) return refuse(step, "refused", versionNotFound(command));
@@ -48,7 +48,7 @@ function versionNotFound({ Namespace, JobID, JobVersion }: Pick<RevertJob, "Name
   return `job ${JSON.stringify(JobID)} in namespace ${JSON.stringify(Namespace)} at version ${JobVersion} not found`;
 }
 
-/** Names a version of a job, or takes the name off. A named version is kept however many come after it. */
+/** Adds or removes a job version's tag. A tagged version is never pruned. */
 export function tagJobVersion(state: State, step: Step, command: TagJobVersion): Outcome {
   const { Namespace, JobID, Name, Version } = command;
   const job = state.jobs.get(Namespace, JobID);

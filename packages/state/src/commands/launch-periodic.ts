@@ -11,7 +11,7 @@ import { putJob } from "./register-job.ts";
 
 const SECOND = 1e9;
 
-/** Starts one child of a periodic job. A tick that was launched, or is overlapped, launches nothing. */
+/** Launches a child of a periodic job, unless this time was already launched or `ProhibitOverlap` forbids it. */
 export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic): Outcome {
   const parent = state.jobs.get(command.Namespace, command.JobID);
   if (!command.Forced && termPassed(state, command.Term))
@@ -40,7 +40,7 @@ export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic
   return launchChild(state, step, parent, command.LaunchTime);
 }
 
-/** It takes the next free second if a child has this one. */
+/** A child's ID contains its launch time in seconds. If that ID is taken, the child gets the next free second. */
 export function launchChild(state: State, step: Step, parent: JobState, time: number): Outcome {
   let launchTime = time;
   let child = periodicChild(parent.job, launchTime);

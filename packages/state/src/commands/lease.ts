@@ -2,15 +2,15 @@ import type { ClaimLease, Outcome, ReleaseLease } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
-/** Whether a leader-only command comes from a leader that is no longer one. */
+/** Whether the lease of `term` has ended. Fences off the commands of a former leader. */
 export function termPassed(state: State, term: number): boolean {
   return state.lease === undefined || state.lease.Term !== term || state.lease.Expires <= state.time;
 }
 
 /**
- * A claim holds if the last lease has run out in log time; a renewal, while its own has not. Log time can jump ahead,
- * when a server with a fast clock is back: so a claim must also know of the last renewal, which its sender has waited
- * out.
+ * Claims or renews the leader's lease. A claim needs the previous lease to have expired in log time, and a renewal
+ * needs an unexpired lease. Log time can jump ahead when a server with a fast clock returns. So a claim must also name
+ * the last renewal (`SeenIndex`), whose duration the claimant has waited out.
  */
 export function claimLease(state: State, step: Step, command: ClaimLease): Outcome {
   compareDigest(state, command);
@@ -47,7 +47,7 @@ export function releaseLease(state: State, step: Step, command: ReleaseLease): O
   if (state.lease === undefined || termPassed(state, command.Term)) {
     return refuse(step, "stale-term", `term ${command.Term} has passed`);
   }
-  // For as long as the lease would have lived: a successor that died meanwhile holds nobody up for longer.
+  // Reserve the lease for the successor only until the original expiry, so that a dead successor adds no delay.
   const SuccessorUntil = command.Successor === "" ? 0 : Math.max(state.lease.Expires, step.time);
   const handedOver = { Successor: command.Successor, SuccessorUntil };
   state.lease = { ...state.lease, Expires: step.time, Index: step.index, ...handedOver };
@@ -55,12 +55,12 @@ export function releaseLease(state: State, step: Step, command: ReleaseLease): O
   return done(step);
 }
 
-/** Whether somebody else was named to have it next. */
+/** Whether the lease is still reserved for a successor other than `holder`. */
 function isPromised({ lease }: State, holder: string, time: number): boolean {
   return lease !== undefined && lease.Successor !== "" && lease.Successor !== holder && time < lease.SuccessorUntil;
 }
 
-/** This replica holds another state than the one that leads, at the same index. */
+/** This replica's state differs from the leader's at the same index. */
 export class DigestMismatchError extends Error {
   constructor(message: string) {
     super(message);
@@ -68,9 +68,7 @@ export class DigestMismatchError extends Error {
   }
 }
 
-/**
- * Two replicas at the same index with different digests hold different states: this one must not go on serving its own.
- */
+/** Throws if this replica's digest differs from the claimant's at the same index: a diverged replica must not serve. */
 function compareDigest(state: State, { Holder, DigestIndex, Digest }: ClaimLease): void {
   const own = state.digests.at(DigestIndex);
   if (own === undefined || own === Digest) return;

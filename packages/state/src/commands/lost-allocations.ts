@@ -1,11 +1,11 @@
-// Only a node reports the end of an allocation, and the scheduler does not look at a stopped allocation again. So an
-// allocation that is told to stop and whose node is down or gone is lost, whichever of the two happened first.
+// Only a node reports the end of an allocation, and the scheduler never revisits a stopped allocation. So a stopped
+// allocation whose node is down or purged is marked lost here, whether the stop or the node's loss came first.
 import { ALLOCATION_ENDS_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
 
-/** The reason of the stop is kept, because the scheduler reads it. A singleton's lease still waits for the node. */
+/** Keeps `DesiredDescription`, which the scheduler reads. A singleton's lease still waits for the node's own report. */
 export function loseIfAbandoned(state: State, step: Step, allocation: AllocationState): void {
   if (state.logVersion < ALLOCATION_ENDS_LOG_VERSION) return;
   if (allocation.DesiredStatus === "run" || allocation.clientTerminal) return;

@@ -16,7 +16,7 @@ export function upsertNamespaces(state: State, step: Step, { Namespaces }: Upser
   return done(step);
 }
 
-/** What ended in a namespace does not keep it: garbage collection takes that away in its time. */
+/** Dead jobs and terminal allocations do not prevent the deletion. Garbage collection removes them later. */
 export function deleteNamespaces(state: State, step: Step, { Names, Region }: DeleteNamespaces): Outcome {
   if (Names.includes(DEFAULT_NAMESPACE)) return refuse(step, "refused", "can not delete default namespace");
   if (Names.some((name) => state.namespaces.get(name) === undefined)) {

@@ -1,7 +1,7 @@
 import { type Node, NodeEvent } from "@steppe/proto";
 import type { Step } from "../step.ts";
 
-/** Events kept a node, oldest dropped first (Nomad keeps as many). */
+/** The number of most recent events kept per node, as in Nomad. */
 const EVENTS_MAX = 10;
 
 export function withEvent(node: Node, step: Step, message: string, subsystem = "Cluster"): Node {

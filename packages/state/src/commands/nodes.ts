@@ -17,7 +17,7 @@ import { termPassed } from "./lease.ts";
 import { loseIfAbandoned } from "./lost-allocations.ts";
 import { withEvent } from "./node-events.ts";
 
-/** Adds a node or takes over what its agent now says of it. The secret of an id never changes. */
+/** Adds a node, or updates it from its agent's new registration. A node's secret ID can never change. */
 export function registerNode(state: State, step: Step, command: RegisterNode): Outcome {
   const node = command.Node;
   if (node === undefined || node.ID === "") return refuse(step, "invalid", "missing node ID");
@@ -54,7 +54,7 @@ export function registerNode(state: State, step: Step, command: RegisterNode): O
 export function deregisterNodes(state: State, step: Step, command: DeregisterNodes): Outcome {
   const nodes = known(state, command.NodeIDs);
   if (nodes.length < command.NodeIDs.length) return refuse(step, "refused", "node not found");
-  // System jobs have nothing to place where no node is: those with allocations there are evaluated like any other.
+  // A purge gives system jobs nothing new to place, so only the jobs with allocations on the nodes are evaluated.
   const evaluations = new NodeEvaluations(state, step).jobsOn(nodes);
   for (const node of nodes) {
     for (const allocation of state.nodes.allocationsOf(node.ID)) giveUp(state, step, allocation);
@@ -64,7 +64,7 @@ export function deregisterNodes(state: State, step: Step, command: DeregisterNod
   return done(step, evaluations.outcome());
 }
 
-/** Nodes that went down or came back, with one evaluation for each job that this touches. */
+/** Sets the status of nodes, and creates one evaluation for each affected job. */
 export function updateNodeStatus(state: State, step: Step, command: UpdateNodeStatus): Outcome {
   if (command.Term !== 0 && termPassed(state, command.Term))
     return refuse(step, "stale-term", "the lease term has passed");
@@ -101,14 +101,14 @@ export function updateNodeEligibility(state: State, step: Step, command: UpdateN
   return done(step, evaluations.outcome());
 }
 
-/** Makes every job that has, or may want, something on the node look at it again. */
+/** Evaluates the jobs with live allocations on the node, and all system jobs. */
 export function evaluateNode(state: State, step: Step, { NodeID }: EvaluateNode): Outcome {
   const node = state.nodes.get(NodeID);
   if (node === undefined) return refuse(step, "refused", "node not found");
   return done(step, new NodeEvaluations(state, step).jobsOn([node]).systemJobs([node]).outcome());
 }
 
-/** Nobody will ever report on what ran on a purged node. */
+/** Marks a live allocation of a purged node as lost, since no agent will report its end. */
 function giveUp(state: State, step: Step, allocation: AllocationState): void {
   if (allocation.terminal) return;
   state.changeAllocation(step, allocation, true, (it) => {

@@ -1,4 +1,4 @@
-// What operators hand over and set beside the scheduler's configuration.
+// Operator commands other than the scheduler configuration: lease handover and autopilot settings.
 import { AutopilotConfiguration } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
 import { decodeSnapshot } from "../decode-snapshot.ts";

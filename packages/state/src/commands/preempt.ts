@@ -5,7 +5,7 @@ import type { AllocationState } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { createEvaluation } from "./evaluations.ts";
 
-/** Evicts what made room for an allocation; the jobs it was taken from are added to `robbed`. */
+/** Evicts `victims` to make room for `preemptor`, and adds their jobs to `robbed`. */
 export function preempt(
   state: State,
   step: Step,
@@ -23,7 +23,7 @@ export function preempt(
   }
 }
 
-/** Each job that lost allocations looks for other places for them: one evaluation a job. */
+/** Creates one evaluation for each job with preempted allocations, to place them elsewhere. */
 export function evaluateRobbed(state: State, step: Step, robbed: ReadonlySet<JobState>): void {
   for (const job of robbed) {
     createEvaluation(state, step, job.job, "preemption");

@@ -1,5 +1,5 @@
-// A global promotion marks a registration in each region. That region's deployment of it then promotes itself, as with
-// `auto_promote`, whenever its turn comes and its canaries are healthy.
+// A global promotion marks a multiregion registration as promoted in each region. Each region's deployment then
+// promotes itself, as with `auto_promote`, once its turn has come and its canaries are healthy.
 import { recordOf } from "@steppe/model";
 import type { Deployment, Job } from "@steppe/proto";
 import type { State } from "../state.ts";
@@ -8,8 +8,8 @@ import type { JobState } from "../tables/jobs.ts";
 import { activeDeployment, runningDescription } from "./deployment-course.ts";
 
 /**
- * Marks the job's newest registration, and puts it in the outbox for `regions`. Every region passes a promotion on once,
- * so that it reaches a returning region even if the one that took it is lost by then.
+ * Marks the job's newest registration as promoted, and puts it in the outbox for `regions`. Every region forwards a
+ * promotion once, so that a returning region gets it even if the region that accepted it is lost by then.
  */
 export function promoteRegistration(state: State, step: Step, job: JobState, regions: readonly string[]): void {
   const registration = state.registrations.get(job.key);
@@ -23,7 +23,7 @@ export function promoteRegistration(state: State, step: Step, job: JobState, reg
   if (deployment !== undefined) state.putDeployment(step, withPromotion(state, job, deployment));
 }
 
-/** The deployment of the job's current version, promoting itself if the registration was promoted. */
+/** Returns the current version's deployment, with `AutoPromote` set if the registration was promoted globally. */
 export function withPromotion(state: State, job: JobState, deployment: Deployment): Deployment {
   if (!state.registrations.get(job.key)?.Write?.Promoted || !isRegisteredVersion(job, job.job)) return deployment;
   const groups = Object.entries(deployment.TaskGroups).map(

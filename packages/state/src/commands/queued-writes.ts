@@ -1,17 +1,17 @@
-// Writes for regions that cannot be reached: kept here until the other region has said what became of them.
+// Writes for unreachable regions. Each stays queued in this region until its target region has returned an outcome.
 import { DAY } from "@steppe/model";
 import type { MoveQueuedWrite, Outcome, QueuedWrite, QueueWrite } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { termPassed } from "./lease.ts";
 
-/** So many are kept, with those that are over, and so many bytes of them: every replica holds them. */
+/** The queue's limits in writes, finished ones included, and in bytes. Every replica holds the queue in memory. */
 const QUEUED_MAX = 10_000;
 const BYTES_MAX = 64 * 2 ** 20;
 
 export const KEY_REUSED = "Idempotency-Key was used before for a different request; use a unique key for each request";
 
-/** What is asked for again, under the same request ID, is kept once. */
+/** Queues a write. A retry with the same request ID gets the existing write, unless that ended without effect. */
 export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outcome {
   if (Owed?.Queued === undefined) return refuse(step, "invalid", "missing write");
   const { RequestID, Fingerprint, Queued: given } = Owed;
@@ -50,7 +50,7 @@ export function moveQueuedWrite(state: State, step: Step, command: MoveQueuedWri
   return done(step);
 }
 
-/** Nothing will happen to it any more. */
+/** Whether the queued write has reached a terminal status. */
 export function isOver(queued: QueuedWrite | undefined): boolean {
   return queued?.Status === "done" || cameToNothing(queued);
 }

@@ -13,8 +13,9 @@ import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carryExtras } from "./failover.ts";
 
 /**
- * Creates or updates a job, with its evaluation, as one step. An unchanged specification makes no new version.
- * `isDelivered`: another region has accepted the job, and this one may have missed the global stop before it.
+ * Creates or updates a job and creates its evaluation, atomically. An unchanged specification makes no new version.
+ * `isDelivered`: another region has already accepted the job. The check for a singleton that runs elsewhere is then
+ * skipped, since this region may have missed the preceding global stop.
  */
 export function registerJob(state: State, step: Step, command: RegisterJob, isDelivered = false): Outcome {
   const job = command.Job;
@@ -49,18 +50,18 @@ export function registerJob(state: State, step: Step, command: RegisterJob, isDe
   });
 }
 
-/** Why the job cannot be where it says, in the API's words. */
+/** Returns the API's error message if the job's namespace or node pool does not exist. */
 export function missingPlace(state: StateView, { ID, Namespace, NodePool }: Job): string | undefined {
   if (state.namespaces.get(Namespace) === undefined) {
     return `job ${quote(ID)} is in nonexistent namespace ${quote(Namespace)}`;
   }
-  // Nodes that registered before there were pools have one that no table has.
+  // A node that registered before the node pool table existed may name a pool that is not in the table.
   const exists =
     state.nodePools.get(NodePool) !== undefined || state.nodes.nodes.some((it) => it?.NodePool === NodePool);
   return exists ? undefined : `job ${quote(ID)} is in nonexistent node pool ${quote(NodePool)}`;
 }
 
-/** Writes the job as a new version where its specification differs from the newest one. */
+/** Stores the job as a new version, unless its specification equals that of the current, unstopped version. */
 export function putJob(state: State, step: Step, job: Job, existing: JobState | undefined): JobState {
   const next = nextVersion(job, existing?.job, step.index, step.time);
   if (next === existing?.job) return existing;
@@ -77,13 +78,13 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
   return existing;
 }
 
-/** Gives the newest version the source of the one that a stop, a scaling or a revert has made it from. */
+/** After a stop, scaling or revert, gives the new version the submitted source of the version it derives from. */
 export function carrySource({ logVersion }: State, job: JobState, from: JobSubmission | undefined): void {
   const { Version, JobModifyIndex } = job.job;
   if (from !== undefined && logVersion >= AUTHORS_LOG_VERSION) job.submit({ ...from, Version, JobModifyIndex });
 }
 
-/** The job as a registration at this index makes it. `before`, itself, when nothing of its specification changes. */
+/** The version that registering `job` at `index` would create, or `before` itself if nothing would change. */
 export function nextVersion(job: Job, before: Job | undefined, index: number, time: number): Job {
   if (before !== undefined && !before.Stop && !specChanged(before, job)) return before;
   return {
@@ -111,7 +112,7 @@ function createJob(state: State, step: Step, job: Job): JobState {
   };
   for (const group of job.TaskGroups) groupSummary(summary, group.Name);
   const created = new JobState(job, summary);
-  // The first tick is the first one after the registration.
+  // Only launch times after the registration are due.
   if (job.Periodic !== undefined) created.lastLaunch = step.time;
   state.jobs.add(created);
   state.touchJob(step, created);
@@ -131,7 +132,7 @@ function indexConflict(
   return has === JobModifyIndex ? undefined : `${text}: job exists with conflicting job modify index: ${has}`;
 }
 
-/** Why the one job cannot become the other, in the API's words. */
+/** Returns the API's error message if `before` cannot be updated to `job`. */
 export function transitionConflict(state: StateView, job: Job, before: Job): string | undefined {
   if (before.Type !== job.Type) return `cannot update job from type ${quote(before.Type)} to ${quote(job.Type)}`;
   return (
@@ -141,14 +142,17 @@ export function transitionConflict(state: StateView, job: Job, before: Job): str
   );
 }
 
-/** Regions get a new version one by one, and must never run the job by different rules meanwhile. */
+/**
+ * Rejects a change to whether a running job is a singleton, or to its voters. Regions receive a new version one by one,
+ * and must never run the job under different rules meanwhile.
+ */
 export function singletonConflict({ logVersion }: StateView, job: Job, before: Job): string | undefined {
   return logVersion < SINGLETON_LOG_VERSION || before.Stop
     ? undefined
     : singletonChange(job, singletonPolicyOf(before)?.voters);
 }
 
-/** A singleton that was stopped or purged in this region alone still runs, in another region. */
+/** Like `singletonConflict`, for a singleton that was stopped or purged only in this region and runs in another. */
 export function singletonElsewhere({ logVersion, registrations }: StateView, job: Job): string | undefined {
   const { Write, Voters = [] } = registrations.get(jobKey(job.Namespace, job.ID)) ?? {};
   const voters = Write?.Job ? (singletonPolicyOf(Write.Job)?.voters ?? []) : Voters;
@@ -171,7 +175,7 @@ function formConflict(form: string, was: boolean, is: boolean): string | undefin
 
 const quote = (text: string) => JSON.stringify(text);
 
-/** Keeps what an autoscaler set, when the caller asks for it. */
+/** Copies the previous version's counts and resources into `job` on request, to keep an autoscaler's changes. */
 function preserve(job: Job, before: Job, { PreserveCounts, PreserveResources }: RegisterJob): void {
   for (const group of job.TaskGroups) {
     const old = groupOf(before, group.Name);

@@ -8,7 +8,7 @@ import { Ledger, planFor } from "../testing/ledger.ts";
 const STATUSES = ["pending", "running", "complete", "failed", "unknown"] as const;
 const ROWS = 4;
 
-/** Two jobs with a deployment each; the same ids in every world. */
+/** Two jobs with a deployment each. Every call produces the same IDs. */
 function world() {
   const ledger = new Ledger();
   const node = mockNode({ ID: ledger.id() });
@@ -30,7 +30,7 @@ function world() {
   return { ledger, ids: [...ids, "00000000-0000-4000-8000-999999999999"], deployments: [...deployments, ""] };
 }
 
-/** What can be told of the state, but for its digest. */
+/** The observable state, without the digest. */
 function told({ state }: Ledger) {
   return {
     allocations: [...state.allocations.byId.values()].map((it) => ({

@@ -1,5 +1,5 @@
-// Rollouts of jobs that name their regions. Each region writes to its own log only: what others are to
-// get is owed here until they have it.
+// Registrations and global stops of multiregion jobs. Each region writes only to its own log: a write for other regions
+// stays in the outbox (`state.owed`) until they have it. `Rollout`, a timestamp, orders a job's writes.
 import { DAY, isRegionalJob, regionsOf } from "@steppe/model";
 import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
@@ -12,12 +12,15 @@ import { termPassed } from "./lease.ts";
 import { promoteRegistration } from "./promote-registration.ts";
 import { registerJob } from "./register-job.ts";
 
-/** At today's nanoseconds a double cannot show a step of 1. */
+/** The increment of rollout numbers. They are Unix nanoseconds in a double, where adding 1 would round away. */
 const ROLLOUT_STEP = 1024;
-/** A region that is restored from a snapshot older than this may bring a purged job back. */
+/** How long a global stop is remembered. A region restored from an older snapshot may bring a purged job back. */
 const STOP_KEPT = 90 * DAY;
 
-/** One that is not later than what is there changes nothing, so copies may come late, twice or out of order. */
+/**
+ * Registers this region's part of a multiregion job. A registration that is not newer than the last one seen makes no
+ * new version, so deliveries may be late, duplicated or out of order.
+ */
 export function registerCopy(state: State, step: Step, command: RegisterCopy): Outcome {
   const { Register } = command;
   if (Register?.Job === undefined) return refuse(step, "invalid", "Job must be specified");
@@ -45,8 +48,9 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
 }
 
 /**
- * A global stop goes to every region, since one that the job no longer names may still run it. There it may meet another
- * job of the same ID: an ordinary one, or one that shares no region with the stopped job. That job is left alone.
+ * Applies a global stop. The stop goes to every region, since a region that the job no longer names may still run it.
+ * An unrelated job with the same ID is left alone: a single-region job, or one that shares no region with the stopped
+ * job.
  */
 export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   const { Deregister, First, Region } = command;
@@ -71,11 +75,12 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   }
   const JobRegions = command.Owed?.JobRegions ?? [];
   if (regionsHere.some((name) => stopCovers({ JobRegions }, name))) return recorded(stopHere(), JobRegions);
-  // A registration may still be on its way to a region of the job. Elsewhere, the record would shut out another job's.
+  // In a region of the job, record the stop so that a registration still in flight is ignored. In any other region, the
+  // record would block the registration of an unrelated job with the same ID.
   return stopCovers({ JobRegions }, Region) ? recorded(done(step), JobRegions) : done(step);
 }
 
-/** Whether the stopped job names the region, or may. */
+/** Whether the stopped job names the region. An empty list means unknown regions, and matches every region. */
 export function stopCovers({ JobRegions }: Pick<OwedCopies, "JobRegions">, region: string): boolean {
   return JobRegions.length === 0 || JobRegions.includes(region);
 }
@@ -85,20 +90,20 @@ function stopAs(state: State, step: Step, command: DeregisterJob, rollout: numbe
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job !== undefined) {
     job.rollout = rollout;
-    // What starts after a global stop must not fall back on what ran before it.
+    // A job restarted after a global stop must not fall back to a version from before the stop.
     for (const { Version } of job.versions.filter(({ Proved }) => Proved)) job.amendVersion(Version, { Proved: false });
     state.jobs.classify(job);
   }
   return outcome;
 }
 
-/** What is known of the regions of a job that is not here: nothing, if it never was. */
+/** The known regions of a job that is absent from this region. Empty (unknown) if it was never registered here. */
 function regionsOfPurged(state: State, { Namespace, JobID }: DeregisterJob, region: string): string[] {
   const registration = state.registrations.get(jobKey(Namespace, JobID));
   return registration === undefined ? [] : (registration.Write?.JobRegions ?? [region]);
 }
 
-/** A user's comes later than all before, whatever the clocks of the regions say. */
+/** The command's rollout number. A user's write (`First`) is numbered above all known ones, despite clock skew. */
 function numberOf(
   state: State,
   { First, Rollout }: { readonly First: boolean; readonly Rollout: number },
@@ -114,7 +119,7 @@ function newestSeen({ jobs, registrations }: State, namespace: string, id: strin
   return Math.max(jobs.get(namespace, id)?.rollout ?? 0, registrations.get(jobKey(namespace, id))?.Rollout ?? 0);
 }
 
-/** In place of what was owed of an earlier registration or stop. */
+/** Records a registration or stop as the job's newest, and puts it in the outbox in place of any earlier one. */
 function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void {
   if (owed === undefined) return;
   state.putOwed({ ...owed, Rollout });
@@ -125,12 +130,12 @@ function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void 
   state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier, Voters: [] });
 }
 
-/** What a start after a global stop, or a global revert, will need of the registrations that are being replaced. */
+/** The superseded registrations to keep for a global revert, or for a start after a global stop. */
 function earlierRegistrations({ logVersion, jobs, registrations }: State, key: JobKey): OwedCopies[] {
   const { Earlier = [], Write } = registrations.get(key) ?? {};
   const versions = jobs.byKey.get(key)?.versions;
   if (logVersion < REGIONAL_JOBS_LOG_VERSION || versions === undefined) return [];
-  // The versions have their sources.
+  // Drop the submitted source, which is already stored with the job version.
   const all = Write?.Job === undefined ? Earlier : [...Earlier, { ...Write, Submission: undefined }];
   return all.filter((it) => it === all.at(-1) || versions.some(({ Rollout }) => Rollout === it.Rollout));
 }

@@ -4,8 +4,8 @@ import type { State } from "../state.ts";
 import { done, type Step } from "../step.ts";
 
 /**
- * Refuses nothing: what can no longer be done is left out. Old logs must replay alike, so it leaves the rolling digest
- * alone; the table digests cover what it writes.
+ * Adds and removes root keys, and stores re-encrypted variables. Never refuses: changes that no longer apply are
+ * skipped. The rolling digest is not updated, so that old logs replay unchanged; the table digests cover these writes.
  */
 export function changeKeys(state: State, step: Step, { Put, Rekey, Remove, Reseal }: ChangeKeys): Outcome {
   const { rootKeys, variables, indexes } = state;
@@ -38,7 +38,7 @@ export function lacksRootKey({ logVersion, rootKeys }: State, { Sealed }: Pick<V
   return logVersion >= ROOT_KEY_CHECK_LOG_VERSION && Sealed !== undefined && rootKeys.get(Sealed.KeyID) === undefined;
 }
 
-/** What a variable that is encrypted has in the place of its items. */
+/** Placeholders for the `Items` of an encrypted variable. They preserve only the number of items. */
 export function blanks(count: number): Record<string, string> {
   return Object.fromEntries(Array.from({ length: count }, (_, n) => [String(n), ""]));
 }

@@ -5,7 +5,7 @@ import { activeDeployment } from "./deployment-course.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { carrySource, putJob } from "./register-job.ts";
 
-/** Sets a group's count as a new version of its job, and keeps what happened as an event of the group. */
+/** Sets a group's count in a new job version, and records a scaling event for the group. */
 export function scaleJob(state: State, step: Step, command: ScaleJob): Outcome {
   const job = state.jobs.get(command.Namespace, command.JobID);
   if (job === undefined) return refuse(step, "not-found", `job ${JSON.stringify(command.JobID)} not found`);

@@ -9,7 +9,7 @@ import { done, refuse, type Step } from "../step.ts";
 
 const ALGORITHMS: ReadonlySet<string> = new Set(["", "binpack", "spread"]);
 
-/** What holds until an operator says otherwise: only system jobs preempt. */
+/** By default, only system jobs preempt. */
 export function defaultSchedulerConfiguration(): SchedulerConfiguration {
   return {
     SchedulerAlgorithm: "binpack",
@@ -23,7 +23,7 @@ export function defaultSchedulerConfiguration(): SchedulerConfiguration {
   };
 }
 
-/** Replaces the configuration; with CheckIndex only the one that the writer saw. */
+/** Replaces the configuration. With `CheckIndex`, the write is a check-and-set on `ModifyIndex`. */
 export function setSchedulerConfiguration(state: State, step: Step, command: SetSchedulerConfiguration): Outcome {
   const { Config: config, CheckIndex, ModifyIndex } = command;
   if (config === undefined) return refuse(step, "invalid", "scheduler configuration must be specified");
@@ -44,7 +44,7 @@ export function setSchedulerConfiguration(state: State, step: Step, command: Set
   return done(step, { Updated: true });
 }
 
-/** Its switches as bits, for the digest. */
+/** Packs the configuration's flags into one word for the state digest. */
 function wordOf(config: SchedulerConfiguration): number {
   const { PreemptionConfig: preemption } = config;
   const switches = [

@@ -1,5 +1,6 @@
-// This region as the holder of a singleton's lease. The log orders admissions and the end of the lease, so a lease that
-// is no longer held and lists no allocation has no task left.
+// This region as the holder of a singleton's lease. An allocation starts only after it is admitted to the lease's list,
+// and the log orders admissions against the lease's end. So once a lease is no longer held and its list is empty, none
+// of its tasks is running.
 import { ALLOCATION_DESCRIPTIONS } from "@steppe/model";
 import {
   type AdmitAllocation,
@@ -26,7 +27,7 @@ import { sameLease } from "./singleton-votes.ts";
 
 const MISSED_KEPT = 16;
 const LEASES_KEPT = 10;
-/** Within an epoch, a lease only moves forward. */
+/** Within an epoch, a lease's status only advances in this order. */
 const STATUSES = ["held", "stopping", "ended"];
 
 export function updateLease(state: State, step: Step, command: UpdateLease): Outcome {
@@ -39,7 +40,7 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
     ? STATUSES.indexOf(Status) >= STATUSES.indexOf(same.Status)
     : Term !== 0 && (before === undefined || before.Status === "ended");
   if (!mayFollow) return refuse(step, "refused", "the singleton's lease has changed meanwhile");
-  // A leader that missed the outcome proposes the same times again.
+  // A leader that missed the command's outcome proposes the same launch times again.
   const isRepeat =
     command.Missed.length + command.Launch > 0 && (Ballot?.Accounted ?? 0) <= (same?.Ballot?.Accounted ?? 0);
   if (isRepeat) return done(step);
@@ -88,7 +89,10 @@ function historyAfter(before: SingletonLease | undefined, command: UpdateLease, 
   return [...history, { Holder, Epoch, Time, Reason, EndReason: "" }].slice(-LEASES_KEPT);
 }
 
-/** A launch must not go on when the region holds the lease again. Its parent may have been purged. */
+/**
+ * Stops the running children of a periodic singleton and returns them as missed launches. They must not resume when the
+ * region regains the lease. All jobs are searched, because the parent may have been purged.
+ */
 function stopLaunches(
   state: State,
   step: Step,
@@ -110,7 +114,10 @@ function stopLaunches(
   });
 }
 
-/** An admitted allocation stays in the lease's list until its node reports its end, which the summary counts for good. */
+/**
+ * Whether any allocation of the launch was admitted. An admitted allocation stays in the lease's list until its node
+ * reports its end. After that, the job summary counts it, even past garbage collection.
+ */
 function wasAdmitted({ allocations, summary }: JobView, { Allocations }: SingletonLease): boolean {
   const isListed = ({ ID }: AllocationView) => Allocations.some((it) => it.ID === ID);
   const hasEnded = ({ ClientStatus }: AllocationView) => ClientStatus === "complete" || ClientStatus === "failed";
@@ -146,7 +153,7 @@ export function admissionProblem(
   if (lease?.Status !== "held") return "the region does not hold the lease";
   if (allocation.terminal) return "the allocation has been stopped";
   const { Job } = allocation;
-  // A group that this version has renamed or removed may do the same work.
+  // An allocation of a group that this version renamed or removed may do the same work, so it must end first too.
   const isOfOtherVersion = (name: string) =>
     logVersion >= PLAN_LOG_VERSION &&
     Job.ParentID === "" &&
@@ -162,7 +169,10 @@ export function leaseAdmitting({ singletons, allocations }: StateView, id: strin
   return candidates.find((it) => it?.Allocations.some(({ ID }) => ID === id));
 }
 
-/** Only a node's own word counts: an allocation that the servers call lost may still run. */
+/**
+ * Removes an allocation from its singleton's lease once its node reports its end. Only the node's report counts: an
+ * allocation that the servers marked lost may still be running.
+ */
 export function noteEnded(state: State, step: Step, id: string, clientStatus: string): void {
   if (state.singletons.size === 0 || (clientStatus !== "complete" && clientStatus !== "failed")) return;
   const lease = leaseAdmitting(state, id);
@@ -171,7 +181,7 @@ export function noteEnded(state: State, step: Step, id: string, clientStatus: st
   if (allocation?.DesiredDescription === ALLOCATION_DESCRIPTIONS.drained) noteDrained(state, step, allocation.Job);
 }
 
-/** As in Nomad, a batch allocation that a node drain has stopped is not placed again. */
+/** Records a drained launch as missed. As in Nomad, a batch allocation stopped by a node drain is not replaced. */
 function noteDrained(state: State, step: Step, job: Job): void {
   const lease = state.singletons.get(leaseKeyOf(job));
   if (lease === undefined || job.ParentID === "" || state.logVersion < DRAINED_LAUNCH_LOG_VERSION) return;

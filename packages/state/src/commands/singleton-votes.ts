@@ -1,10 +1,10 @@
-// This region as a voter on singletons' leases. It promises one holder at a time, and never goes back to an earlier epoch.
+// This region as a voter on singleton leases. A voter promises one holder at a time, and never an earlier epoch.
 import type { Ballot, CastVote, Outcome, Vote } from "@steppe/proto";
 import { PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
-/** Stands for a random value until the next vote, since a restore has no random bytes. */
+/** The placeholder in `Vote.Unconfirmed` after a restore, which has no random seed. The next vote replaces it. */
 const RESTORED = "restored";
 
 export function castVote(state: State, step: Step, command: CastVote): Outcome {
@@ -41,7 +41,7 @@ function accepted(before: Vote | undefined, ballot: Ballot, command: CastVote, s
   return {
     Ballot: {
       ...ballot,
-      // A forgotten vote may have reserved any time before the loss.
+      // A vote forgotten in a loss of data may have reserved any launch time up to that loss.
       Reserved: Math.max(ballot.Reserved, Reserved, doubt === "" ? 0 : command.ForgottenBefore),
       Accounted: Math.max(ballot.Accounted, Accounted),
       LongestTTL: Math.max(ballot.LongestTTL, LongestTTL),
@@ -64,7 +64,10 @@ function put(state: State, step: Step, vote: Vote): Outcome {
   return done(step);
 }
 
-/** For a state that replaces a lost log: later votes are forgotten, and so are allocations that were admitted later. */
+/**
+ * Marks all votes unconfirmed and ends all leases, after a restore or log rebuild. The lost log may have held later
+ * votes and admissions that this state lacks.
+ */
 export function distrustSingletons({ votes, singletons }: State): void {
   for (const [key, vote] of votes) votes.set(key, { ...vote, Unconfirmed: RESTORED });
   for (const [key, lease] of singletons) {

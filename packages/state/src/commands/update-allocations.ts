@@ -10,7 +10,7 @@ import { countHealth, HealthTally, judge, type Turned } from "./deployment-healt
 import { createEvaluation } from "./evaluations.ts";
 import { noteEnded } from "./singleton-leases.ts";
 
-/** Takes in what node agents report. Reports on allocations that are gone are dropped: nothing can depend on them. */
+/** Applies status reports from node agents. Reports on deleted allocations are dropped. */
 export function updateAllocations(state: State, step: Step, command: UpdateAllocations): Outcome {
   const followed = new Followed(state, step);
   for (const update of command.Updates) {
@@ -29,10 +29,7 @@ export function updateAllocations(state: State, step: Step, command: UpdateAlloc
   return done(step);
 }
 
-/**
- * The same of many allocations at once. It leads to what the updates one by one would lead to, but that each deployment
- * is written once.
- */
+/** The batched form of `updateAllocations`. The result is the same, but each deployment is written only once. */
 export function reportAllocations(state: State, step: Step, command: ReportAllocations): Outcome {
   const followed = new Followed(state, step);
   const tally = new HealthTally();
@@ -59,7 +56,7 @@ export function reportAllocations(state: State, step: Step, command: ReportAlloc
   return done(step);
 }
 
-/** What follows for the jobs of reported allocations, once for each job. */
+/** Collects the evaluations and status refreshes that allocation reports cause, so that each job gets at most one. */
 class Followed {
   readonly #state: State;
   readonly #step: Step;
@@ -76,7 +73,7 @@ class Followed {
     if (job === undefined) return;
     this.#touched.add(job);
     if (allocation.DesiredStatus !== "run" || job.job.Stop) return;
-    // One evaluation looks at both; what came back is more than that something failed.
+    // One evaluation handles all of a job's reports. As its trigger, a reconnect takes precedence over a failure.
     if (before === "unknown" && status !== "unknown") this.#triggers.set(job, "reconnect");
     else if (status === "failed" && !this.#triggers.has(job)) this.#triggers.set(job, "alloc-failure");
     else if (before !== status && this.#mustRunAgain(allocation) && !this.#triggers.has(job)) {
@@ -84,7 +81,7 @@ class Followed {
     }
   }
 
-  /** A sysbatch job runs once on a node, however that ends. */
+  /** An allocation that its node stopped needs a replacement, except in a sysbatch job, which runs once per node. */
   #mustRunAgain(allocation: AllocationState): boolean {
     const isKnown = this.#state.logVersion >= NODE_EVALUATIONS_LOG_VERSION;
     return isKnown && allocation.Job.Type !== "sysbatch" && wasStoppedByNode(allocation);
@@ -96,7 +93,7 @@ class Followed {
   }
 }
 
-/** A late report must not revive what was given up for lost and replaced. */
+/** Whether to apply the report. A late report must not revive an allocation that was lost or has ended. */
 function isNews(state: State, allocation: AllocationState, update: AllocationUpdate): boolean {
   if (allocation.ClientStatus === "lost") return false;
   const ended = allocation.ClientStatus === "complete" || allocation.ClientStatus === "failed";
@@ -106,8 +103,8 @@ function isNews(state: State, allocation: AllocationState, update: AllocationUpd
 }
 
 /**
- * A node agent reports its ended allocations again at each start, which must not postpone their garbage collection. If it has
- * dropped its record of an allocation, the report has no tasks.
+ * Whether the report only repeats an allocation's known end. A node agent resends these at each start, which must not
+ * postpone garbage collection. If the agent has dropped its record of the allocation, the report has no tasks.
  */
 function repeatsEnd({ ClientStatus, TaskStates: known }: AllocationState, update: AllocationUpdate): boolean {
   const tasks = Object.entries(update.TaskStates);
@@ -126,9 +123,7 @@ function take(state: State, allocation: AllocationState, update: AllocationUpdat
   if (hasNews && logVersion >= CHECKS_LOG_VERSION) allocation.amend({ FailingChecks, Services });
 }
 
-/**
- * Health that is known stays, as the node's word goes; and what it says of another deployment says nothing of this one.
- */
+/** Accepts a node's health report only while the health is unknown, and only for the current deployment. */
 function judgeOnce(
   state: State,
   step: Step,
@@ -141,7 +136,7 @@ function judgeOnce(
   return judge(state, step, allocation, update.DeploymentStatus);
 }
 
-/** The allocation is to leave its node; the scheduler stops it and places another, as it does when a node drains. */
+/** Marks an allocation for migration. The scheduler then stops and replaces it, as in a node drain. */
 export function stopAllocation(state: State, step: Step, command: StopAllocation): Outcome {
   const { AllocID, NoShutdownDelay, Reschedule } = command;
   const allocation = state.allocations.get(AllocID);

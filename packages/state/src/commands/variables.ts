@@ -16,8 +16,8 @@ import { termPassed } from "./lease.ts";
 import { lacksRootKey } from "./root-keys.ts";
 
 /**
- * Writes or deletes a variable; with CheckIndex only the one that the writer saw. One that is locked is its holder's.
- * A write that names no regions keeps those of the variable.
+ * Writes or deletes a variable. With `CheckIndex`, the write is a check-and-set on `ModifyIndex`. Only the lock's
+ * holder can change a locked variable. A write that names no regions keeps the variable's regions.
  */
 export function writeVariable(state: State, step: Step, command: WriteVariable): Outcome {
   const given = command.Variable;
@@ -38,14 +38,14 @@ export function writeVariable(state: State, step: Step, command: WriteVariable):
     const write = { Namespace, Path, Time, ID: step.mint(), Origin: command.Origin, Regions };
     state.variables.putVersion(nextVersion(state.variables.version(Namespace, Path), write));
   }
-  // A variable that names only this region is this region's own.
+  // A variable that names only this region is stored as a local variable, without regions.
   if (!command.Delete)
     state.putVariable(step, written({ ...given, Regions: Regions.length > 1 ? Regions : [] }, before, step));
   else if (before !== undefined) state.removeVariable(step, before);
   return done(step);
 }
 
-/** Takes another region's version if it is the newer one. A lock here neither delays it, nor is ended by an update. */
+/** Applies another region's version if it is newer. A local lock does not delay the merge, and survives updates. */
 export function mergeVariable(state: State, step: Step, command: MergeVariable): Outcome {
   const { Region, Version, Variable: given, Repair } = command;
   if (Version === undefined) return refuse(step, "invalid", "version must be specified");
@@ -58,10 +58,10 @@ export function mergeVariable(state: State, step: Step, command: MergeVariable):
       if (lacksRootKey(state, given)) return noRootKey(step);
       state.putVariable(step, written({ ...given, Regions: Version.Regions }, before, step));
     } else if (before !== undefined && Version.Regions.includes(Region)) {
-      // This region wrote that version itself, and has since been restored to an earlier one.
+      // The version names only this region, which therefore wrote it and was then restored to an earlier state.
       state.putVariable(step, written({ ...before, Regions: [], RegionsItem: "" }, before, step));
     } else if (before !== undefined) {
-      // The region's own variable goes only if a version that the region missed would have replaced it.
+      // Delete a replicated variable. Delete a local one only if a version this region missed would have replaced it.
       const named = namedAt(Version, Region);
       const wasReplaced = named > namedAt(held, Region) && named >= millisecondsOf(before.ModifyTime);
       if (isReplica(before) || wasReplaced) state.removeVariable(step, before);
@@ -80,7 +80,7 @@ function millisecondsOf(ns: number): number {
 }
 
 /**
- * Acquiring needs a variable that nobody holds and whose last lock, if that ran out, ran out long enough ago.
+ * Acquires, renews or releases a variable's lock. Acquiring needs an unlocked variable whose lock delay has passed.
  * Renewing and releasing need the lock's ID. All times are log times, so every replica decides the same.
  */
 export function lockVariable(state: State, step: Step, command: LockVariable): Outcome {
@@ -96,7 +96,7 @@ export function lockVariable(state: State, step: Step, command: LockVariable): O
   if (before.Lock.ID !== given.Lock.ID) return done(step, { Conflict: true });
   if (command.Operation === "renew") {
     const Lock = { ...before.Lock, Expires: step.time + before.Lock.TTL };
-    // A renewal must not fail the holder's own check-and-set, or wake those who watch the variable.
+    // A renewal keeps `ModifyIndex`, so that it neither fails the holder's check-and-set nor wakes blocking queries.
     const modified = state.logVersion < LOCK_TERMS_LOG_VERSION && { ModifyIndex: step.index, ModifyTime: step.time };
     state.putVariable(step, { ...before, Lock, ...modified });
   } else state.putVariable(step, unlocked(before, step, 0));
@@ -111,7 +111,7 @@ function acquire(
   before: Variable | undefined,
 ): Outcome {
   const held = before?.Lock;
-  // Whoever holds it already, and has lost the answer, may ask again.
+  // The current holder may acquire again, to retry after a lost response.
   if (held !== undefined && held.ID !== ID) return done(step, { Conflict: true });
   if (before !== undefined && before.LockDelayUntil > step.time) return done(step, { Conflict: true });
   const times = { TTL, LockDelay, Expires: step.time + TTL };
@@ -119,7 +119,7 @@ function acquire(
     state.logVersion >= LOCK_TERMS_LOG_VERSION
       ? { ID: ID || step.mint(), ...times }
       : (held ?? { ID: step.mint(), ...times });
-  // A lock is local, so it must not change what other regions keep too.
+  // A lock is local to this region, so acquiring it must not change the items of a replicated variable.
   const keepsItems = before !== undefined && (Object.keys(given.Items).length === 0 || isReplica(before));
   state.putVariable(step, { ...written(keepsItems ? before : given, before, step), Lock, LockDelayUntil: 0 });
   return done(step);
@@ -128,7 +128,7 @@ function acquire(
 /** A later time would not fit an int64, and the variable could be neither hashed nor put into a snapshot. */
 const TIME_MAX = 2 ** 63 - 1024;
 
-/** Takes back the locks that have run out in log time. */
+/** Releases the locks that have expired in log time, and starts their lock delay. */
 export function expireVariableLocks(state: State, step: Step, { Term, Locks }: ExpireVariableLocks): Outcome {
   if (termPassed(state, Term)) return refuse(step, "stale-term", `term ${Term} has passed`);
   let removed = 0;

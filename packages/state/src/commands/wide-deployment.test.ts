@@ -1,5 +1,5 @@
-// A deployment of thousands of groups is written once a step, whatever the number of groups that change. Catches:
-// seconds in which the replica serves nobody; a digest that servers which write it once a group do not have.
+// A deployment with thousands of groups is written once per command, however many groups change. Catches: a replica
+// that stalls for seconds; a digest that differs from that of servers which write the deployment once per group.
 import { packReports } from "@steppe/model";
 import { mockJob, mockNode } from "@steppe/model/internal";
 import { AllocationUpdate, Deployment, DeploymentState, RegisterJob } from "@steppe/proto";
@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { Ledger, planFor } from "../testing/ledger.ts";
 
 const GROUPS = 3_000;
-/** Of a server that writes the deployment once a group. */
+/** The digest of a server that writes the deployment once per group. */
 const DIGEST = 8_955_245_310_093_896;
 
 test("deployment of 3,000 groups, placed and healthy at once", () => {
