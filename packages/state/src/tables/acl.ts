@@ -11,7 +11,7 @@ import {
 } from "@steppe/proto";
 import { DigestedMap } from "./digested-map.ts";
 
-/** Whoever may do something, and what. Objects are never changed in place. */
+/** The region's ACL objects. They are never changed in place. */
 export class AclTable {
   readonly policies: DigestedMap<AclPolicy> = new DigestedMap(AclPolicy);
   /** By accessor ID. */
@@ -22,9 +22,9 @@ export class AclTable {
   readonly bindingRules: DigestedMap<AclBindingRule> = new DigestedMap(AclBindingRule);
   /** By their secrets. */
   readonly oneTimeTokens: DigestedMap<OneTimeToken> = new DigestedMap(OneTimeToken);
-  /** The history of what all regions share, by ID. */
+  /** The write history of the objects that all regions share, by revision ID. */
   readonly revisions: DigestedMap<AclRevision> = new DigestedMap(AclRevision);
-  /** Index of the first management token; 0 = there was none yet. */
+  /** The index of the last ACL bootstrap; 0 before the first. */
   bootstrapIndex = 0;
 
   put({ Policies, Tokens, Roles, AuthMethods, BindingRules, OneTimeTokens, Revisions }: AclObjects): void {
@@ -41,7 +41,7 @@ export class AclTable {
     for (const it of Revisions) this.revisions.set(it.ID, it);
   }
 
-  /** Returns those that were there. */
+  /** Returns the removed objects. Unknown names are ignored. */
   remove(names: AclNames): AclObjects {
     for (const it of names.Tokens) this.#forgetSecret(it);
     return {
@@ -55,7 +55,7 @@ export class AclTable {
     };
   }
 
-  /** For a snapshot: of tokens there may be many, so each is a record of its own. */
+  /** The table as snapshot records. Tokens can be numerous, so each gets its own record. */
   *records(): Generator<AclObjects> {
     const rest = {
       Policies: [...this.policies.values()],

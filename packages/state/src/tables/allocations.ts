@@ -14,16 +14,16 @@ import { type PackedClaims, packClaims, unpackClaims } from "./claims.ts";
 import type { Health } from "./healths.ts";
 import { NO_TASKS, type PackedTasks, type TaskStates, unpackTasks } from "./task-forms.ts";
 
-/** What one allocation of a group takes from its node. MHz and MB. */
+/** The resources that one allocation of a group takes from its node. `cpu` is in MHz. */
 export interface Ask {
   readonly cpu: number;
   readonly memoryMb: number;
   readonly diskMb: number;
-  /** Whole cores, which take of the CPU what they run at on their node. */
+  /** Reserved cores. Each also counts against the node's CPU, at that node's MHz per core. */
   readonly cores: number;
 }
 
-/** What befell an allocation. Most have nothing of it, and share one. Never changed in place. */
+/** The fields that few allocations set. The other allocations share one default object. Never changed in place. */
 export interface Course {
   readonly DesiredDescription: string;
   readonly NetworkStatus: AllocNetworkStatus | undefined;
@@ -34,15 +34,15 @@ export interface Course {
   readonly FollowupEvalID: string;
   readonly RescheduleTracker: RescheduleTracker | undefined;
   readonly ForceReschedule: boolean;
-  /** Its tasks are stopped without their shutdown delay. */
+  /** The allocation's tasks are stopped without their shutdown delay. */
   readonly NoShutdownDelay: boolean;
-  /** It is to leave its node. */
+  /** The allocation is marked for migration off its node. */
   readonly Migrate: boolean;
-  /** Log time at which its node had gone without a word; 0 once the scheduler has decided that it runs on. */
+  /** The log time at which the allocation was marked disconnected; 0 if never, or once the scheduler reconnects it. */
   readonly UnknownSince: number;
-  /** Its failure within a deployment may be followed by a replacement. */
+  /** The allocation may be replaced although it failed within a deployment. */
   readonly Reschedule: boolean;
-  /** What was evicted for it, and what it was evicted for. */
+  /** The IDs of the allocations that were evicted to make room for this one. */
   readonly PreemptedAllocations: readonly string[];
   readonly PreemptedByAllocation: string;
 }
@@ -65,13 +65,13 @@ const UNEVENTFUL: Course = Object.freeze({
   PreemptedByAllocation: "",
 });
 
-/** When something was written: index and log time, unix nanoseconds. One for all that a command writes. */
+/** The index and log time (Unix nanoseconds) of a write. All writes of one command share the object. */
 export interface Moment {
   readonly index: number;
   readonly time: number;
 }
 
-/** What the allocations that one plan places of a group have in common, for good. */
+/** The immutable fields shared by all allocations that one plan places for one group. */
 export interface Origin {
   readonly TaskGroup: string;
   readonly EvalID: string;
@@ -80,9 +80,9 @@ export interface Origin {
 }
 
 /**
- * An allocation as the state keeps it. There may be millions, so what many have alike is shared
- * (`Job` is the version that it was placed with; `Ask`, its origin, the moment of its last change, the form
- * of its tasks) and what few have is apart, in `Course`. Field names are the API's where it has one.
+ * An allocation in memory. There may be millions, so common values are shared: the `Job` version, the `Ask`, the
+ * `Origin`, the `Moment` of the last change, and the task states apart from their timestamps. Fields that few
+ * allocations set are in `Course`. Field names match the API's where it has the field.
  */
 export class AllocationState {
   readonly ID: string;
@@ -96,7 +96,7 @@ export class AllocationState {
   /** Empty outside deployments. */
   DeploymentID = "";
   Score = 0;
-  /** Index of the last change by the server, as against the node agent. */
+  /** The index of the last change made by the server. The node agent's reports do not advance it. */
   AllocModifyIndex: number;
   readonly #origin: Origin;
   #modified: Moment;
@@ -118,9 +118,7 @@ export class AllocationState {
     this.AllocModifyIndex = origin.moment.index;
   }
 
-  /**
-   * As it is now, whatever becomes of this one. Field by field: it is made for each change, for whoever reads events.
-   */
+  /** A copy that later changes do not affect. Assigns field by field for speed: events need a copy of every change. */
   copy(): AllocationState {
     const copy = new AllocationState(this.ID, this.Job, this.Ask, this.NameIndex, this.NodeID, this.#origin);
     copy.DesiredStatus = this.DesiredStatus;
@@ -171,25 +169,22 @@ export class AllocationState {
     this.#modified = moment;
   }
 
-  /**
-   * Ports, devices and cores that it has to itself, from placement on; undefined when none were asked for. May be made
-   * again each time it is asked for.
-   */
+  /** The ports, devices and cores assigned at placement; undefined if none were requested. Unpacked on each read. */
   get Claims(): Claims | undefined {
     return this.#claims && unpackClaims(this.#claims);
   }
 
-  /** Once, before it is part of the state. */
+  /** Sets the claims. Call once, before the allocation is added to the state. */
   claim(claims: Claims | undefined): void {
     this.#claims = claims && packClaims(claims);
   }
 
-  /** Made again each time it is asked for. */
+  /** Unpacked into new objects on each read. */
   get TaskStates(): TaskStates {
     return unpackTasks({ form: this.#form, times: this.#times });
   }
 
-  /** The same at no cost, but for its points of time: 0 is none, 1 is some. */
+  /** `TaskStates` without the cost of unpacking. Each timestamp is only a flag: 0 if unset, 1 if set. */
   get TaskForms(): TaskStates {
     return this.#form;
   }
@@ -199,7 +194,7 @@ export class AllocationState {
     this.#times = times;
   }
 
-  /** How it fares in its deployment. Made again each time it is asked for. */
+  /** Allocates a new object on each read. */
   get DeploymentStatus(): AllocDeploymentStatus | undefined {
     return this.#health && { ...this.#health, Timestamp: this.#healthTime };
   }
@@ -214,17 +209,17 @@ export class AllocationState {
     return this.#health?.Canary === true;
   }
 
-  /** Index at which its health was told; 0 = it was not. */
+  /** The `ModifyIndex` of the allocation's deployment status; 0 if it has none. */
   get healthIndex(): number {
     return this.#health?.ModifyIndex ?? 0;
   }
 
-  /** Undefined: not known yet. */
+  /** Undefined until the allocation's health is reported. */
   get isHealthy(): boolean | undefined {
     return this.#health?.Healthy;
   }
 
-  /** Sets some of what few allocations have. */
+  /** Updates rarely set fields. Their object may be shared, so it is copied on write. */
   amend(fields: Partial<Course>): void {
     const before = this.#course;
     const names = Object.keys(fields) as (keyof Course)[];
@@ -303,14 +298,14 @@ export class AllocationState {
     return `${this.Job.ID}.${this.TaskGroup}[${this.NameIndex}]`;
   }
 
-  /** Neither wanted by the servers nor, as far as they know, running: it holds no name and no resources. */
+  /** Whether the servers have stopped the allocation or know that it has ended. It then holds no name or resources. */
   get terminal(): boolean {
     return this.DesiredStatus !== "run" || this.clientTerminal;
   }
 
   /**
-   * Nobody else may have its name. While its node is disconnected a replacement may, and the
-   * scheduler settles which of the two stays when it is back.
+   * Whether the allocation keeps others from taking its name. While its node is disconnected, a replacement may take
+   * the name, and the scheduler picks which of the two stays when the node returns.
    */
   get holdsName(): boolean {
     return !this.terminal && this.UnknownSince === 0;
@@ -323,7 +318,7 @@ export class AllocationState {
 
 const asks = new WeakMap<TaskGroup, Ask>();
 
-/** The ask of a group, computed once a job version. */
+/** The resources that one allocation of the group needs, cached per job version. */
 export function askOf(group: TaskGroup): Ask {
   let ask = asks.get(group);
   if (ask === undefined) {
@@ -334,24 +329,24 @@ export function askOf(group: TaskGroup): Ask {
   return ask;
 }
 
-/** Of jobs with more groups, these are found by name: who asks for each of thousands would else compare millions. */
+/** Jobs with more groups get an index by name. Without it, looking up each of thousands of groups is quadratic. */
 const FEW_GROUPS = 16;
 
 const groupsByName = new WeakMap<readonly TaskGroup[], ReadonlyMap<string, TaskGroup>>();
 
-/** Of a job as the state has it, whose list of groups never changes. */
+/** Finds a group by name. The index is cached, so `TaskGroups` must never change, as is true of stored jobs. */
 export function groupOf({ TaskGroups }: Job, name: string): TaskGroup | undefined {
   if (TaskGroups.length <= FEW_GROUPS) return TaskGroups.find((group) => group.Name === name);
   let byName = groupsByName.get(TaskGroups);
   if (byName === undefined) {
-    // The first one of a name, as above.
+    // Reversed so that the first group with a name wins, as with `find` above.
     byName = new Map(TaskGroups.toReversed().map((group) => [group.Name, group]));
     groupsByName.set(TaskGroups, byName);
   }
   return byName.get(name);
 }
 
-/** Allocations by id. Those of a job or a node hang on these; those of an evaluation are among its job's. */
+/** Allocations by ID. `JobState` and `NodeTable` index them by job and node. There is no index by evaluation. */
 export class AllocationTable {
   readonly byId: Map<string, AllocationState> = new Map();
 

@@ -1,11 +1,11 @@
 import type { AllocatedDeviceResource, Claims } from "@steppe/proto";
 
-/** Shared by all claims that have no such thing: most have ports, or devices, alone. */
+/** Shared empty arrays: most claims have only ports or only devices. */
 const NO_NUMBERS: number[] = [];
 const NO_TEXTS: string[] = [];
 const NO_DEVICES: AllocatedDeviceResource[] = [];
 
-/** One port and nothing else: what nearly all have that have anything to themselves. */
+/** The compact form of by far the most common claims: one port and nothing else. */
 class OnePort {
   readonly port: number;
   readonly hostIp: string;
@@ -16,10 +16,10 @@ class OnePort {
   }
 }
 
-/** Claims as an allocation keeps them: those of one port take 40 bytes instead of 168. */
+/** Claims as an allocation stores them. A single port takes 40 bytes instead of 168. */
 export type PackedClaims = OnePort | Claims;
 
-/** Without empty lists of their own; copies of the others, which have no room to grow. */
+/** Minimizes memory: empty arrays are shared, and `slice` drops the spare capacity of the others. */
 export function packClaims({ Ports, HostIPs, Devices, Cores }: Claims): PackedClaims {
   if (Ports.length === 1 && HostIPs.length === 1 && Devices.length === 0 && Cores.length === 0) {
     return new OnePort(Ports[0] as number, HostIPs[0] as string);

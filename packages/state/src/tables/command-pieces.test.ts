@@ -6,7 +6,7 @@ import { decodeSnapshot } from "../decode-snapshot.ts";
 import { encodeSnapshot } from "../encode-snapshot.ts";
 import { State } from "../state.ts";
 
-/** Entries that bring a registration in so many pieces. */
+/** The entries that carry one job registration in `count` chunks. */
 function inPieces(job: string, cut: string, count: number): Entry[] {
   const Kind = { $case: "RegisterJob", value: { ...RegisterJob.create(), Job: mockJob({ ID: job }) } } as const;
   const bytes = Command.encode({ RequestID: job, IDSeed: new Uint8Array(16), Fingerprint: "", Kind }).finish();
@@ -38,7 +38,7 @@ test("command in pieces: applied with its last one, with entries of others in be
   const last = results.at(-1);
   expect(last?.entry.Commands[0]?.Kind?.$case).toBe("RegisterJob");
   expect(last?.outcomes[0]).toMatchObject({ Index: 6, Refusal: undefined });
-  // What was kept of them is gone.
+  // No chunks stay buffered.
   expect([...state.pieces.entries()]).toEqual([]);
 });
 

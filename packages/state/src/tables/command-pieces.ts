@@ -1,18 +1,18 @@
 import { Command, type CommandPiece } from "@steppe/proto";
 
-/** Pieces whose last one does not come are kept for this long, log time: their sender has given up in seconds. */
+/** How long the chunks of an incomplete command are kept, in log time. A sender gives up within seconds. */
 const KEEP_NS = 10 * 60 * 1e9;
-/** And at most so many bytes of them, so that senders that give up again and again fill no memory. */
+/** The limit on all buffered chunks, so that repeatedly abandoned commands cannot exhaust memory. */
 const KEEP_BYTES = 128 * 1024 * 1024;
 
 interface Cut {
   readonly name: string;
-  /** When its first piece came. */
+  /** The log time of the command's first chunk. */
   readonly time: number;
   readonly pieces: CommandPiece[];
 }
 
-/** Pieces of large commands whose last one has not come yet. */
+/** Buffers the chunks of commands that are too large for one log record, until each command's last chunk arrives. */
 export class CommandPieces {
   /** Oldest first. */
   readonly #cuts: Map<string, Cut> = new Map();
@@ -20,7 +20,7 @@ export class CommandPieces {
 
   keep(piece: CommandPiece, time: number): void {
     const cut = this.#cuts.get(piece.Cut) ?? { name: piece.Cut, time, pieces: [] };
-    // It was sent again, or what came before it was dropped.
+    // Ignore a duplicate chunk, or a chunk whose predecessors were dropped.
     if (cut.pieces.length !== piece.Number) return;
     if (piece.Number === 0) this.#cuts.set(cut.name, cut);
     cut.pieces.push(piece);
@@ -31,7 +31,7 @@ export class CommandPieces {
     }
   }
 
-  /** The command that a piece completes, in its place; else the command itself. */
+  /** Returns the reassembled command if `command` is the chunk that completes it, and otherwise `command` itself. */
   completed(command: Command): Command {
     const piece = command.Kind?.$case === "CommandPiece" && command.Kind.value.Last ? command.Kind.value : undefined;
     const cut = piece && this.#cuts.get(piece.Cut);

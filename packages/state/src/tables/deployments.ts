@@ -8,8 +8,8 @@ export class DeploymentEntry {
   deployment: Deployment;
   #allocations: Set<AllocationState> = NONE;
   /**
-   * Index at which its course was last changed (paused, promoted, ended), 0 = never. Counts of
-   * health do not move it: a plan made in between stands.
+   * The index of the last decision on the deployment (pause, promotion, end); 0 if none. Plans made before it are
+   * stale. Changes of the health counts do not advance it.
    */
   decidedIndex = 0;
 
@@ -17,7 +17,7 @@ export class DeploymentEntry {
     this.deployment = deployment;
   }
 
-  /** Those placed or updated for it, also when they ended since. */
+  /** The allocations that the deployment placed or updated in place, including terminal ones. */
   get allocations(): ReadonlySet<AllocationState> {
     return this.#allocations;
   }
@@ -27,7 +27,7 @@ export class DeploymentEntry {
     this.#allocations.add(allocation);
   }
 
-  /** False when it is none of them. */
+  /** Returns false if the allocation is not in this deployment. */
   delete(allocation: AllocationState): boolean {
     return this.#allocations.delete(allocation);
   }
@@ -37,13 +37,13 @@ export class DeploymentEntry {
   }
 }
 
-/** Of deployments that have placed nothing yet; stays empty. */
+/** The empty set shared by deployments without allocations. Never added to. */
 const NONE: Set<AllocationState> = new Set();
 
 export interface JobDeployments {
   /** Oldest first. */
   readonly entries: Set<DeploymentEntry>;
-  /** Index of the last change among them. */
+  /** The index of the last change to any of the job's deployments. */
   index: number;
 }
 
@@ -60,7 +60,6 @@ export class DeploymentTable {
     return this.byJob.get(jobKey(namespace, jobId));
   }
 
-  /** The newest one of a job. */
   latest(namespace: string, jobId: string): DeploymentEntry | undefined {
     return [...(this.ofJob(namespace, jobId)?.entries ?? [])].at(-1);
   }

@@ -44,7 +44,7 @@ export class EvaluationTable {
   }
 }
 
-/** Few jobs have a blocked one, so the others share a list. */
+/** The empty list shared by jobs without a blocked evaluation, which is most jobs. */
 const NONE: readonly string[] = [];
 
 function without(ids: readonly string[], id: string): readonly string[] {
@@ -54,15 +54,15 @@ function without(ids: readonly string[], id: string): readonly string[] {
 
 export interface JobEvaluations {
   readonly ids: Set<string>;
-  /** Those that wait for capacity: at most one, once the entry is applied. */
+  /** The IDs of the evaluations that wait for capacity. At most one remains after each entry. */
   blocked: readonly string[];
-  /** Evaluations that are still to be processed. */
+  /** The number of pending or blocked evaluations. */
   open: number;
-  /** Index of the last change among them. */
+  /** The index of the last change to any of the job's evaluations. */
   index: number;
 }
 
-/** Still to be processed: a plan for it is welcome. */
+/** Whether the evaluation has yet to be processed. Only an open evaluation accepts a plan. */
 export function isOpen(evaluation: Evaluation): boolean {
   return evaluation.Status === "pending" || evaluation.Status === "blocked";
 }

@@ -1,9 +1,9 @@
 import type { AllocDeploymentStatus } from "@steppe/proto";
 
-/** How an allocation fares in its deployment, but for when that was said. Never changed in place. */
+/** An allocation's deployment status without the timestamp, so that it can be shared. Never changed in place. */
 export type Health = Readonly<Omit<AllocDeploymentStatus, "Timestamp">>;
 
-/** Makes healths that are alike one object where they come one after the other: most of a command's are. */
+/** Interns consecutive equal `Health` values. Most of the values in one command are equal. */
 export class Healths {
   #last: Health | undefined = undefined;
 

@@ -4,7 +4,7 @@ import type { DynamicRange, HostAddress, NodeNetworks } from "./node-networks.ts
 import { PortChanges } from "./port-changes.ts";
 import type { PortSet } from "./port-set.ts";
 
-/** The part of a node's holdings that is looked at. */
+/** A read-only view of a node's `Holdings`. */
 export interface HoldingsView {
   readonly ports: ReadonlyMap<string, Pick<PortSet, "has" | "count" | "size">>;
   readonly devices: ReadonlyMap<string, number>;
@@ -21,23 +21,23 @@ interface HeldColumns {
   readonly portsHeld: Readonly<Int32Array>;
 }
 
-/** Addresses a node; the reader of networks takes no more. */
+/** The stride of the (node slot, address) key. `NetworkReader` keeps fewer addresses per node than this. */
 const ADDRESSES_MAX = 64;
 
-/** Who holds what, as a plan changes it; the state stays as it is. */
+/** The ports, devices and cores in use as a plan would leave them, kept as deltas over the unmodified state. */
 export class HoldingsOverlay {
   readonly #nodes: HeldColumns;
   readonly #column: (length: number) => Int32Array;
-  /** By slot and address, and port: holders more or fewer than in the state. */
+  /** By node slot, address and port: the plan's change to the number of holders. */
   readonly #ports: PortChanges;
-  /** By slot: the same by device instance. */
+  /** By node slot and device instance: the plan's change to the number of holders. */
   readonly #devices: Map<number, Map<string, number>> = new Map();
-  /** By slot: the same by core. */
+  /** By node slot and core: the plan's change to the number of holders. */
   readonly #cores: Map<number, Map<number, number>> = new Map();
-  /** By slot: ports taken so far, whatever was freed. Made with the first: most plans take none. */
+  /** By node slot: how many ports the plan has taken, ignoring any it freed. Created lazily: most plans take none. */
   #portsTaken: Int32Array | undefined = undefined;
 
-  /** `column`: gives so many zeros, or more, for it alone. */
+  /** `column` allocates a zeroed array of at least `length` elements, for this overlay's exclusive use. */
   constructor(nodes: HeldColumns, column: (length: number) => Int32Array = (length) => new Int32Array(length)) {
     this.#nodes = nodes;
     this.#column = column;
@@ -60,13 +60,13 @@ export class HoldingsOverlay {
     return (this.#nodes.holdings[slot]?.cores.get(core) ?? 0) + more > 0;
   }
 
-  /** At least so many dynamic ports of the host network "default" are free. Looks at columns alone. */
+  /** A lower bound on the node's free dynamic ports on the host network "default". Cheap: reads only counters. */
   freeDynamicLeast(slot: number): number {
     const { dynamicPorts, portsHeld } = this.#nodes;
     return (dynamicPorts[slot] as number) - (portsHeld[slot] as number) - (this.#portsTaken?.[slot] ?? 0);
   }
 
-  /** Where ports of the host network "default" may be taken one by one. */
+  /** The node's dynamic port range on the host network "default", for `takeDynamic`. */
   dynamicRange(slot: number): DynamicRange | undefined {
     return this.#nodes.dynamicRanges[slot];
   }
@@ -82,7 +82,7 @@ export class HoldingsOverlay {
     return true;
   }
 
-  /** Takes that back. */
+  /** Undoes `takeDynamic`. */
   returnDynamic(slot: number, { place }: DynamicRange, port: number): void {
     this.#ports.add(slot * ADDRESSES_MAX + place, port, -1);
     this.#countTaken(slot, -1);
@@ -98,7 +98,7 @@ export class HoldingsOverlay {
     if (claims !== undefined && slot >= 0) this.#change(slot, claims, -1);
   }
 
-  /** Takes back what was freed. */
+  /** Undoes `free`. */
   restore(slot: number, claims: Claims | undefined): void {
     if (claims !== undefined && slot >= 0) this.#change(slot, claims, 1);
   }
@@ -116,7 +116,7 @@ export class HoldingsOverlay {
     if (Cores.length > 0) changeAll(this.#cores, slot, Cores, by);
   }
 
-  /** An address that the node no longer has is nobody's to ask for. */
+  /** The key of a node's address. Addresses that the node no longer has share a spare key that is never looked up. */
   #place(slot: number, ip: string): number {
     const networks = this.#nodes.networks[slot];
     const at = networks?.byDefault?.ip === ip ? networks.byDefault.place : (networks?.addresses.indexOf(ip) ?? -1);

@@ -5,9 +5,9 @@ import { PortSet } from "./port-set.ts";
 export class Holdings {
   /** By address. */
   readonly ports: Map<string, PortSet> = new Map();
-  /** By `instanceKey`: holders, which are never more than one unless a node changed under them. */
+  /** By `instanceKey`: the number of holders. More than one only if the node changed under running allocations. */
   readonly devices: Map<string, number> = new Map();
-  /** By core number: the same. */
+  /** By core number: the number of holders. */
   readonly cores: Map<number, number> = new Map();
 
   get isEmpty(): boolean {
@@ -47,7 +47,7 @@ function change<K>(holders: Map<K, number>, key: K, by: 1 | -1): void {
   else holders.delete(key);
 }
 
-/** What a device instance is called among those of its node. */
+/** Identifies a device instance within its node. */
 export function instanceKey(kind: Pick<AllocatedDeviceResource, "Vendor" | "Type" | "Name">, id: string): string {
   return `${kind.Vendor}/${kind.Type}/${kind.Name}/${id}`;
 }

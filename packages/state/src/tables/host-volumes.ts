@@ -1,17 +1,17 @@
-// Dynamic host volumes. Each is kept by its node and comes with the node's registration, so the state can never list one
-// that does not exist.
+// Dynamic host volumes. Each node stores its own volumes and lists them in its registration, so the state never lists a
+// volume that does not exist.
 import { own } from "@steppe/model";
 import type { HostVolume, Node, TaskGroup, VolumeRequest } from "@steppe/proto";
 import type { AllocationView } from "../view.ts";
 import { groupOf } from "./allocations.ts";
 
-/** Undefined for a volume of the node's configuration, too. */
+/** The node's dynamic volume of this name. Undefined if there is none, or the volume is a statically configured one. */
 export function dynamicVolume(node: Node, name: string): HostVolume | undefined {
   const id = own(node.HostVolumes, name)?.ID;
   return id ? node.DynamicVolumes.find(({ ID }) => ID === id) : undefined;
 }
 
-/** The source of one allocation where each has its own. */
+/** The name of the volume that an allocation mounts. With `PerAlloc`, it ends in the allocation's name index. */
 export function sourceOf({ Source, PerAlloc }: VolumeRequest, nameIndex: number): string {
   return PerAlloc ? `${Source}[${nameIndex}]` : Source;
 }
@@ -20,13 +20,13 @@ export function isSingleWriter({ Type, AccessMode }: VolumeRequest): boolean {
   return Type === "host" && AccessMode === "single-node-single-writer";
 }
 
-/** What an allocation asks of the volume of this name. */
+/** The allocation's requests for the host volume `name`. */
 export function requestsFor(allocation: AllocationView, name: string): VolumeRequest[] {
   const requests = Object.values(groupOf(allocation.Job, allocation.TaskGroup)?.Volumes ?? {});
   return requests.filter((it) => it.Type === "host" && sourceOf(it, allocation.NameIndex) === name);
 }
 
-/** Whether two allocations of a node would share a dynamic volume that one of them must be the only writer of. */
+/** Whether two allocations on a node would both write a dynamic volume that either requests as single-writer. */
 export function writersConflict(node: Node, one: VolumeUser, other: VolumeUser): boolean {
   const written = ({ group, nameIndex }: VolumeUser) =>
     Object.values(group.Volumes).flatMap((it) => (it.ReadOnly ? [] : { it, name: sourceOf(it, nameIndex) }));

@@ -3,22 +3,22 @@ import { type JobKey, jobKey } from "../changes.ts";
 import type { AllocationState } from "./allocations.ts";
 import { NameCounts } from "./name-counts.ts";
 
-/** Versions kept a job, the newest included and tagged ones not counted (Nomad's default of job_tracked_versions). */
+/** The untagged versions kept per job, including the newest (Nomad's default for `job_tracked_versions`). */
 const TRACKED_VERSIONS = 6;
 
-/** Scaling events kept a group, as Nomad does. */
+/** The scaling events kept per group, as in Nomad. */
 const SCALING_EVENTS = 10;
 
-/** Most jobs lack most of what may hang on one, and share what is empty. */
+/** Shared empty collections, to save memory: most of a typical job's collections are empty. */
 const NONE: ReadonlySet<never> = new Set();
 const NOTHING: ReadonlyMap<string, never> = new Map<string, never>();
 
 const NO_SUBMISSIONS: readonly never[] = [];
 
-/** A job with what hangs on it. `Job` objects are never changed in place: a change replaces them. */
+/** A job with its versions, allocations, children and summary. `Job` objects are replaced, never changed in place. */
 export class JobState {
   readonly key: JobKey;
-  /** Newest last; the last one is the job as it is. */
+  /** The tracked versions, oldest first. The last is the current job. */
   readonly versions: Job[];
   #allocations: Set<AllocationState> | undefined = undefined;
   #names: Map<string, NameCounts> | undefined = undefined;
@@ -27,13 +27,16 @@ export class JobState {
   liveAllocations = 0;
   summary: JobSummary;
   allocationsIndex: number;
-  /** The sources that versions still tracked were made from, oldest first. */
+  /** The submitted sources (job files) of the tracked versions, oldest first. */
   submissions: readonly JobSubmission[] = NO_SUBMISSIONS;
-  /** Index of the last of them; 0 = there is none. */
+  /** The index of the job's last scaling event; 0 if there is none. */
   scalingIndex = 0;
   /** Unix nanoseconds of the last periodic launch, or of the registration. */
   lastLaunch = 0;
-  /** The last registration in several regions, unix nanoseconds, and the version it made or met; 0 = none. */
+  /**
+   * `rollout` numbers the job's last multiregion registration or global stop, in Unix nanoseconds; 0 if there is none.
+   * `rolloutVersion` is the job version that the last such registration created, or found unchanged.
+   */
   rollout = 0;
   rolloutVersion = 0;
 
@@ -57,12 +60,12 @@ export class JobState {
     this.#allocations?.delete(allocation);
   }
 
-  /** By group: name indexes held by non-terminal allocations, and by how many: a canary shares its name. */
+  /** By group: how many live allocations hold each name index. A canary shares its name with another allocation. */
   get names(): ReadonlyMap<string, NameCounts> {
     return this.#names ?? NOTHING;
   }
 
-  /** To be changed by whoever asks. */
+  /** The group's name counts, for the caller to modify. */
   namesOf(group: string): NameCounts {
     this.#names ??= new Map();
     let names = this.#names.get(group);
@@ -111,7 +114,7 @@ export class JobState {
     this.prune();
   }
 
-  /** Drops versions that are too many, the oldest first; those with a tag stay, and so does the last proved one. */
+  /** Drops the oldest versions beyond the limit, but never a tagged version or the newest proved one. */
   prune(): void {
     let surplus = this.versions.reduce((count, { VersionTag }) => count + (VersionTag === undefined ? 1 : 0), 0);
     surplus -= TRACKED_VERSIONS;
@@ -128,7 +131,7 @@ export class JobState {
     return this.submissions.find(({ Version }) => Version === version);
   }
 
-  /** Keeps a source in place of the one that its version had. */
+  /** Stores a version's submitted source, replacing any earlier source of that version. */
   submit(submission: JobSubmission): void {
     const at = this.submissions.findIndex(({ Version }) => Version === submission.Version);
     this.submissions = at < 0 ? [...this.submissions, submission] : this.submissions.with(at, submission);
@@ -145,7 +148,7 @@ export class JobState {
     this.versions[this.versions.length - 1] = { ...this.job, ...fields };
   }
 
-  /** The same of any version still tracked. */
+  /** Changes bookkeeping fields of any tracked version. */
   amendVersion(version: number, fields: Partial<Job>): void {
     const at = this.versions.findIndex((job) => job.Version === version);
     if (at >= 0) this.versions[at] = { ...(this.versions[at] as Job), ...fields };
@@ -157,13 +160,13 @@ export class JobTable {
   /** System and sysbatch jobs that are not stopped. */
   readonly system: Set<JobState> = new Set();
   readonly periodic: Set<JobState> = new Set();
-  /** Those with a `rollout`, stopped ones too. Every other region asks about them twice a second. */
+  /** The jobs with a `rollout`, even stopped ones. Indexed because every other region polls them twice a second. */
   readonly multiregion: Set<JobState> = new Set();
-  /** Of the version that was asked for last: commands change many allocations of one version in a row. */
+  /** Caches the last lookup of `of`: commands change many allocations of one job version in a row. */
   #asked: Job | undefined = undefined;
   #found: JobState | undefined = undefined;
 
-  /** The job that a version is of. */
+  /** The job to which a version belongs. */
   of(version: Job): JobState | undefined {
     if (this.#asked !== version) {
       this.#asked = version;

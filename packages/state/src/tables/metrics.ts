@@ -2,7 +2,7 @@ import type { AllocMetric } from "@steppe/proto";
 import type { NodeTable } from "./nodes.ts";
 import type { SharedParts } from "./shared-parts.ts";
 
-/** The metrics of a plan as its allocations keep them: a small job has one for a few allocations. */
+/** Compacts a plan's metrics for storage. Their size matters in small jobs, where only a few allocations share them. */
 export function keptMetrics(
   { nodes, parts }: { readonly nodes: NodeTable; readonly parts: SharedParts },
   metrics: AllocMetric | undefined,

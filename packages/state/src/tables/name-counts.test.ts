@@ -18,7 +18,7 @@ test("holders of names, added and removed at random, are those of a plain map", 
         for (const [each, holders] of model) expect(counts.get(each)).toBe(holders);
       }
     }),
-    // A list of 2 ** 24 names each time.
+    // Few runs, because each builds a bitset of 2 ** 24 names.
     { numRuns: runs(50) },
   );
 });

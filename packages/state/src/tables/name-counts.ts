@@ -1,11 +1,11 @@
 /**
- * How many allocations of a group hold each of its name indexes. Nearly always none or one, so
- * that is kept as a bit; only a canary beside the allocation that it is to replace makes it two.
+ * How many allocations of a group hold each name index. The count is nearly always 0 or 1, so it is stored as a bit. It
+ * is 2 only while a canary runs beside the allocation that it will replace.
  */
 export class NameCounts {
-  /** `BITS` names a number: held at least once. */
+  /** A bitset of the indexes with at least one holder, `BITS` indexes per element. */
   readonly #held: number[] = [];
-  /** Holders beyond the first; and all holders of indexes from `DENSE_MAX` on. */
+  /** By name index: the number of holders beyond the first, or of all holders for indexes from `DENSE_MAX` on. */
   #more: Map<number, number> | undefined = undefined;
 
   get(index: number): number {
@@ -37,8 +37,8 @@ export class NameCounts {
   }
 }
 
-/** So many fit a small integer on every build of the engine. */
+/** The bits that fit a small integer (Smi) on every build of V8. */
 const BITS = 30;
 
-/** Far beyond any group's count; a plan that names a higher index costs no long list. */
+/** Far above any group's count. Higher indexes go into a map, so that a plan cannot force a huge bitset. */
 const DENSE_MAX = 2 ** 24;

@@ -19,13 +19,13 @@ export class NamespaceTable {
     this.byName.delete(name);
   }
 
-  /** Those that a new table does not have. */
+  /** All namespaces except an unmodified built-in one, which snapshots need not store. */
   changed(): Namespace[] {
     return [...this.byName.values()].filter((it) => it !== BUILT_IN);
   }
 }
 
-/** There before the first entry. */
+/** The default namespace, which exists before the first log entry. */
 const BUILT_IN: Namespace = Object.freeze({
   ...Namespace.create(),
   Name: DEFAULT_NAMESPACE,

@@ -2,41 +2,41 @@ import { type PortAsk, parsePortRanges, resolveTarget } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import { PortSet } from "./port-set.ts";
 
-/** Nomad's range, for nodes that tell none. */
+/** Nomad's default dynamic port range, for nodes that report none. */
 const DYNAMIC_MIN = 20_000;
 const DYNAMIC_MAX = 32_000;
 
-/** An address of a node, and the ports there that it keeps to itself. */
+/** An address of a node, with the ports that the node reserves on it. */
 export interface HostAddress {
   readonly ip: string;
   /** Position among the node's addresses. */
   readonly place: number;
   readonly reserved: PortSet;
-  /** Dynamic ports that are not reserved. */
+  /** The number of dynamic ports that are not reserved. */
   readonly dynamicPorts: number;
 }
 
-/** Addresses a node on which ports are given out; far more than any has. */
+/** The limit on addresses per node on which ports are assigned; far more than a real node has. */
 const ADDRESSES_MAX = 63;
 
-/** Where a node gives out ports. Immutable: a node that tells something else gets another one. */
+/** The addresses and ports that a node offers. Immutable: replaced when the node reports different networks. */
 export interface NodeNetworks {
-  /** By name of the host network: its first address. */
+  /** The first address of each host network, by the network's name. */
   readonly byAlias: ReadonlyMap<string, HostAddress>;
   /** The host network "default", which nearly all ports are on. */
   readonly byDefault: HostAddress | undefined;
-  /** For networks in the older form, at a task: the node's main address. */
+  /** The node's main address, used for legacy task-level networks. */
   readonly main: HostAddress | undefined;
-  /** Every address among those, once. */
+  /** The distinct IP addresses of `byAlias` and `main`. */
   readonly addresses: readonly string[];
   /** Dynamic ports, both ends included. */
   readonly dynamicMin: number;
   readonly dynamicMax: number;
-  /** False when what the node says of its reserved ports cannot be read: it then gives out none. */
+  /** False if the node's reserved ports cannot be parsed. No ports are then assigned on the node. */
   readonly valid: boolean;
 }
 
-/** The dynamic ports of one address, both ends included, and those of them that are not given out. */
+/** The inclusive dynamic port range of one address, and its reserved ports. */
 export interface DynamicRange {
   readonly min: number;
   readonly max: number;
@@ -45,16 +45,16 @@ export interface DynamicRange {
   readonly place: number;
 }
 
-/** Reads nodes; nodes that reserve the same ports share the set of them. */
+/** Derives `NodeNetworks` from nodes. Nodes that reserve the same ports share one `PortSet`. */
 export class NetworkReader {
   readonly #reserved: Map<string, PortSet | undefined> = new Map();
-  /** Nodes that are alike mostly come one after the other. */
+  /** The last result of `rangeOf`, kept for reuse: consecutive nodes usually have the same range. */
   #lastRange: DynamicRange | undefined = undefined;
 
   read({ NodeResources: has, ReservedResources: keeps, Resources: had, Reserved: kept }: Node): NodeNetworks {
     const dynamicMin = has?.MinDynamicPort || DYNAMIC_MIN;
     const dynamicMax = has?.MaxDynamicPort || DYNAMIC_MAX;
-    // Old agents list what they reserve as ports of a network.
+    // Old agents list their reserved ports under `Reserved.Networks`.
     const older = (kept?.Networks ?? []).flatMap((it) => [...it.ReservedPorts, ...it.DynamicPorts]);
     const everywhere = keeps?.Networks?.ReservedHostPorts || older.map(({ Value }) => Value).join(",");
     let valid = true;
@@ -83,7 +83,7 @@ export class NetworkReader {
     return { byAlias, byDefault, main: mainAddress, addresses, dynamicMin, dynamicMax, valid };
   }
 
-  /** Those of the host network "default". */
+  /** The dynamic port range of the host network "default". */
   rangeOf({ byDefault, dynamicMin: min, dynamicMax: max, valid }: NodeNetworks): DynamicRange | undefined {
     if (!valid || byDefault === undefined || max < min) return undefined;
     const { reserved, place } = byDefault;
@@ -106,10 +106,10 @@ export class NetworkReader {
   }
 }
 
-/** Texts kept; nearly all nodes say the same. */
+/** The limit on cached reserved-port strings. Nearly all nodes report the same string. */
 const TEXTS_MAX = 256;
 
-/** Where a node gives out a port; undefined when it has no such address. */
+/** The node's address on which the requested port is assigned; undefined if the node has no such address. */
 export function addressFor(networks: NodeNetworks, ask: PortAsk, node: Node): HostAddress | undefined {
   if (ask.task !== "") return networks.main;
   if (ask.hostNetwork === "default") return networks.byDefault;

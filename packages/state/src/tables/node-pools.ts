@@ -1,9 +1,9 @@
 import { NodePool } from "@steppe/proto";
 import { DigestedMap } from "./digested-map.ts";
 
-/** All nodes are in it. */
+/** The built-in pool that contains every node. */
 const ALL_NODES = "all";
-/** Nodes and jobs that name no pool are in it. */
+/** The pool of nodes and jobs that name none. */
 const DEFAULT_POOL = "default";
 
 /** Node pools by name. Objects are never changed in place. */
@@ -25,7 +25,7 @@ export class NodePoolTable {
     this.byName.delete(name);
   }
 
-  /** Those that a new table does not have. */
+  /** All pools except the unmodified built-in ones, which snapshots need not store. */
   changed(): NodePool[] {
     return [...this.byName.values()].filter((it) => !BUILT_IN.includes(it));
   }
@@ -35,7 +35,7 @@ export function isBuiltInPool(name: string): boolean {
   return name === ALL_NODES || name === DEFAULT_POOL;
 }
 
-/** There before the first entry. */
+/** The pools that exist before the first log entry. */
 const BUILT_IN: readonly NodePool[] = [
   builtIn(ALL_NODES, "Node pool with all nodes in the cluster."),
   builtIn(DEFAULT_POOL, "Default node pool."),

@@ -5,30 +5,25 @@ import { Holdings } from "./holdings.ts";
 import { type DynamicRange, NetworkReader, type NodeNetworks } from "./node-networks.ts";
 
 /**
- * Nodes as columns: one slot a node, so that a scheduling pass over all of them touches a few
- * typed arrays. Slots of purged nodes are used again; `nodes[slot]` is then undefined.
+ * Nodes in columnar form. Each node has a slot, its position in every column, so that a scheduling pass over all nodes
+ * touches only a few typed arrays. After a purge, `nodes[slot]` is undefined until the slot is reused.
  *
- * Units: CPU in MHz, memory and disk in MB. Capacity is what the node has less what it reserves.
+ * Units: CPU in MHz, memory and disk in MB. Capacity is a node's resources minus its reserved resources.
  */
 export class NodeTable {
-  /**
-   * Another object after each change of a node: what was worked out of nodes alone stands as long as it is the same.
-   */
+  /** A token that is replaced whenever a node changes. Caches derived only from nodes are valid until then. */
   revision: object = {};
   /** By slot: the `revision` of the node's last change. Unlike the node itself, it is cheap for a cache to keep. */
   readonly revisions: object[] = [];
-  /** Slots in use or used before; columns are valid below it. */
+  /** The number of slots ever used. Columns are valid below this position. */
   length = 0;
   readonly slotOf: Map<string, number> = new Map();
   readonly nodes: (Node | undefined)[] = [];
-  /**
-   * By slot, also of nodes that were purged: a plan lists those that it places on without a look at the nodes
-   * themselves.
-   */
+  /** By slot: the node ID, kept even after a purge. Lets a plan list its nodes without reading the node objects. */
   readonly ids: string[] = [];
   /** All allocations of the node in a slot, terminal ones too. */
   readonly allocations: Set<AllocationState>[] = [];
-  /** The same sets by node ID; those of purged nodes stay until their allocations go. */
+  /** The sets of `allocations`, by node ID. A purged node's set stays until its allocations are deleted. */
   readonly #allocationsOf: Map<string, Set<AllocationState>> = new Map();
   cpu: Float64Array = new Float64Array(0);
   memory: Float64Array = new Float64Array(0);
@@ -38,22 +33,19 @@ export class NodeTable {
   usedDisk: Float64Array = new Float64Array(0);
   /** MHz of one core. */
   coreMhz: Float64Array = new Float64Array(0);
-  /** By slot: cores that tasks may have to themselves. */
+  /** By slot: the cores that tasks can reserve. */
   readonly cores: (readonly number[])[] = [];
   /** 1 = ready, eligible and not draining: may take placements. */
   usable: Uint8Array = new Uint8Array(0);
-  /** By slot: where the node gives out ports. */
+  /** By slot: the addresses and ports that the node offers. */
   readonly networks: (NodeNetworks | undefined)[] = [];
-  /**
-   * By slot: its dynamic ports on the host network "default"; undefined when it gives out none there. Nodes alike share
-   * them.
-   */
+  /** By slot: the dynamic port range on the host network "default", if any. Equal ranges may share one object. */
   readonly dynamicRanges: (DynamicRange | undefined)[] = [];
   /** By slot: ports and devices in use; undefined where there are none. */
   readonly holdings: (Holdings | undefined)[] = [];
-  /** By slot: dynamic ports that the node does not reserve on its host network "default". */
+  /** By slot: the number of unreserved dynamic ports on the host network "default". */
   dynamicPorts: Int32Array = new Int32Array(0);
-  /** By slot: ports that allocations hold, on whichever address. */
+  /** By slot: the number of ports that allocations hold, over all addresses. */
   portsHeld: Int32Array = new Int32Array(0);
   /** By slot: the computed class. */
   readonly #classes: string[] = [];
@@ -73,7 +65,7 @@ export class NodeTable {
     return this.slotOf.size;
   }
 
-  /** Adds or replaces a node. Its allocations and what they use stay. */
+  /** Adds or replaces a node, and returns its slot. A replaced node keeps its allocations and resource usage. */
   put(node: Node): number {
     this.revision = {};
     let slot = this.slotOf.get(node.ID);
@@ -118,7 +110,7 @@ export class NodeTable {
     this.#freeSlots.push(slot);
   }
 
-  /** `slot`: of its node; negative when that is gone. */
+  /** `slot`: the slot of the allocation's node; negative if the node was purged. */
   addAllocation(allocation: AllocationState, slot: number): void {
     (this.allocations[slot] ?? this.#setOf(allocation.NodeID)).add(allocation);
   }
@@ -145,12 +137,12 @@ export class NodeTable {
     this.usedDisk[slot] = (this.usedDisk[slot] as number) - ask.diskMb;
   }
 
-  /** MHz that an ask takes in a slot. */
+  /** The MHz that an allocation takes on the node in `slot`, including its reserved cores. */
   cpuOf(slot: number, { cpu, cores }: Ask): number {
     return cores === 0 ? cpu : cpu + cores * (this.coreMhz[slot] as number);
   }
 
-  /** Ports, devices and cores that an allocation has to itself. */
+  /** Marks an allocation's ports, devices and cores as in use. */
   hold(slot: number, claims: Claims): void {
     let holdings = this.holdings[slot];
     if (holdings === undefined) {
@@ -189,7 +181,7 @@ export class NodeTable {
     this.dynamicPorts[slot] = networks.valid ? (networks.byDefault?.dynamicPorts ?? 0) : 0;
   }
 
-  /** Where the cores run at another speed than before, what they take of the node is another. */
+  /** Updates the node's cores. If their speed changed, corrects `usedCpu` for the cores that allocations reserve. */
   #readCores(slot: number, node: Node): void {
     this.cores[slot] = reservableCores(node);
     const speed = coreSpeed(node.NodeResources);
@@ -238,7 +230,7 @@ function widenNumbers(column: Int32Array, size: number): Int32Array {
   return wider;
 }
 
-/** Changes of status leave what the agent reported as it is. */
+/** Compares by identity, which suffices because a status change reuses the resource objects that the agent reported. */
 function sameNetworks(node: Node, before: Node | undefined): boolean {
   return (
     before !== undefined &&

@@ -84,7 +84,7 @@ describe("OutcomeTable", () => {
     expect(ledger.state.outcomeOf("first") !== undefined).toBe(isRemembered);
   });
 
-  // To find the oldest of a map by walking over what was deleted took minutes for as many.
+  // Finding a Map's oldest entry skips over all deleted entries, which took minutes for this many outcomes.
   it("more than are remembered: bounded, oldest first, and no slower for those that were forgotten", () => {
     const table = new OutcomeTable();
     const outcome = Outcome.create();

@@ -2,17 +2,18 @@ import { DAY, Fifo } from "@steppe/model";
 import { Outcome } from "@steppe/proto";
 
 /**
- * A repeat is recognised for this long, log time. Far beyond any retry: clients give up in seconds, a forward in five.
+ * How long a request ID is deduplicated, in log time. Far longer than any retry: clients give up within seconds, and
+ * forwarding after five.
  */
 export const REMEMBER_NS = 10 * 60 * 1e9;
 /**
- * The same of what a region keeps for this one: it may wait for a day, and is sent for another one until an answer comes;
- * the rest is for clocks that differ.
+ * How long another region's queued write is deduplicated. The write may wait for a day, and is then retried for another
+ * day until a response arrives. The third day allows for clock skew.
  */
 export const REMEMBER_LONG_NS = 3 * DAY;
-/** And at most so many, so that a flood of writes bounds memory (about 250 bytes each). */
+/** The limit on remembered outcomes (about 250 bytes each), which bounds memory under a flood of writes. */
 export const REMEMBER_MAX = 262_144;
-/** And at most so many bytes of request IDs and of outcomes that have more, such as an error's text or an ACL policy. */
+/** The limit on the total bytes of request IDs and of large outcomes, such as an error message or an ACL policy. */
 export const REMEMBER_BYTES_MAX = 128 * 2 ** 20;
 
 export interface Remembered {
@@ -21,8 +22,8 @@ export interface Remembered {
 }
 
 /**
- * Outcomes of recent requests by request ID. Their order is kept apart: a map finds its oldest entry only by walking
- * over all that were deleted before it, which took a millisecond a write once requests were forgotten as they came.
+ * The outcomes of recent requests, by request ID. A separate queue holds the eviction order: a `Map` finds its oldest
+ * entry only by skipping all deleted entries, which costs a millisecond per write once every write evicts an outcome.
  */
 export class OutcomeTable {
   readonly #byRequest: Map<string, Kept> = new Map();
@@ -42,7 +43,7 @@ export class OutcomeTable {
     return this.#byRequest.get(requestId)?.outcome;
   }
 
-  /** `requestId` must not be there. */
+  /** Stores an outcome, and evicts the oldest ones beyond the limits. `requestId` must not be in the table yet. */
   remember(requestId: string, outcome: Outcome, time: number, bytesMax: number = REMEMBER_BYTES_MAX): void {
     this.restore(requestId, { outcome, time });
     while (this.size > 1) {
@@ -54,7 +55,7 @@ export class OutcomeTable {
     }
   }
 
-  /** As `remember`, and forgets none. */
+  /** Like `remember`, but evicts nothing. */
   restore(requestId: string, { outcome, time }: Remembered): void {
     const kept = new Kept(requestId, outcome, time);
     this.#byRequest.set(requestId, kept);
@@ -68,13 +69,11 @@ export class OutcomeTable {
   }
 }
 
-/**
- * An outcome in half of its bytes where it tells no more than most do: which evaluation came of it, what was placed.
- */
+/** A stored outcome. Most outcomes set only a few common fields, and storing just those halves their memory. */
 class Kept implements Remembered {
   readonly requestId: string;
   readonly time: number;
-  /** As encoded, so that all replicas count alike. */
+  /** The size that counts against the byte limit. Based on the encoding, so that all replicas evict alike. */
   readonly bytes: number;
   readonly #index: number;
   readonly #evalId: string;
@@ -82,7 +81,7 @@ class Kept implements Remembered {
   readonly #jobModifyIndex: number;
   readonly #placed: number;
   readonly #fingerprint: string;
-  /** Of one that tells more. */
+  /** The full outcome, kept only if it sets a field other than those above. */
   readonly #whole: Outcome | undefined;
 
   constructor(requestId: string, outcome: Outcome, time: number) {
@@ -112,7 +111,7 @@ class Kept implements Remembered {
   }
 }
 
-/** Whether one of its other fields is set. */
+/** Whether the outcome sets a field that the compact form lacks. */
 function tellsMore(it: Outcome): boolean {
   return (
     it.Refusal !== undefined ||

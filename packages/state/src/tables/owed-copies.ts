@@ -2,7 +2,7 @@ import { OwedCopies } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 import { DigestedMap } from "./digested-map.ts";
 
-/** What this region owes others, by job. Objects are never changed in place. */
+/** The outbox of multiregion jobs: registrations and stops yet to reach other regions. Rows never change in place. */
 export class OwedCopiesTable {
   readonly byJob: DigestedMap<OwedCopies, JobKey> = new DigestedMap(OwedCopies);
 
@@ -10,7 +10,7 @@ export class OwedCopiesTable {
     return this.byJob.get(jobKey(namespace, jobId));
   }
 
-  /** Takes the place of what was owed of the job before; nothing is owed once no region is left. */
+  /** Replaces the job's outbox entry, or deletes it if no region is left to deliver to. */
   put(owed: OwedCopies): void {
     const key = jobKey(owed.Namespace, owed.JobID);
     if (owed.Regions.length === 0) this.byJob.delete(key);

@@ -1,9 +1,9 @@
 /**
- * Points of time as a text of bytes, each as its distance from the one before: those of one allocation are
- * seconds apart, and a list of four numbers takes 80 bytes of memory where this takes 40.
+ * Packs timestamps into a byte string, each as a delta from the previous one. An allocation's timestamps are seconds
+ * apart, so four of them take 40 bytes of memory, against 80 as an array.
  *
- * A distance is a zigzag number plus 1, seven bits a byte, the lowest first; the high bit says that more
- * follow. 0: the eight bytes of the number itself follow, as nothing shorter gives exactly it again.
+ * A delta is zigzag-encoded, incremented by 1 and written as a varint: seven bits per byte, lowest first, with the high
+ * bit set if more follow. If a delta would be inexact, a 0 byte is written, then the timestamp as an 8-byte double.
  */
 export function packTimes(times: readonly number[]): string {
   const bytes: number[] = [];
@@ -53,7 +53,7 @@ function pushDistance(bytes: number[], distance: number): void {
   bytes.push(left);
 }
 
-/** Twice of it and 1 more is still exact. */
+/** The limit on a delta, so that its encoding (twice the delta, plus 1) is still exact in a double. */
 const DISTANCE_MAX = 2 ** 51;
 
 const bits = new DataView(new ArrayBuffer(8));

@@ -1,25 +1,22 @@
-/**
- * Numbers a cell: place + 1, so that 0 is an empty one; port; count. Side by side, for the processor fetches them
- * together.
- */
+/** The integers per cell, adjacent for cache locality: `place + 1` (so that 0 marks an empty cell), port and count. */
 const CELL = 3;
 
-/** Cells that the first change brings. */
+/** The initial number of cells, allocated at the first change. */
 const CELLS_MIN = 256;
 
 /**
- * Numbers by place and port, 0 where none was set: an open hash table, because a plan that
- * spreads over many nodes would otherwise make a small map for each of them.
+ * Counters by `place` (the key of a node's address) and port, 0 by default. One open-addressing hash table, because a
+ * plan that spreads over many nodes would otherwise allocate a small `Map` for each node.
  */
 export class PortChanges {
-  /** May be longer than the cells that there are. */
+  /** The array may be longer than the table, whose size is given by `#mask`. */
   #cells: Int32Array = new Int32Array(0);
   readonly #column: (length: number) => Int32Array;
-  /** Of the positions of cells; their number is a power of two. */
+  /** The number of cells, a power of two, minus 1. */
   #mask = -1;
   #used = 0;
 
-  /** `column`: gives so many zeros, or more. */
+  /** `column` allocates a zeroed array of at least `length` elements. */
   constructor(column: (length: number) => Int32Array = (length) => new Int32Array(length)) {
     this.#column = column;
   }
@@ -34,7 +31,7 @@ export class PortChanges {
     this.#cells[at + 2] = (this.#cells[at + 2] as number) + by;
   }
 
-  /** Adds 1 if that and the holders that there are besides make no more than 1. */
+  /** Increments the counter if the port is free, given its `holders` in the state. Returns whether it was free. */
   addWhere(place: number, port: number, holders: number): boolean {
     const at = this.#claim(place, port);
     const count = this.#cells[at + 2] as number;
@@ -43,7 +40,7 @@ export class PortChanges {
     return true;
   }
 
-  /** The cell of a key, which may be new. */
+  /** Returns the offset of the key's cell, inserting the key if it is absent. */
   #claim(place: number, port: number): number {
     if (2 * this.#used > this.#mask) this.#grow();
     const at = this.#find(place + 1, port);
@@ -55,7 +52,7 @@ export class PortChanges {
     return at;
   }
 
-  /** The cell of a key, or the empty one where it would be. */
+  /** Returns the offset of the key's cell, or of the empty cell where the key would go. */
   #find(key: number, port: number): number {
     const cells = this.#cells;
     let hash = Math.imul(key, 0x85ebca6b) ^ Math.imul(port, 0xc2b2ae35);

@@ -1,17 +1,16 @@
-/** Ports a page, and words in one: pages come into being with their first port. */
+/** The ports per page of the bitset. A page is allocated when its first port is added. */
 const PAGE_PORTS = 2048;
 const PAGE_WORDS = PAGE_PORTS / 32;
 
 /**
- * Ports of one address in use, as bits: about 2 KB when ports of the whole dynamic range are in
- * use, nothing for ranges that are not. Counts holders beyond the first, since static ports may
- * be shared.
+ * The ports in use on one address, as a paged bitset: about 2 KB for the whole dynamic range, and nothing for unused
+ * ranges. Also counts multiple holders of a port, since static ports may be shared.
  */
 export class PortSet {
-  /** Distinct ports. */
+  /** The number of distinct ports. */
   size = 0;
   readonly #pages: (Uint32Array | undefined)[] = [];
-  /** By port: holders beyond the first. */
+  /** By port: the number of holders beyond the first. */
   #more: Map<number, number> | undefined = undefined;
 
   has(port: number): boolean {
@@ -19,7 +18,7 @@ export class PortSet {
     return page !== undefined && ((page[(port % PAGE_PORTS) >> 5] as number) & (1 << (port & 31))) !== 0;
   }
 
-  /** Holders of a port. */
+  /** The number of holders of a port. */
   count(port: number): number {
     return this.has(port) ? 1 + (this.#more?.get(port) ?? 0) : 0;
   }

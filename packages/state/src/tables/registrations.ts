@@ -1,13 +1,13 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
-// Which services of the provider `nomad` an allocation offers. They follow from the state alone: what runs, where,
-// and what its job says. So no node agent can forget to take one back. A node reports only the texts and addresses that
-// it alone knows; for an older agent, references are filled in here as far as the state allows.
+// Derives an allocation's service registrations (provider `nomad`) from its status, node and job, so that no node agent
+// can forget to deregister one. A node reports only the strings and addresses that it alone can resolve. For older
+// agents, references are interpolated here as far as the state allows.
 import { checkedService, type GivenPort, givenPorts, groupEnd, own, resolveTarget } from "@steppe/model";
 import { type Node, type ResolvedService, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "../view.ts";
 import { groupOf } from "./allocations.ts";
 
-/** Whether allocations of the group ever offer one: nearly none do, and they pay nothing. */
+/** Whether the group declares a `nomad` service. Few groups do, and the others skip all work on registrations. */
 export function offersServices({ Services, Tasks }: TaskGroup): boolean {
   if (Services.some(isOurs)) return true;
   for (const task of Tasks) if (task.Services.some(isOurs)) return true;
@@ -16,7 +16,7 @@ export function offersServices({ Services, Tasks }: TaskGroup): boolean {
 
 const isOurs = ({ Provider }: Service): boolean => Provider === "nomad";
 
-/** Those of an allocation as it is now, by ID: of its group while it runs, of a task while that runs. */
+/** The allocation's current registrations, by ID: group services while it runs, task services while their task runs. */
 export function servicesOf(
   allocation: AllocationView,
   node: Node | undefined,
@@ -29,7 +29,7 @@ export function servicesOf(
   const ports = portsByTask(givenPorts(group, allocation.Claims));
   const add = (service: Service, owner: string, task: string, key: string) => {
     if (!isOurs(service)) return;
-    // A task's own ports come before those of the group's network.
+    // A task's own ports take precedence over those of the group's network.
     const port = ports.get(task)?.get(service.PortLabel) ?? ports.get("")?.get(service.PortLabel);
     const resolved = allocation.Services.find(({ Key }) => Key === key);
     const made = registrationOf(service, owner, { allocation, node, port }, resolved);
@@ -47,7 +47,7 @@ export function servicesOf(
   return found;
 }
 
-/** Its node is stopping the remaining tasks, and their shutdown delays are meant to pass without traffic. */
+/** Whether one task's end makes the node stop the other tasks. Their shutdown delays should pass without traffic. */
 export function isWindingDown({ Job, TaskGroup, TaskStates }: AllocationView): boolean {
   const tasks = groupOf(Job, TaskGroup)?.Tasks ?? [];
   return groupEnd(tasks.map((task) => ({ task, state: own(TaskStates, task.Name) }))) !== undefined;
@@ -55,7 +55,7 @@ export function isWindingDown({ Job, TaskGroup, TaskStates }: AllocationView): b
 
 export const NO_SERVICES: ReadonlyMap<string, ServiceRegistration> = new Map();
 
-/** Those of `servicesOf` with a check that fails, or has not passed yet. */
+/** The allocation's registrations that have a check which is failing or has not passed yet. */
 export function failingServicesOf(
   { nodes }: Pick<StateView, "nodes">,
   allocation: AllocationView | undefined,
@@ -65,7 +65,7 @@ export function failingServicesOf(
   return servicesOf(allocation, nodes.get(allocation.NodeID), (task, it) => failing.includes(checkedService(task, it)));
 }
 
-/** By task, empty for the group's network, and label; of several with one label the first. */
+/** Indexes ports by task ("" for the group's network), then by label. The first port with a label wins. */
 function portsByTask(ports: readonly GivenPort[]): Map<string, Map<string, GivenPort>> {
   const byTask = Map.groupBy(ports.toReversed(), ({ task }) => task);
   return new Map([...byTask].map(([task, own]) => [task, new Map(own.map((it) => [it.label, it]))]));
@@ -74,7 +74,7 @@ function portsByTask(ports: readonly GivenPort[]): Map<string, Map<string, Given
 interface Place {
   readonly allocation: AllocationView;
   readonly node: Node;
-  /** The one that the service names. */
+  /** The port named by the service's `PortLabel`. */
   readonly port: GivenPort | undefined;
 }
 
@@ -118,10 +118,10 @@ function nodeAddress({ Attributes, HTTPAddr }: Node): string {
   return Attributes["unique.network.ip-address"] ?? HTTPAddr.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
 }
 
-/** With references filled in; one that means nothing here stays. */
+/** Interpolates `${...}` references. Unknown references are left as they are. */
 function filled(text: string, place: Place): string {
   if (!text.includes("${")) return text;
-  // Behind the last brace nothing ends. Each `${` there would be followed to the end of the text.
+  // Search only up to the last `}`. After it, the regex would scan from each `${` to the end, in quadratic time.
   const end = text.lastIndexOf("}") + 1;
   const fill = (whole: string, name: string) => variableOf(name, place) ?? whole;
   return text.slice(0, end).replace(/\$\{([^}]+)\}/g, fill) + text.slice(end);

@@ -5,7 +5,7 @@ import { DigestedMap } from "./digested-map.ts";
 export class RootKeyTable {
   readonly byId: DigestedMap<RootKey> = new DigestedMap(RootKey);
 
-  /** What is encrypted and signed by now; undefined until there is a first key. */
+  /** The key currently used for encryption and signing; undefined until the first key exists. */
   get active(): RootKey | undefined {
     return [...this.byId.values()].find(({ State }) => State === "active");
   }

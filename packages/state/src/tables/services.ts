@@ -13,9 +13,9 @@ export class ServiceTable {
   readonly byService: Map<ServiceKey, Map<string, ServiceRegistration>> = new Map();
   readonly byAllocation: Map<string, Map<string, ServiceRegistration>> = new Map();
 
-  /** By service: the index at which a registration of it last came, changed or went. Goes with the last one. */
+  /** By service: the index of the last write or deletion of a registration. Dropped when no registration is left. */
   readonly changedAt: Map<ServiceKey, number> = new Map();
-  /** By service: the index at which an instance of it last began or ceased to pass its checks. */
+  /** By service: the index at which an instance last started or stopped passing its checks. */
   readonly checkedAt: Map<ServiceKey, number> = new Map();
 
   put(registration: ServiceRegistration): void {

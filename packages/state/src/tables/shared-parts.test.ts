@@ -24,7 +24,7 @@ import { TextPool } from "./text-pool.ts";
 
 const parts = () => new SharedParts(new TextPool());
 
-/** Where a policy of each kind stands, in a job of one group and task. */
+/** For each kind of policy: its codec, and a function that sets it in a job with one group and one task. */
 const KINDS = {
   UpdateStrategy: [UpdateStrategy, (job, it) => (group(job).Update = it as UpdateStrategy)],
   RestartPolicy: [RestartPolicy, (job, it) => (task(job).RestartPolicy = it as RestartPolicy)],
@@ -130,14 +130,14 @@ describe("SharedParts", () => {
   });
 });
 
-/** The objects in a job's group and task, but for maps without entries. */
+/** The non-empty objects in a job's group and task. */
 function policies(job: Job): Set<unknown> {
   const all = [...Object.values(group(job)), ...Object.values(task(job))];
   const isPolicy = (it: unknown) => typeof it === "object" && it !== null && Object.keys(it).length > 0;
   return new Set(all.filter((it) => isPolicy(it) && !Array.isArray(it)));
 }
 
-/** Another value than a field has, of its kind where that shows. */
+/** A value that differs from `value`, of the same type if that can be inferred. */
 function another(value: unknown): unknown {
   if (Array.isArray(value)) return [{}];
   if (typeof value === "boolean") return !value;

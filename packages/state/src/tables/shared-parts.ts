@@ -17,9 +17,9 @@ import type {
 import { TextPool } from "./text-pool.ts";
 
 /**
- * Makes equal parts of jobs, evaluations and deployments one object: lists and maps that are empty, as most are,
- * policies, which seldom differ from the defaults, and texts that every decoded message brings again. What is shared is
- * frozen, so that whoever would change it in place is told so.
+ * Interns equal parts of jobs, evaluations and deployments to save memory: empty arrays and maps, policies (which
+ * seldom differ from the defaults), and strings that every decoded message repeats. Shared objects are frozen, so that
+ * changing one in place throws.
  */
 export class SharedParts {
   readonly #region: RecentText;
@@ -44,7 +44,7 @@ export class SharedParts {
   readonly #resources = new KnownParts<Resources>(sameResources);
 
   constructor(texts: TextPool) {
-    // Apart from the state's, since a client may make up as many names as it likes.
+    // Names get their own pool, because clients can invent enough of them to fill the state's.
     const names = new TextPool();
     this.#region = new RecentText(texts);
     this.#namespace = new RecentText(names);
@@ -57,7 +57,7 @@ export class SharedParts {
     this.#task = new RecentText(names);
   }
 
-  /** To a job that the state is to keep; what it says stays the same. */
+  /** Interns the parts of a job in place, before it is stored. The job's value does not change. */
   ofJob(job: Job): void {
     job.Region = this.#region.of(job.Region);
     job.Namespace = this.#namespace.of(job.Namespace);
@@ -116,14 +116,14 @@ export class SharedParts {
     task.Actions = list(task.Actions);
   }
 
-  /** Those with lists that are not empty are compared by nothing, so they would only take the place of common ones. */
+  /** Skips resources with networks, devices or NUMA: they are never compared, and would displace common values. */
   #ofResources(resources: Resources): Resources {
     const { Networks, Devices, NUMA } = resources;
     const isPlain = Networks.length === 0 && Devices.length === 0 && NUMA === undefined;
     return isPlain ? this.#resources.of(resources) : resources;
   }
 
-  /** To an evaluation that the state is to keep, of `job` where that is there. */
+  /** Interns the parts of an evaluation in place. `job` is the evaluation's job, if that exists. */
   ofEvaluation(evaluation: Evaluation, job?: Job): void {
     if (job !== undefined) evaluation.JobID = job.ID;
     evaluation.Namespace = this.#namespace.of(evaluation.Namespace);
@@ -139,7 +139,7 @@ export class SharedParts {
     evaluation.QueuedAllocations = map(evaluation.QueuedAllocations);
   }
 
-  /** To a deployment that the state is to keep, of `job` where that is there. */
+  /** Interns the parts of a deployment in place. `job` is the deployment's job, if that exists. */
   ofDeployment(deployment: Deployment, job?: Job): void {
     if (job !== undefined) deployment.JobID = job.ID;
     deployment.Namespace = this.#namespace.of(deployment.Namespace);
@@ -148,7 +148,7 @@ export class SharedParts {
     for (const group of Object.values(deployment.TaskGroups)) group.PlacedCanaries = list(group.PlacedCanaries);
   }
 
-  /** To the metrics of what was placed, or was not, that the state is to keep. */
+  /** Interns, in place, the parts of the metrics of a successful or failed placement. */
   ofMetrics(metrics: AllocMetric): void {
     metrics.NodePool = this.#pool.of(metrics.NodePool);
     metrics.NodesAvailable = map(metrics.NodesAvailable);
@@ -163,7 +163,7 @@ export class SharedParts {
   }
 }
 
-/** Texts of one field: mostly the one before comes again, which takes no hashing to see. */
+/** Interns the strings of one field. The previous value usually repeats, so checking it first saves a hash lookup. */
 class RecentText {
   readonly #texts: TextPool;
   #last = "";
@@ -178,7 +178,7 @@ class RecentText {
   }
 }
 
-/** Of a field that may say anything, for which no pool is kept: mostly it says what it said before, or nothing. */
+/** Interns a free-text field without a pool, by reusing its last value. Such a field usually repeats or is empty. */
 class LastText {
   #last = "";
 
@@ -189,10 +189,10 @@ class LastText {
   }
 }
 
-/** Those of a kind that came first. More would not be found faster than they are decoded. */
+/** Only the first distinct values of each kind are interned. Searching more would be no faster than decoding them. */
 const KNOWN_MAX = 16;
 
-/** Parts of one kind. */
+/** Interns objects of one type, by linear search. */
 class KnownParts<T extends object> {
   readonly #isSame: (known: T, part: T) => boolean;
   readonly #known: T[] = [];
@@ -208,7 +208,7 @@ class KnownParts<T extends object> {
   }
 }
 
-// A field that one of these leaves out is lost where only it differs; a test tries each.
+// These comparisons must cover every field, or interning would merge values that differ. A test varies each field.
 
 function sameUpdate(a: UpdateStrategy, b: UpdateStrategy): boolean {
   return (
@@ -276,7 +276,7 @@ function sameLogs(a: LogConfig, b: LogConfig): boolean {
   );
 }
 
-/** Of such without networks, devices and NUMA. */
+/** Only valid for resources without networks, devices and NUMA. */
 function sameResources(a: Resources, b: Resources): boolean {
   return (
     a.CPU === b.CPU &&
@@ -298,7 +298,7 @@ function sameTexts(a: readonly string[], b: readonly string[]): boolean {
 const NOTHING: readonly never[] = Object.freeze([]);
 const NONE: Readonly<Record<string, never>> = Object.freeze({});
 
-/** One to which elements were added has room for a dozen more: a copy has none. */
+/** Returns the shared empty array, or an exact-size copy: an array grown by `push` has a dozen spare elements. */
 function list<T>(items: T[]): T[] {
   return items.length === 0 ? (NOTHING as never[]) : items.slice();
 }

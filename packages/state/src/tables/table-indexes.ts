@@ -6,8 +6,8 @@ export class TableIndexes {
   readonly deleted: Map<TableName, number> = new Map();
 
   /**
-   * The index of the last restore or log rebuild; 0 if there was none. Only `State.goOnAt` records a deletion from the
-   * settings, so the snapshots of all releases have this index.
+   * The index of the last restore or log rebuild; 0 if there was none. It is stored as a deletion from the "operator"
+   * table, which only `State.goOnAt` records. That way the snapshots of all releases contain it.
    */
   get replacedAt(): number {
     return this.deletedAt("operator");

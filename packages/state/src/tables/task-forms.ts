@@ -5,19 +5,19 @@ import { packTimes, unpackTimes } from "./packed-times.ts";
 export type TaskStates = Readonly<Record<string, TaskState>>;
 
 /**
- * What a node agent reported of an allocation's tasks, in two parts: a form, shared by all
- * allocations whose tasks stand alike, in which every point of time is 0 for none or 1 for some; and
- * the points of time, in the order of the form. Events differ in little else, and are most of a report.
+ * An allocation's task states, split in two to save memory. `form` is the states with each timestamp replaced by a flag
+ * (0 unset, 1 set), and is shared between allocations. `times` holds the timestamps, in the form's order. Task events
+ * make up most of a report, and differ between allocations in little but their timestamps.
  */
 export interface PackedTasks {
   readonly form: TaskStates;
-  /** Undefined when there are none; a single one is not worth packing. */
+  /** Undefined for no timestamps, the number itself for one, and the result of `packTimes` for more. */
   readonly times: number | string | undefined;
 }
 
 export const NO_TASKS: TaskStates = Object.freeze({});
 
-/** Finds forms that are alike. It may forget any: those in use stay with their allocations. */
+/** Packs task states and interns their forms. Eviction is safe, since allocations refer to their forms directly. */
 export class TaskForms {
   readonly #forms: BoundedCache<TaskStates> = boundedCache(FORMS_BYTES_MAX);
 
@@ -50,7 +50,7 @@ export class TaskForms {
   }
 }
 
-/** The states as they were reported, made again. */
+/** Rebuilds the task states as they were reported. */
 export function unpackTasks({ form, times }: PackedTasks): TaskStates {
   if (times === undefined) return form;
   let at = 0;
@@ -69,5 +69,5 @@ function mapTimes(state: TaskState, map: (time: number) => number): TaskState {
   };
 }
 
-/** A form takes a few kilobytes. Reports that name exit codes or delays make forms of their own. */
+/** The size of the form cache. A form takes a few kilobytes, and each distinct exit code or delay makes a new form. */
 const FORMS_BYTES_MAX = 8 * 2 ** 20;

@@ -1,6 +1,6 @@
 /**
- * Makes equal texts one object. Decoded messages bring a text of their own for each status and
- * description, and what the state keeps of a million of them is the same few.
+ * Interns strings. Every decoded message has its own copy of each status and description, although a million stored
+ * objects use only a few distinct values.
  */
 export class TextPool {
   readonly #texts: Map<string, string> = new Map();

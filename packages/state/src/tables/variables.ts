@@ -6,20 +6,20 @@ import { DigestedMap } from "./digested-map.ts";
 export class VariableTable {
   readonly byKey: DigestedMap<Variable> = new DigestedMap(Variable);
 
-  /** Those that somebody holds. */
+  /** The variables that are currently locked. */
   readonly locked: Map<string, Variable> = new Map();
 
-  /** Of replicated variables. Never removed: a region may come back, or be restored, after any time. */
+  /** The versions of replicated variables. Never deleted: a region may return, or be restored, arbitrarily late. */
   readonly versions: DigestedMap<VariableVersion> = new DigestedMap(VariableVersion);
 
-  /** The same by each of their peers. Two regions that agree have the same digest under each other's name. */
+  /** `versions`, indexed by peer region. Two regions that are in sync have equal digests under each other's name. */
   readonly versionsByPeer: Map<string, DigestedMap<VariableVersion>> = new Map();
 
   version(namespace: string, path: string): VariableVersion | undefined {
     return this.versions.get(variableKey(namespace, path));
   }
 
-  /** It must have all the peers of the version that it replaces. */
+  /** `version` must list all peers of the version that it replaces, or `versionsByPeer` would keep stale rows. */
   putVersion(version: VariableVersion): void {
     const key = variableKey(version.Namespace, version.Path);
     this.versions.set(key, version);
