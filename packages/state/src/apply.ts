@@ -49,7 +49,7 @@ import { foldTableDigests } from "./table-digests.ts";
 import { REMEMBER_BYTES_MAX } from "./tables/outcomes.ts";
 
 export interface Applied {
-  /** As it was given, but with a whole command in the place of its last piece. */
+  /** The applied entry, with the last chunk of each chunked command replaced by the reassembled command. */
   readonly entry: Entry;
   /** One for each command of the entry, in order. */
   readonly outcomes: readonly Outcome[];
@@ -57,9 +57,9 @@ export interface Applied {
 }
 
 /**
- * Moves the state on by one log entry. Pure: the same state and entry give the same state, outcomes and changes on
- * every replica. Throws only when an invariant is broken (an entry out of order, a command nobody knows, another digest
- * than the leader had); the replica must then stop, since it can no longer agree with the others.
+ * Applies one log entry. Deterministic: the same state and entry give the same state, outcomes and changes on every
+ * replica. Throws only if an invariant is broken: an entry out of order, an unknown command, or a digest that differs
+ * from the leader's. The replica must then stop, since it can no longer agree with the others.
  */
 export function apply(state: State, index: number, entry: Entry): Applied {
   if (state.index !== 0 && index !== state.index + 1) {
@@ -70,7 +70,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   const changes = new Changes(index);
   const Commands = entry.Commands.map((command) => state.pieces.completed(command));
   const outcomes = Commands.map((command) => applyOnce(state, command, changes));
-  // Once a lease renewal: the next one compares the result.
+  // Fold in the table digests at each change of the lease. The next renewal compares the result with the leader's.
   if (changes.lease && state.logVersion >= 5) foldTableDigests(state);
   state.digest.number(index);
   state.digest.seal();
@@ -78,7 +78,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   return { entry: { Time: entry.Time, Commands }, outcomes, changes };
 }
 
-/** A request that was answered before is answered alike. */
+/** Deduplicates by request ID: a repeated command gets the first outcome and changes nothing. */
 function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   const known = state.outcomeOf(command.RequestID);
   if (known !== undefined) return known;

@@ -52,23 +52,23 @@ export interface Change<Row> {
 }
 
 /**
- * What one entry changed: what blocking queries, node streams and leader duties are woken by.
- * Objects are as the entry left them.
+ * The changes made by one entry. They wake blocking queries, node streams and leader duties. Objects have their values
+ * after the entry; the `removed…` collections hold the last values of deleted objects.
  */
 export class Changes {
   readonly index: number;
   readonly tables: Set<TableName> = new Set();
   readonly jobs: Set<JobKey> = new Set();
-  /** Those of `jobs` that are gone, as they were. */
+  /** The last value of each deleted job. Its key is in `jobs` too. */
   readonly removedJobs: Map<JobKey, Job> = new Map();
   readonly summaries: Set<JobKey> = new Set();
-  /** By namespace and name. */
+  /** The services whose registrations changed, by `serviceKey`. */
   readonly services: Set<string> = new Set();
-  /** The services of which an instance began or ceased to pass its checks. */
+  /** The services with an instance that started or stopped passing its checks. */
   readonly serviceChecks: Set<string> = new Set();
-  /** By ID, those that came or changed. */
+  /** Added and updated service registrations, by ID. */
   readonly registrations: Map<string, ServiceRegistration> = new Map();
-  /** By ID, as they were. */
+  /** Deleted service registrations, by ID. */
   readonly removedRegistrations: Map<string, ServiceRegistration> = new Map();
   /** Jobs with a new scaling event. */
   readonly jobScaling: Set<JobKey> = new Set();
@@ -80,27 +80,27 @@ export class Changes {
   readonly allocations: Set<AllocationState> = new Set();
   readonly removedAllocations: AllocationState[] = [];
   readonly nodes: Set<string> = new Set();
-  /** Those of `nodes` that are gone, as they were. */
+  /** The last value of each deleted node. Its ID is in `nodes` too. */
   readonly removedNodes: Map<string, Node> = new Map();
-  /** As they were; not in `evaluations`. */
+  /** The last value of each deleted evaluation. Its ID is not in `evaluations`. */
   readonly removedEvaluations: Map<string, Evaluation> = new Map();
-  /** Keys of `variableKey`. */
+  /** Written and deleted variables, by `variableKey`. */
   readonly variables: Set<string> = new Set();
-  /** Those of `variables` that are gone, as they were. */
+  /** The last value of each deleted variable. Its key is in `variables` too. */
   readonly removedVariables: Map<string, Variable> = new Map();
-  /** In the order of the commands; what is gone, as it was. */
+  /** Written and deleted ACL objects, in command order. */
   readonly acl: { readonly objects: AclObjects; readonly isRemoved: boolean }[] = [];
   readonly namespaces: Set<string> = new Set();
   readonly nodePools: Set<string> = new Set();
-  /** Those of `nodePools` that are gone, as they were. */
+  /** The last value of each deleted node pool. Its name is in `nodePools` too. */
   readonly removedNodePools: Map<string, NodePool> = new Map();
-  /** Nodes for which the server changed an allocation: what their agents must hear. */
+  /** The nodes on which the server changed an allocation. Their agents must be notified. */
   readonly nodeAllocations: Set<string> = new Set();
   /** Computed classes of nodes that gained free capacity or became usable. */
   readonly freedClasses: Set<string> = new Set();
   readonly regions: Map<string, Change<RegionRecord>> = new Map();
   readonly failovers: Map<JobKey, Change<JobFailover>> = new Map();
-  /** Renewed ones too. */
+  /** The singletons for which this region cast or renewed a vote. */
   readonly votes: Set<JobKey> = new Set();
   readonly singletons: Map<JobKey, Change<SingletonLease>> = new Map();
   lease = false;

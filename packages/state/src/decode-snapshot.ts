@@ -19,14 +19,14 @@ import { JobState } from "./tables/jobs.ts";
 import { keptMetrics } from "./tables/metrics.ts";
 import { serviceKey } from "./tables/services.ts";
 
-/** Rebuilds the state. Throws, naming what is wrong, when the bytes are no whole snapshot of a known format. */
+/** Rebuilds the state from a snapshot. Throws if the snapshot is incomplete, corrupt or of an unknown format. */
 export function decodeSnapshot(bytes: Uint8Array): State {
   const decoder = new SnapshotDecoder();
   decoder.push(bytes);
   return decoder.finish();
 }
 
-/** Rebuilds the state from a snapshot that comes in pieces, wherever they are cut. Throws as `decodeSnapshot` does. */
+/** The streaming form of `decodeSnapshot`. Chunks may end anywhere, even within a record. */
 export class SnapshotDecoder {
   readonly #restore = new Restore();
   readonly #records = new SnapshotRecords();
@@ -44,15 +44,15 @@ export class SnapshotDecoder {
 class Restore {
   readonly #state = new State();
   readonly #metrics: Map<number, AllocationState["Metrics"]> = new Map();
-  /** Every version in the snapshot, by job: also those only allocations refer to. */
+  /** By job: every version in the snapshot, including pruned versions that allocations still refer to. */
   readonly #versions: Map<JobState, readonly Job[]> = new Map();
   readonly #placed: Map<JobState, readonly (Job | undefined)[]> = new Map();
   #tableDigests: SnapshotHeader["TableDigests"] | undefined = undefined;
-  /** By index. */
+  /** By log index: the `Moment` that allocations share. */
   readonly #moments: Map<number, Moment> = new Map();
   #origin: Origin | undefined = undefined;
   #systemJobs: readonly string[] = [];
-  /** By deployment. */
+  /** By deployment ID: its allocation IDs in the order of joining, if the snapshot records that order. */
   readonly #joined: Map<string, readonly string[]> = new Map();
   #records = 0;
   #digest = 0;
@@ -159,7 +159,7 @@ class Restore {
     return this.#state;
   }
 
-  /** Puts into their order what came in another. */
+  /** Restores the iteration order of system jobs and of each deployment's allocations, which record order can lose. */
   #order(): void {
     const { jobs, deployments, allocations } = this.#state;
     for (const key of this.#systemJobs) {
@@ -238,8 +238,8 @@ class Restore {
   }
 
   /**
-   * When others of the service were last taken back is not kept; it was no later than any service was. Likewise, its
-   * checks changed no later than any allocation did.
+   * Snapshots omit the per-service indexes, so upper bounds replace them: the last deletion of any service registration
+   * for `changedAt`, and the last change of any allocation for `checkedAt`.
    */
   #service(registration: ServiceRegistration): void {
     const { services, indexes } = this.#state;
@@ -249,7 +249,7 @@ class Restore {
     services.checkedAt.set(key, indexes.changedAt("allocations"));
   }
 
-  /** Millions of claims name the few addresses that their nodes have. */
+  /** Reuses the node's address strings, so that millions of claims do not each retain a duplicate. */
   #withOwnAddresses(claims: Claims, nodeId: string): Claims {
     const { nodes } = this.#state;
     const addresses = nodes.networks[nodes.slot(nodeId)]?.addresses ?? [];
@@ -298,7 +298,7 @@ class Restore {
     if (record.PreemptedAllocations.length > 0) {
       allocation.amend({ PreemptedAllocations: record.PreemptedAllocations });
     }
-    // The table's own text, one for all allocations of the deployment.
+    // Reuse the deployment's ID string, so that all its allocations share one.
     const deployment = this.#state.deployments.get(record.DeploymentID)?.deployment;
     allocation.DeploymentID = deployment?.ID ?? record.DeploymentID;
     allocation.Score = record.Score;
@@ -307,7 +307,7 @@ class Restore {
     this.#state.restoreAllocation(job, allocation);
   }
 
-  /** One for neighbours that were placed together. */
+  /** Consecutive allocation records that were placed together share one `Origin`. */
   #originOf({ TaskGroup, EvalID, Metric, CreateIndex, CreateTime }: AllocationRecord): Origin {
     const last = this.#origin;
     const Metrics = this.#metrics.get(Metric);

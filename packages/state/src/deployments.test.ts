@@ -7,7 +7,7 @@ import { Ledger, planFor } from "./testing/ledger.ts";
 
 const MINUTE = 60e9;
 
-/** A job of three whose plan begins a deployment; `canaries` of its rows are canaries. */
+/** A job with a count of 3 whose plan starts a deployment. `canaries` lists the placements that are canaries. */
 function world(group: Partial<DeploymentState> = {}, canaries: number[] = []) {
   const ledger = new Ledger();
   const node = mockNode({ ID: ledger.id() });

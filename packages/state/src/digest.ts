@@ -1,10 +1,9 @@
 /**
- * Rolling hash of everything the state machine wrote, in order. Two replicas that applied the same
- * entries hold the same digest; replicas compare theirs to find one that went astray.
+ * A rolling hash of everything the state machine wrote, in order. Replicas that applied the same entries have the same
+ * digest, so comparing digests detects divergence.
  *
- * Two 32-bit lanes of multiply-and-xor (the round of MurmurHash3, Appleby 2011); 53 bits of them
- * are given out, as many as a number holds. Not cryptographic: it guards against bugs and bad
- * memory, not against forgers.
+ * Two 32-bit lanes of multiply-and-xor (the round of MurmurHash3, Appleby 2011), of which `value` exposes the 53 bits
+ * that fit a double. Not cryptographic: it guards against bugs and bad memory, not against forgery.
  */
 export class Digest {
   #a = 0x9747b28c;
@@ -16,20 +15,20 @@ export class Digest {
   }
 
   /**
-   * Drops the bits that `value` has no room for. Called after each entry, so that a replica that
-   * went on from a value in a snapshot holds the same bits as one that applied everything.
+   * Drops the bits that `value` omits. Called after each entry, so that a replica restored from a snapshot's `value`
+   * has the same bits as a replica that applied the whole log.
    */
   seal(): void {
     this.#b &= 0x1fffff;
   }
 
-  /** Continues from a value given out before. */
+  /** Resumes from an earlier `value`. */
   reset(value: number): void {
     this.#a = value >>> 0;
     this.#b = Math.floor(value / 4294967296) & 0x1fffff;
   }
 
-  /** As `word` for each letter, with the lanes at hand: it is most of what goes into a digest. */
+  /** Hashes each code unit, then the length. `word` is inlined, since strings are most of the digest's input. */
   text(text: string): void {
     let [a, b] = [this.#a, this.#b];
     for (let i = 0; i < text.length; i++) {
@@ -45,7 +44,7 @@ export class Digest {
     this.word(text.length);
   }
 
-  /** Any number: integers by their low 53 bits. */
+  /** Hashes the integer part of a number, as two 32-bit words. */
   number(value: number): void {
     this.word(value >>> 0);
     this.word(Math.floor(value / 4294967296) >>> 0);
@@ -60,7 +59,7 @@ export class Digest {
   }
 }
 
-/** Digests after the last few entries, to compare with what another replica had at one of them. */
+/** A ring buffer of the digests after recent entries, to compare with another replica's at the same index. */
 export class DigestHistory {
   readonly #values: Float64Array = new Float64Array(HISTORY);
   readonly #indexes: Float64Array = new Float64Array(HISTORY);
@@ -76,5 +75,5 @@ export class DigestHistory {
   }
 }
 
-/** Entries between a leader's claim and its application: far fewer than these, at any write rate. */
+/** Far more entries than can be applied, at any write rate, between proposing a lease claim and applying it. */
 const HISTORY = 8192;

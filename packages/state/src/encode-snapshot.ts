@@ -1,5 +1,5 @@
-// Snapshot: the state as length-delimited records, a header first and an end record last, so that
-// a file cut short is told from a whole one. Version-tagged; `decode-snapshot.ts` takes every format it knows.
+// A snapshot is the state as length-delimited records. The first is a header with the format version, and the last is
+// an end record, which makes truncation detectable. `decode-snapshot.ts` reads every format up to the current one.
 
 import {
   AclObjects,
@@ -49,14 +49,13 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
-/** Records are put together to pieces of this size; a larger one is a piece of its own. */
+/** Records are batched into chunks of up to this size. A larger record gets a chunk of its own. */
 const PIECE_BYTES = 256 * 1024;
 const LENGTH_BYTES = 4;
 
 /**
- * The records of a snapshot, each with its length before it, in pieces that end where records do. A buffer for each
- * record would have V8 collect the whole heap again and again: for each 64 MiB of them that outlive a collection of the
- * young generation.
+ * Yields the snapshot's length-prefixed records in chunks that end on record boundaries. One buffer per record would
+ * make V8 run a full garbage collection for every 64 MiB of buffers that survive the young generation.
  */
 export function* encodeSnapshot(state: State): Generator<Uint8Array> {
   let piece = new Uint8Array(PIECE_BYTES);
@@ -89,7 +88,8 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   yield { $case: "Header", value: header(state) };
   for (const namespace of state.namespaces.changed()) yield { $case: "Namespace", value: namespace };
   for (const variable of state.variables.byKey.values()) yield { $case: "Variable", value: variable };
-  // A reader of log version 1 would drop keys, ciphertext and RememberLong. It stops at this record, unknown to it.
+  // A reader of log version 1 would silently drop root keys, ciphertext and `RememberLong`. This empty record, of a
+  // kind that it does not know, makes it reject the snapshot.
   if (state.rootKeys.byId.size + state.longOutcomes.size > 0) yield { $case: "Acl", value: AclObjects.create() };
   for (const objects of state.acl.records()) yield { $case: "Acl", value: objects };
   for (const value of state.variables.versions.values()) yield { $case: "VariableVersion", value };
@@ -149,8 +149,8 @@ function header(state: State): SnapshotHeader {
 }
 
 /**
- * The allocations of a deployment in their order, where it cannot be told from the allocations'
- * own: one that was there before the deployment joined it by an update in place.
+ * The deployment's allocation IDs in the order of joining, or none if that is their order of creation. The orders can
+ * differ only if an allocation older than the deployment joined by an in-place update.
  */
 function joined({ deployment, allocations }: DeploymentEntry): string[] {
   const all = [...allocations];
@@ -158,7 +158,10 @@ function joined({ deployment, allocations }: DeploymentEntry): string[] {
   return asPlaced ? [] : all.map(({ ID }) => ID);
 }
 
-/** With the versions that allocations still run, also where they are no longer tracked. Numbers go into `placed`. */
+/**
+ * Encodes a job, including pruned versions that allocations still run. An allocation may hold an outdated copy of its
+ * version: each such copy goes into `Placed`, and `placed` maps it to its 1-based position there.
+ */
 function jobRecord(job: JobState, placed: Map<Job, number>): JobRecord {
   const versions = new Map<number, Job>();
   for (const { Job } of job.allocations) versions.set(Job.Version, Job);
@@ -171,7 +174,7 @@ function jobRecord(job: JobState, placed: Map<Job, number>): JobRecord {
   }
   return {
     Placed,
-    // The tracked ones last: one with a tag may be older than one that is no longer tracked.
+    // Tracked versions go last. Sorting by age would not do: a tagged version may be older than a pruned one.
     Versions: [...[...versions.values()].filter((it) => !job.versions.includes(it)), ...job.versions],
     AllocationsIndex: job.allocationsIndex,
     LastLaunch: job.lastLaunch,

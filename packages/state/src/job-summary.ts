@@ -22,14 +22,14 @@ export const CHILD_BUCKETS: Readonly<Record<string, "Pending" | "Running" | "Dea
   dead: "Dead",
 };
 
-/** As it is, for another index: counted on by itself. */
+/** A deep copy with a new `ModifyIndex`, whose counts can change without affecting the original. */
 export function copySummary(summary: JobSummary, ModifyIndex: number): JobSummary {
   const { Children } = summary;
   const Summary = recordOf(Object.entries(summary.Summary).map(([group, counts]) => [group, { ...counts }]));
   return { ...summary, Summary, Children: Children && { ...Children }, ModifyIndex };
 }
 
-/** Made when the group has none yet. */
+/** Returns the group's counts, and adds them to the summary if they are missing. */
 export function groupSummary(summary: JobSummary, group: string): TaskGroupSummary {
   let found = own(summary.Summary, group);
   if (found === undefined) {

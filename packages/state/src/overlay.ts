@@ -4,9 +4,9 @@ import { nextVersion } from "./commands/register-job.ts";
 import type { JobView, StateView } from "./view.ts";
 
 /**
- * The state as a scheduler would find it just after the job was registered, which it is not. Costs
- * one object: everything but the looked-up job is the state's own. Like the state, it moves on with
- * the next entry, so it is to be used at once and thrown away. `byKey` and its like do not show the job.
+ * A view of the state as if `job` had just been registered, for a dry run of the scheduler. Only `jobs.get` shows the
+ * job; `jobs.byKey` and all other tables are the state's own, so nothing is copied. They change with the next entry, so
+ * use the view at once and discard it.
  */
 export function withJob(view: StateView, job: Job): StateView {
   const existing = view.jobs.get(job.Namespace, job.ID);
@@ -47,7 +47,7 @@ export function withJob(view: StateView, job: Job): StateView {
   };
 }
 
-/** A job with a version that is not in the state, over what the one in the state has. */
+/** Overlays an unregistered version on the stored job, if there is one. */
 class PlannedJob implements JobView {
   readonly job: Job;
   readonly versions: readonly Job[];
@@ -61,7 +61,7 @@ class PlannedJob implements JobView {
   readonly allocationsIndex: number;
   readonly lastLaunch: number;
   readonly liveAllocations: number;
-  /** What it would do is shown as of a job that waits for nobody. */
+  /** A dry run belongs to no multiregion rollout, so it does not wait for other regions. */
   readonly rollout: number = 0;
   readonly rolloutVersion: number = 0;
 

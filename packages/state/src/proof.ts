@@ -1,20 +1,26 @@
-// Which versions of a multiregion job are proved: their instances have been healthy in some region.
+// A version of a multiregion job is "proved" once its instances have been healthy in some region.
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
 import { groupOf } from "./tables/allocations.ts";
 import type { JobView } from "./view.ts";
 
 const COMPLETE: readonly string[] = ["blocked", "unblocking", "successful"];
 
-/** Oldest first. A global stop ends every proof. Below the log version that stores proofs, only stable versions count. */
+/**
+ * The job's proved versions, oldest first. A global stop clears all proofs. In log versions that do not store `Proved`,
+ * only the stable versions since the last stop count.
+ */
 export function provedVersions({ versions }: Pick<JobView, "versions">): Job[] {
   const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
   return versions.filter((it, at) => !it.Stop && (it.Proved || (it.Stable && at > stoppedAt)));
 }
 
-/** A deployment also completes when a drain or a handover leaves it nothing to run, and that proves nothing. */
+/**
+ * Whether the deployment completed with healthy instances. Completion alone is not enough: a deployment also completes
+ * when a drain or a handover leaves it nothing to run.
+ */
 export function provesVersion({ Status, TaskGroups }: Deployment, version: Job): boolean {
   const groups = Object.entries(TaskGroups);
-  // A standby may have taken over only some of the groups.
+  // A standby region (all counts 0) may have taken over only some groups, so none of its groups counts as unused.
   const isStandby = version.TaskGroups.every(({ Count }) => Count === 0);
   const isUnused = (name: string) => !isStandby && groupOf(version, name)?.Count === 0;
   const tried = groups.filter(([name, { PlacedAllocs }]) => PlacedAllocs > 0 || !isUnused(name));

@@ -7,8 +7,8 @@ import { groupOf } from "./tables/allocations.ts";
 type Named = readonly { readonly Name: string }[];
 
 /**
- * The name in `after` of a group of `before`. If as many groups went as came, they were renamed, in their order.
- * Otherwise a group was renamed if a new one has its position.
+ * Maps the name of a group in `before` to its name in `after`. If equally many groups were removed and added, they are
+ * paired in order. Otherwise a removed group counts as renamed if an added group has its position.
  */
 export function renamed(name: string, before: Named, after: Named): string {
   if (after.some(({ Name }) => Name === name)) return name;

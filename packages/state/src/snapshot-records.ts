@@ -1,6 +1,6 @@
 import { SnapshotRecord } from "@steppe/proto";
 
-/** Reads the length-delimited records of a snapshot that comes in pieces, wherever they are cut. */
+/** Reads the length-delimited records of a snapshot from chunks, which may end anywhere. */
 export class SnapshotRecords {
   /** The beginning of a record whose rest is still to come. */
   #rest: Uint8Array = new Uint8Array(0);

@@ -42,7 +42,7 @@ function world(count = 4) {
   return { ledger, nodes: nodes.map((node) => node.ID) as [string, string], evalId: outcome.EvalID, group };
 }
 
-/** A job that asks for a static port, a dynamic one and a device, with a plan that gives one allocation all of it. */
+/** A job that requests a static port, a dynamic port and a device, and a plan that assigns them to one allocation. */
 function claiming(id: string) {
   const ledger = new Ledger();
   const gpus = { Type: "gpu", Name: "g", Instances: [{ ID: "g0", Healthy: true }] };

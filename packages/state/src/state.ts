@@ -54,14 +54,14 @@ import { VariableTable } from "./tables/variables.ts";
 import { failsOver, wantedCount } from "./wanted-count.ts";
 
 /**
- * All of a region's state, and the writes that commands are made of. Each write keeps what hangs
- * together: indexes, counters, watch keys, the digest. Only commands call them, inside `apply`.
+ * A region's whole state, and the write methods that commands are built from. Each method keeps the derived data
+ * consistent: indexes, counters, watch keys and the digest. Only commands call these methods, inside `apply`.
  */
 export class State {
   /** Index and log time (unix nanoseconds) of the last applied entry. */
   index = 0;
   time = 0;
-  /** Every replica that got this far reads this log version; 0 until it is first raised, to 5 or more. */
+  /** The log version in effect, which every replica at this index can read. 0 until first raised, then at least 5. */
   logVersion = 0;
   lease: Lease | undefined = undefined;
   /** Never changed in place. */
@@ -84,9 +84,9 @@ export class State {
   readonly rootKeys: RootKeyTable = new RootKeyTable();
   readonly owed: OwedCopiesTable = new OwedCopiesTable();
   readonly outcomes: OutcomeTable = new OutcomeTable();
-  /** Of writes that other regions may send again much later. */
+  /** The outcomes of other regions' queued writes, which may be redelivered days later. */
   readonly longOutcomes: OutcomeTable = new OutcomeTable(REMEMBER_LONG_NS);
-  /** By ID, oldest first: what this region keeps for others. Never changed in place. */
+  /** The writes queued for other regions, by ID, oldest first. Rows are never changed in place. */
   readonly queuedWrites: DigestedMap<OwedWrite> = new DigestedMap(OwedWrite);
   readonly registrations: DigestedMap<MultiregionRegistration, JobKey> = new DigestedMap(MultiregionRegistration);
   readonly regions: DigestedMap<RegionRecord> = new DigestedMap(RegionRecord);
@@ -94,20 +94,20 @@ export class State {
   readonly votes: DigestedMap<Vote, JobKey> = new DigestedMap(Vote);
   readonly singletons: DigestedMap<SingletonLease, JobKey> = new DigestedMap(SingletonLease);
   readonly pieces: CommandPieces = new CommandPieces();
-  /** What makes the state small; nothing is told apart by them. */
+  /** These four pools deduplicate equal values to save memory. They do not affect the observable state. */
   readonly taskForms: TaskForms = new TaskForms();
   readonly healths: Healths = new Healths();
   readonly texts: TextPool = new TextPool();
   readonly parts: SharedParts = new SharedParts(this.texts);
 
-  /** Of a request that was applied, as long as it is remembered. */
+  /** The outcome of an applied request, until it expires. */
   outcomeOf(requestId: string): Outcome | undefined {
     return this.outcomes.get(requestId) ?? this.longOutcomes.get(requestId);
   }
 
   /**
-   * Makes this state the successor of another, at an index that is not below that of its last entry. Any table may
-   * differ from what clients saw before that index. To be called before anything is applied.
+   * Continues this state at `index` after a restore or log rebuild. `index` must not be below the replaced state's last
+   * entry. Every table counts as changed, since any may differ from what clients saw. Call before applying entries.
    */
   goOnAt(index: number): void {
     distrustSingletons(this);
@@ -115,7 +115,7 @@ export class State {
     for (const table of TABLES) this.indexes.delete(table, index);
   }
 
-  /** Records that an object was written. */
+  /** Records a write of the object `id` in the table's index, the entry's changes and the digest. */
   touch(step: Step, table: TableName, id: string, word = 0): void {
     this.indexes.change(table, step.index);
     step.changes.tables.add(table);
@@ -126,7 +126,7 @@ export class State {
 
   touchJob(step: Step, job: JobState): void {
     step.changes.jobs.add(job.key);
-    // Lists show a job beside its summary, so they wait for one table.
+    // Job lists include summaries. Advancing this table too lets their blocking queries wait on a single table.
     step.changes.tables.add("summaries");
     this.indexes.change("summaries", step.index);
     this.touch(step, "jobs", job.key, job.job.Version);
@@ -138,7 +138,7 @@ export class State {
     this.#removeDeployments(step, job);
     if (this.failovers.has(job.key)) this.putFailover(step, job.key, undefined);
     const registration = this.registrations.get(job.key);
-    // Its number stays, or other regions would deliver it again.
+    // Keep the registration's rollout number, or other regions would redeliver the job.
     const submitted = registration?.Write?.Job;
     const Write = submitted ? undefined : registration?.Write;
     const policy = submitted && this.logVersion >= PLAN_LOG_VERSION ? singletonPolicyOf(submitted) : undefined;
@@ -176,7 +176,10 @@ export class State {
     this.touch(step, "evaluations", ID);
   }
 
-  /** `changes`: how many it has seen at once. The digest counts each, as it did when each was written by itself. */
+  /**
+   * `changes`: the number of updates in this write. The digest counts each, to match releases that wrote them one by
+   * one.
+   */
   putDeployment(step: Step, deployment: Deployment, changes = 1): DeploymentEntry {
     const changed = { ...deployment, ModifyIndex: step.index, ModifyTime: step.time };
     const key = jobKey(deployment.Namespace, deployment.JobID);
@@ -205,7 +208,7 @@ export class State {
     this.touch(step, "deployments", ID);
   }
 
-  /** `slot`: of its node. */
+  /** `slot`: the position of the allocation's node in the node table. */
   addAllocation(step: Step, job: JobState, allocation: AllocationState, slot: number): void {
     this.allocations.add(allocation);
     this.deployments.get(allocation.DeploymentID)?.add(allocation);
@@ -218,7 +221,7 @@ export class State {
     this.#allocationChanged(step, job, allocation, true);
   }
 
-  /** Puts back an allocation of a snapshot, whose summary and indexes come with it. */
+  /** Adds an allocation from a snapshot. Skips the job summary and table indexes, which the snapshot contains. */
   restoreAllocation(job: JobState, allocation: AllocationState): void {
     this.allocations.add(allocation);
     this.deployments.get(allocation.DeploymentID)?.add(allocation);
@@ -229,8 +232,8 @@ export class State {
   }
 
   /**
-   * Changes an allocation and whatever follows: the name and resources it holds, the job's summary.
-   * `byServer` says that its node agent has to hear of it.
+   * Applies `change` to an allocation and updates the derived data: held names and resources, services and the job
+   * summary. `byServer` means that the allocation's node agent must be notified.
    */
   changeAllocation(
     step: Step,
@@ -264,7 +267,7 @@ export class State {
     this.nodes.take(slot, Ask);
   }
 
-  /** The services that follow from an allocation as it is; undefined for one that can have none. */
+  /** The service registrations derived from the allocation's current state; undefined if its group declares none. */
   #offered(allocation: AllocationState): ReadonlyMap<string, ServiceRegistration> | undefined {
     const group = groupOf(allocation.Job, allocation.TaskGroup);
     if (group === undefined || !offersServices(group)) return undefined;
@@ -272,8 +275,8 @@ export class State {
   }
 
   /**
-   * Registers what an allocation newly offers and takes back what it no longer does. What it offers
-   * all along stays as it is, so that one that a user took back does not return.
+   * Registers the allocation's new and changed services, and deregisters those that it no longer offers. Unchanged
+   * services are skipped, so that a registration deleted by a user does not reappear.
    */
   #settleServices(
     step: Step,
@@ -300,7 +303,7 @@ export class State {
     }
   }
 
-  /** Checks move no index of a registration, so that lookups which do not ask about them are not woken. */
+  /** Records changed check results under a separate index, so that lookups which ignore checks are not woken. */
   #settleChecks(step: Step, before: typeof NO_SERVICES, after: typeof NO_SERVICES): void {
     if (before === after) return;
     for (const [id, { Namespace, ServiceName }] of [...before, ...after]) {
@@ -319,7 +322,7 @@ export class State {
     this.indexes.delete("services", step.index);
   }
 
-  /** `counted`: the job's summary goes on counting it. */
+  /** With `counted`, the job summary keeps counting the removed allocation. */
   removeAllocation(step: Step, allocation: AllocationState, counted?: "counted"): void {
     const job = this.jobs.get(allocation.Namespace, allocation.JobID);
     if (!allocation.terminal) this.#release(step, job, allocation, allocation.Ask);
@@ -362,7 +365,7 @@ export class State {
     this.touch(step, "nodes", id);
   }
 
-  /** Nobody reads it but the leader, so no index moves. */
+  /** Only the leader reads the outbox, so no table index advances. */
   putOwed(owed: OwedCopies): void {
     this.owed.put(owed);
     this.digest.text(owed.JobID);
@@ -452,7 +455,7 @@ export class State {
     job.liveAllocations += 1;
   }
 
-  /** Counts those that have the name: beside an allocation there may be a canary of the same name. */
+  /** Adjusts the number of holders of the allocation's name. There can be two, since a canary shares a name. */
   #name(job: JobState, allocation: AllocationState, by: 1 | -1): void {
     const names = job.namesOf(allocation.TaskGroup);
     if (by === 1) names.add(allocation.NameIndex);
@@ -485,7 +488,7 @@ export class State {
     countAs(groupSummary(this.changeSummary(step, job), allocation.TaskGroup), allocation.ClientStatus, by);
   }
 
-  /** It had another status before, or the same. */
+  /** Moves the allocation in the job summary from the client status `before` to its current one. */
   #countChange(step: Step, job: JobState, { TaskGroup, ClientStatus }: AllocationState, before: string): void {
     const group = groupSummary(this.changeSummary(step, job), TaskGroup);
     if (ClientStatus === before) return;
@@ -493,7 +496,7 @@ export class State {
     countAs(group, ClientStatus, 1);
   }
 
-  /** Counts what there is; the counts were set to nothing before. */
+  /** Counts the job's allocations and children into its summary. The caller must have zeroed the allocation counts. */
   recount(step: Step, job: JobState): void {
     for (const allocation of job.allocations) this.#count(step, job, allocation, 1);
     const children = [...job.children].map((key) => this.jobs.byKey.get(key)).filter((it) => it !== undefined);
@@ -502,14 +505,14 @@ export class State {
     for (const child of children) this.#countChild(step, child, "", child.job.Status);
   }
 
-  /** A child that goes is no longer counted by its parent. */
+  /** Subtracts a child job that is being deleted from its parent's summary. */
   forgetChild(step: Step, job: JobState): void {
     this.#countChild(step, job, job.job.Status, "");
   }
 
   /**
-   * The summary, for this step to change. The first change of a step takes a copy, so who reads keeps what was: a long
-   * list goes out in pieces while the state goes on.
+   * Returns the job's summary for modification. The first change in each entry makes a copy, so that readers keep the
+   * old value: a long list is streamed in chunks while later entries are applied.
    */
   changeSummary(step: Step, job: JobState): JobSummary {
     if (job.summary.ModifyIndex !== step.index) job.summary = copySummary(job.summary, step.index);
@@ -527,8 +530,8 @@ export class State {
   }
 
   /**
-   * Sets the job's status from what is there: periodic, parameterized and system jobs run until
-   * stopped; others while an allocation lives; pending while an evaluation is open; then dead.
+   * Recomputes the job's status. Periodic, parameterized and system jobs are running until stopped. Other jobs are
+   * running while they have a live allocation or an active deployment, pending while an evaluation is open, then dead.
    */
   refreshStatus(step: Step, job: JobState): void {
     const status = this.#statusOf(job);
@@ -545,15 +548,15 @@ export class State {
     if (job.liveAllocations > 0 || this.deployments.latest(Namespace, ID)?.active) return "running";
     const evaluations = this.evaluations.ofJob(Namespace, ID);
     if (evaluations !== undefined && evaluations.open > 0) return "pending";
-    // A standby or a drained region runs nothing, and has not stopped the job.
+    // A standby or drained region runs no allocations, but the job is not stopped there.
     const isIdle = (group: TaskGroup) => wantedCount(this, job.job, group) === 0;
     if (!Stop && failsOver(this, job.job) && job.job.TaskGroups.every(isIdle)) return "running";
-    // Of a job that was dead, everything may have been collected.
+    // A job without allocations and evaluations is new, unless it was dead and they have been garbage-collected.
     const fresh = job.allocations.size === 0 && (evaluations === undefined || evaluations.ids.size === 0);
     return fresh && !Stop && Status !== "dead" ? "pending" : "dead";
   }
 
-  /** A child's status shows in its parent's summary. `from` is empty for a new child. */
+  /** Moves a child job between statuses in its parent's summary. `from` is empty for a new child. */
   #countChild(step: Step, job: JobState, from: string, to: string): void {
     const parent = this.jobs.parentOf(job);
     if (parent === undefined) return;
@@ -567,7 +570,7 @@ export class State {
   }
 }
 
-/** The indexes aside, which what follows from an allocation does not have. */
+/** Compares two registrations derived from an allocation. Neither has its indexes set. */
 function same(offered: ServiceRegistration, before: ServiceRegistration | undefined): boolean {
   return before !== undefined && JSON.stringify(offered) === JSON.stringify(before);
 }

@@ -3,12 +3,12 @@ import { Outcome } from "@steppe/proto";
 import type { Changes } from "./changes.ts";
 import type { Moment } from "./tables/allocations.ts";
 
-/** The circumstances in which one command applies. */
+/** The context in which one command is applied. */
 export interface Step {
   readonly index: number;
   /** Log time, unix nanoseconds. */
   readonly time: number;
-  /** The same two, as one object for whatever keeps when it was written. */
+  /** `index` and `time` as one object, shared by the allocations that the command writes. */
   readonly moment: Moment;
   readonly changes: Changes;
   /** A fresh id, the same one on every replica. */
@@ -20,7 +20,7 @@ export function createStep(index: number, time: number, seed: Uint8Array, change
   return { index, time, moment: { index, time }, changes, mint: () => deriveId(seed, minted++) };
 }
 
-/** Thousands are remembered, and most have none of what is in lists: those are shared. */
+/** The base of all outcomes. Thousands are remembered and most have only empty arrays, so they share these. */
 const BLANK: Readonly<Outcome> = Object.freeze(Outcome.create());
 for (const value of Object.values(BLANK)) if (Array.isArray(value)) Object.freeze(value);
 
@@ -29,7 +29,7 @@ export function done(step: Step, fields: Partial<Outcome> = {}): Outcome {
   return { ...BLANK, Index: step.index, ...fields };
 }
 
-/** The command changed nothing, and why. */
+/** The outcome of a rejected command, which has changed nothing. */
 export function refuse(step: Step, code: ErrorCode, message: string): Outcome {
   return { ...BLANK, Index: step.index, Refusal: { Code: code, Message: message } };
 }

@@ -1,5 +1,5 @@
-// The rolling digest says which writes a replica has applied, but a snapshot hands it on whether or not it holds their
-// results. These digests say what a replica holds now.
+// The rolling digest covers the writes that a replica has applied, but a snapshot carries that digest over even if it
+// has lost rows. The table digests cover the data that a replica holds now.
 import { AutopilotConfiguration, Lease, SchedulerConfiguration } from "@steppe/proto";
 import type { State } from "./state.ts";
 import { DigestedMap, digestOf } from "./tables/digested-map.ts";
@@ -9,8 +9,9 @@ type Field = { [Name in keyof State]: State[Name] extends (...args: never[]) => 
 type Table = Exclude<Field, "digest" | "digests" | "taskForms" | "healths" | "texts" | "parts">;
 
 /**
- * Tables on the scheduler's path count their rows: hashing each write would slow placement, and the rolling digest
- * follows their changes. These values are stored and compared between versions, so an empty new table must give 0.
+ * One digest per table. For tables on the scheduler's hot path it is the row count: hashing each write would slow
+ * placement, and the rolling digest covers their changes. The values are stored and compared between releases, so a new
+ * table must give 0 while empty.
  */
 export function tableDigests(state: State): Record<Table, number> {
   const { acl, indexes, lease } = state;
@@ -47,7 +48,7 @@ export function tableDigests(state: State): Record<Table, number> {
   };
 }
 
-/** Adds what the replica holds to its rolling digest, which replicas compare. */
+/** Mixes the table digests into the rolling digest, which replicas compare. */
 export function foldTableDigests(state: State): void {
   for (const [table, value] of Object.entries(tableDigests(state))) {
     if (value === 0) continue;
@@ -56,7 +57,7 @@ export function foldTableDigests(state: State): void {
   }
 }
 
-/** Names the tables that differ from those of a snapshot's writer. */
+/** The tables whose digests differ from those recorded in a snapshot. */
 export function differingTables(state: State, written: Readonly<Record<string, number>>): string[] {
   const [own, theirs] = [new Map(Object.entries(tableDigests(state))), new Map(Object.entries(written))];
   const tables = new Set([...own.keys(), ...theirs.keys()]);

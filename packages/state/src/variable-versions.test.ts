@@ -9,7 +9,7 @@ const OPTIONS = { numRuns: runs(500) };
 const written = (held: VariableVersion | undefined, Time: number, ID: string, Regions: string[]) =>
   nextVersion(held, { ...VariableVersion.create(), Time, ID, Regions });
 
-/** Few times, so that many are equal. */
+/** Times come from a small range, so that ties are common. */
 const versions = fc
   .array(fc.tuple(fc.integer({ min: 1, max: 4 }), fc.subarray(["ap", "eu", "us"])), { minLength: 1, maxLength: 6 })
   .map((all) => all.map(([time, regions], n) => written(undefined, time, `id-${n}`, regions)));

@@ -2,13 +2,13 @@
 // regions that have seen the same versions agree, whatever the order and however often each arrived.
 import type { VariablePeer, VariableVersion } from "@steppe/proto";
 
-/** A write's version. It is newer than the one that its region holds, even if that came from a clock that is ahead. */
+/** The version for a new write. It is always newer than `held`, even if `held` came from a clock that is ahead. */
 export function nextVersion(held: VariableVersion | undefined, write: Omit<VariableVersion, "Peers">): VariableVersion {
   const Time = Math.max(write.Time, (held?.Time ?? 0) + 1);
   return mergeVersions(held, { ...write, Time, Peers: write.Regions.map((Region) => ({ Region, Named: Time })) });
 }
 
-/** Peers of the losing version stay: a region that only that version named has to learn that it lost. */
+/** Returns the newer version with the peers of both: a region named only by the loser must learn of the winner. */
 export function mergeVersions(held: VariableVersion | undefined, arrived: VariableVersion): VariableVersion {
   const names = new Set([...(held?.Peers ?? []), ...arrived.Peers].map(({ Region }) => Region));
   const peerOf = (Region: string): VariablePeer => {
@@ -26,12 +26,12 @@ export function addsTo(version: VariableVersion, held: VariableVersion | undefin
   return isNewer(version, held) || version.Peers.some(({ Region, Named }) => Named > namedAt(held, Region));
 }
 
-/** 0: never, as far as this version knows. */
+/** The time of the newest version that named the region; 0 if `version` knows of none. */
 export function namedAt(version: VariableVersion | undefined, region: string): number {
   return version?.Peers.find(({ Region }) => Region === region)?.Named ?? 0;
 }
 
-/** Whether the region is to get the version's items. A version that names one region leaves that region its own. */
+/** Whether the version's items are replicated to the region. A version that names only one region is local to it. */
 export function replicatesTo({ Regions }: VariableVersion, region: string): boolean {
   return Regions.length > 1 && Regions.includes(region);
 }

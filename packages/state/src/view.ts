@@ -34,9 +34,8 @@ import type { ServiceKey } from "./tables/services.ts";
 import type { TableIndexes } from "./tables/table-indexes.ts";
 
 /**
- * What the scheduler, the services and the leader's duties see of the state: everything, and no way
- * to change it. A view is live: it moves on with the next applied entry, so nothing read from it
- * may be kept across an await.
+ * Read-only access to the whole state, for the scheduler, the API and the leader's duties. A view is live: it changes
+ * with the next applied entry, so nothing read from it may be kept across an `await`.
  */
 export interface StateView {
   readonly index: number;
@@ -69,16 +68,15 @@ export interface StateView {
     readonly byId: ReadonlyMap<string, DeploymentView>;
     get(id: string): DeploymentView | undefined;
     ofJob(namespace: string, jobId: string): JobDeploymentsView | undefined;
-    /** The newest one of a job. */
     latest(namespace: string, jobId: string): DeploymentView | undefined;
   };
   readonly services: {
     readonly byId: ReadonlyMap<string, ServiceRegistration>;
     readonly byService: ReadonlyMap<ServiceKey, ReadonlyMap<string, ServiceRegistration>>;
     readonly byAllocation: ReadonlyMap<string, ReadonlyMap<string, ServiceRegistration>>;
-    /** By service: the index at which a registration of it last came, changed or went. */
+    /** By service: the index of the last write or deletion of a registration. */
     readonly changedAt: ReadonlyMap<ServiceKey, number>;
-    /** By service: the index at which an instance of it last began or ceased to pass its checks. */
+    /** By service: the index at which an instance last started or stopped passing its checks. */
     readonly checkedAt: ReadonlyMap<ServiceKey, number>;
   };
   readonly owed: {
@@ -95,9 +93,9 @@ export interface StateView {
   readonly namespaces: { readonly byName: ReadonlyMap<string, Namespace>; get(name: string): Namespace | undefined };
   readonly variables: {
     readonly byKey: ReadonlyMap<string, Variable>;
-    /** Those that somebody holds. */
+    /** The variables that are currently locked. */
     readonly locked: ReadonlyMap<string, Variable>;
-    /** Of replicated variables, by each region that is told of them. */
+    /** The versions of replicated variables, by each peer region that receives them. */
     readonly versionsByPeer: ReadonlyMap<string, ReadonlyMap<string, VariableVersion> & { readonly digest: number }>;
     get(namespace: string, path: string): Variable | undefined;
     version(namespace: string, path: string): VariableVersion | undefined;
@@ -140,7 +138,7 @@ export interface JobView {
 
 export type AllocationView = Omit<Readonly<AllocationState>, "amend" | "claim" | "report" | "fare" | "modifiedAt">;
 
-/** Nodes as columns; see `NodeTable`. Slots below `length`; `nodes[slot]` is undefined where none is. */
+/** A read-only view of `NodeTable`. Slots are below `length`, and `nodes[slot]` is undefined for a free slot. */
 export interface NodeColumns {
   readonly revision: object;
   readonly length: number;
@@ -165,7 +163,7 @@ export interface NodeColumns {
   readonly dynamicPorts: Readonly<Int32Array>;
   readonly portsHeld: Readonly<Int32Array>;
   get(id: string): Node | undefined;
-  /** Also of purged nodes. */
+  /** Also returns the remaining allocations of a purged node. */
   allocationsOf(nodeId: string): ReadonlySet<AllocationView>;
   cpuOf(slot: number, ask: Ask): number;
   /** -1 when there is no such node. */

@@ -4,13 +4,13 @@ import { type JobKey, jobKey } from "./changes.ts";
 import { FAILOVER_LOG_VERSION, SINGLETON_LOG_VERSION } from "./log-version.ts";
 import type { StateView } from "./view.ts";
 
-/** Whether the job asks for failover or is a singleton service, and the region's log version lets `apply` treat it so. */
+/** Whether the job has a failover policy or is a singleton service, and the region's log version supports that. */
 export function failsOver(view: Pick<StateView, "logVersion">, job: Job): boolean {
   if (view.logVersion >= FAILOVER_LOG_VERSION && failoverPolicyOf(job) !== undefined) return true;
   return isSingleton(view, job) && job.Type === "service";
 }
 
-/** Whether the job, or the periodic job that launched it, runs only under a lease. Older releases ignored its meta. */
+/** Whether the job, or its periodic parent, runs only under a lease. Older releases ignored the singleton meta keys. */
 export function isSingleton({ logVersion }: Pick<StateView, "logVersion">, job: Job): boolean {
   return logVersion >= SINGLETON_LOG_VERSION && singletonPolicyOf(job) !== undefined;
 }
@@ -22,7 +22,7 @@ export function leaseKeyOf({ Namespace, ID, ParentID }: Job): JobKey {
 
 type CountsView = Pick<StateView, "failovers" | "singletons" | "logVersion">;
 
-/** A group's count in this region, with what it has taken over from others or handed to them. */
+/** A group's count in this region, adjusted for instances that failover has moved from or to other regions. */
 export function wantedCount(view: CountsView, job: Job, group: TaskGroup): number {
   const { failovers, singletons } = view;
   if (isSingleton(view, job)) return singletons.get(leaseKeyOf(job))?.Status === "held" ? (group.Count ?? 1) : 0;

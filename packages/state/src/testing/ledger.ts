@@ -4,8 +4,8 @@ import { type Applied, apply } from "../apply.ts";
 import { State } from "../state.ts";
 
 /**
- * A state with the log that made it: proposes commands one an entry, through the codec as in
- * production, and can replay them. Ids and times are counted, not drawn.
+ * A state and its log, for tests. Applies one command per entry, through the codec as in production, and can replay the
+ * entries. IDs and times are deterministic.
  */
 export class Ledger {
   readonly state: State = new State();
@@ -46,7 +46,7 @@ export class Ledger {
   }
 }
 
-/** A plan that puts one allocation of `group` a row on a node. */
+/** A plan that places one allocation of `group` for each [name index, node ID] in `rows`. */
 export function planFor(
   ledger: Pick<Ledger, "state" | "id">,
   evalId: string,
