@@ -36,7 +36,7 @@ export class Pass {
   /** Job-wide allocation counts, for each attribute of the job-level spread blocks. */
   readonly #jobUse: Map<string, JobUse> = new Map();
   readonly #spreadValues: Map<string, SpreadValues> = new Map();
-  #ground: { readonly room: Room; readonly holdings: HoldingsOverlay } | undefined = undefined;
+  #resources: { readonly room: Room; readonly holdings: HoldingsOverlay } | undefined = undefined;
   #seed: number | undefined = undefined;
   readonly #touched: number[] = [];
   #evictions: Evictions | undefined = undefined;
@@ -81,7 +81,7 @@ export class Pass {
     return new Claimant(group, this.view.nodes, this.holdings, seed);
   }
 
-  get surroundings(): PlacementContext {
+  get placementContext(): PlacementContext {
     this.#seed ??= this.#drawSeed();
     const { groupScratch: scratch } = this.#cache;
     return { nodes: this.view.nodes, room: this.room, seed: this.#seed, touched: this.#touched, scratch };
@@ -194,7 +194,7 @@ export class Pass {
    * allocations does not need them.
    */
   #open(): { readonly room: Room; readonly holdings: HoldingsOverlay } {
-    if (this.#ground === undefined) {
+    if (this.#resources === undefined) {
       const room = new Room(this.view.nodes, this.scratch);
       this.context.underway?.takeFrom(room, this.view.nodes);
       const holdings = new HoldingsOverlay(this.view.nodes, (length) => this.scratch.ints(length));
@@ -203,9 +203,9 @@ export class Pass {
         room.free(slot, Ask);
         holdings.free(slot, Claims);
       }
-      this.#ground = { room, holdings };
+      this.#resources = { room, holdings };
     }
-    return this.#ground;
+    return this.#resources;
   }
 
   #drawSeed(): number {

@@ -82,7 +82,7 @@ class GroupTurns {
   readonly #volumes: VolumeRule | undefined;
   readonly #stopwatch: () => number;
   /** The initial metrics if no node is feasible, in which case they explain every failed placement. */
-  readonly #hopeless: AllocMetric | undefined;
+  readonly #infeasibleMetric: AllocMetric | undefined;
   #done = 0;
   #waiting = 0;
   #full = false;
@@ -97,7 +97,7 @@ class GroupTurns {
     this.#rows = pass.draft.rows(of.group, of.version);
     const metric = this.#explain();
     this.#rows.explain(metric);
-    this.#hopeless = candidates.slots.length === 0 ? metric : undefined;
+    this.#infeasibleMetric = candidates.slots.length === 0 ? metric : undefined;
   }
 
   /** The fraction of the wanted allocations that has not been tried yet. */
@@ -120,8 +120,8 @@ class GroupTurns {
   finish(): void {
     const { group, name, version } = this.#of;
     if (this.#waiting === 0) return;
-    const metric = this.#hopeless ?? this.#explain();
-    this.#pass.draft.fallShort(name, this.#waiting, metric, this.#pass.verdicts(group, version));
+    const metric = this.#infeasibleMetric ?? this.#explain();
+    this.#pass.draft.recordUnplaced(name, this.#waiting, metric, this.#pass.verdicts(group, version));
   }
 
   #explain(): AllocMetric {
@@ -153,7 +153,7 @@ function createPlacer(
       evictions: pass.evictions,
     },
     candidates,
-    pass.surroundings,
+    pass.placementContext,
   );
 }
 

@@ -4,7 +4,7 @@ import type { Candidates } from "./candidates.ts";
 import type { Claimant, Taken } from "./claims/claimant.ts";
 import type { DistinctRules } from "./feasible/distinct.ts";
 import type { Evictions } from "./preempt/evictions.ts";
-import { Ground } from "./preempt/ground.ts";
+import { NodeFit } from "./preempt/node-fit.ts";
 import { Preemptor } from "./preempt/preemptor.ts";
 import type { NodeAffinity } from "./rank/affinity.ts";
 import { AntiAffinity } from "./rank/anti-affinity.ts";
@@ -248,7 +248,7 @@ export class GroupPlacer {
   #preempt(): Place | undefined {
     if (this.#evictions === undefined) return undefined;
     this.#preemptor ??= this.#createPreemptor(this.#evictions);
-    const found = this.#preemptor.best((slot) => this.#mayStand(slot));
+    const found = this.#preemptor.best((slot) => this.#isAllowed(slot));
     if (found === undefined) return undefined;
     this.#evictions.evict(found.slot, found.victims);
     const claims = this.#claimant.take(found.slot);
@@ -257,13 +257,13 @@ export class GroupPlacer {
   }
 
   /** Preemption cannot change this result: distinct rules count this job's allocations, which are never victims. */
-  #mayStand(slot: number): boolean {
+  #isAllowed(slot: number): boolean {
     return this.#rules.isEmpty || this.#rules.allows(slot);
   }
 
   #createPreemptor(evictions: Evictions): Preemptor {
-    const ground = new Ground(this.#context.room, this.#ask, this.#claimant);
-    const preemptor = new Preemptor(ground, this.#score, evictions, this.#createRanking());
+    const nodeFit = new NodeFit(this.#context.room, this.#ask, this.#claimant);
+    const preemptor = new Preemptor(nodeFit, this.#score, evictions, this.#createRanking());
     for (const slot of this.#candidates.slots) preemptor.consider(slot);
     return preemptor;
   }

@@ -127,7 +127,7 @@ export class Draft {
   }
 
   /** Records that `waiting` allocations of the group could not be placed. */
-  fallShort(group: string, waiting: number, metric: AllocMetric, verdicts: Verdicts): void {
+  recordUnplaced(group: string, waiting: number, metric: AllocMetric, verdicts: Verdicts): void {
     metric.CoalescedFailures = waiting - 1;
     const { cpu = 0, memory = 0 } = metric.DimensionExhausted;
     for (const task of cpu + memory > 0

@@ -1,7 +1,7 @@
 import type { Job, SchedulerConfiguration } from "@steppe/proto";
 import type { AllocationView, HoldingsOverlay, NodeColumns } from "@steppe/state";
 import type { Room } from "../room.ts";
-import type { Ground } from "./ground.ts";
+import type { NodeFit } from "./node-fit.ts";
 import { chooseVictims } from "./victims.ts";
 
 /** An allocation can be preempted only by a job whose priority is at least this much higher. */
@@ -42,13 +42,13 @@ export class Evictions {
 
   /**
    * The allocations to evict so that one more allocation fits on the node, or undefined if no evictions suffice. Leaves
-   * `ground` unchanged.
+   * `nodeFit` unchanged.
    */
-  victims(slot: number, ground: Ground): readonly AllocationView[] | undefined {
+  victims(slot: number, nodeFit: NodeFit): readonly AllocationView[] | undefined {
     const candidates = [...(this.#nodes.allocations[slot] ?? [])].filter((it) => this.#mayEvict(it));
     return candidates.length === 0
       ? undefined
-      : chooseVictims(ground, slot, candidates, (it) => this.#counts.get(groupKey(it)) ?? 0);
+      : chooseVictims(nodeFit, slot, candidates, (it) => this.#counts.get(groupKey(it)) ?? 0);
   }
 
   evict(slot: number, victims: readonly AllocationView[]): void {

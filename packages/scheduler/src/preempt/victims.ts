@@ -1,5 +1,5 @@
 import { type AllocationView, type Ask, groupOf } from "@steppe/state";
-import type { Ground } from "./ground.ts";
+import type { NodeFit } from "./node-fit.ts";
 
 /** Penalty for each victim beyond its group's `migrate.max_parallel`, chosen to outweigh resource distances. */
 const PARALLEL_PENALTY = 50;
@@ -12,25 +12,25 @@ const NO_CLAIMS = 10;
  * up; within a priority, the candidate whose resources are closest to the remaining shortage goes first. Victims that
  * turn out to be unnecessary are then dropped, highest priority first.
  *
- * Returns undefined if evicting all candidates is not enough. Leaves `ground` unchanged.
+ * Returns undefined if evicting all candidates is not enough. Leaves `nodeFit` unchanged.
  */
 export function chooseVictims(
-  ground: Ground,
+  nodeFit: NodeFit,
   slot: number,
   candidates: readonly AllocationView[],
   evictedOf: (allocation: AllocationView) => number,
 ): readonly AllocationView[] | undefined {
   const chosen: AllocationView[] = [];
   for (const level of byPriority(candidates)) {
-    while (level.length > 0 && !ground.fits(slot)) {
-      const [victim] = level.splice(closest(level, ground.shortage(slot), evictedOf, chosen), 1) as [AllocationView];
+    while (level.length > 0 && !nodeFit.fits(slot)) {
+      const [victim] = level.splice(closest(level, nodeFit.shortage(slot), evictedOf, chosen), 1) as [AllocationView];
       chosen.push(victim);
-      ground.free(slot, victim);
+      nodeFit.free(slot, victim);
     }
   }
-  const enough = ground.fits(slot);
-  const needed = enough ? withoutSpare(ground, slot, chosen) : chosen;
-  for (const victim of needed) ground.restore(slot, victim);
+  const enough = nodeFit.fits(slot);
+  const needed = enough ? withoutSpare(nodeFit, slot, chosen) : chosen;
+  for (const victim of needed) nodeFit.restore(slot, victim);
   return enough ? needed : undefined;
 }
 
@@ -74,11 +74,11 @@ function penalty({ Job, TaskGroup }: AllocationView, evicted: number): number {
 }
 
 /** Restores each victim whose eviction is unnecessary, highest priority first, and returns the remaining victims. */
-function withoutSpare(ground: Ground, slot: number, chosen: readonly AllocationView[]): AllocationView[] {
+function withoutSpare(nodeFit: NodeFit, slot: number, chosen: readonly AllocationView[]): AllocationView[] {
   return chosen.toReversed().filter((victim) => {
-    ground.restore(slot, victim);
-    if (ground.fits(slot)) return false;
-    ground.free(slot, victim);
+    nodeFit.restore(slot, victim);
+    if (nodeFit.fits(slot)) return false;
+    nodeFit.free(slot, victim);
     return true;
   });
 }

@@ -75,7 +75,7 @@ export class NodeHeap {
   set(slot: number, score: number): void {
     if (!this.has(slot)) this.#put(this.#lengthen(), slot);
     this.#scores[slot] = score;
-    this.#settle(this.#placeOf[slot] as number);
+    this.#sift(this.#placeOf[slot] as number);
   }
 
   remove(slot: number): void {
@@ -85,7 +85,7 @@ export class NodeHeap {
     this.#size -= 1;
     if (place === this.#size) return;
     this.#put(place, this.#slots[this.#size] as number);
-    this.#settle(place);
+    this.#sift(place);
   }
 
   /** Extends the heap by one entry, and returns the new position. */
@@ -98,7 +98,7 @@ export class NodeHeap {
     return this.#size++;
   }
 
-  #settle(place: number): void {
+  #sift(place: number): void {
     if (this.#up(place) === place) this.#down(place);
   }
 

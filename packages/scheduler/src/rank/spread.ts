@@ -20,11 +20,11 @@ export class Spreads {
   readonly #having: Map<number, number[]>[];
 
   /** By block: the number of entries of `jobUse.changes` already processed. */
-  readonly #heard: number[];
+  readonly #caughtUp: number[];
 
   constructor(blocks: readonly SpreadBlock[], nodes: NodeColumns) {
     this.#blocks = blocks;
-    this.#heard = blocks.map(({ jobUse }) => jobUse?.changes.length ?? 0);
+    this.#caughtUp = blocks.map(({ jobUse }) => jobUse?.changes.length ?? 0);
     this.#classOf = new Int32Array(nodes.length).fill(-1);
     this.#having = blocks.map(() => new Map());
     for (const { values } of blocks) values.facts.refresh(nodes);
@@ -62,10 +62,10 @@ export class Spreads {
     const changed: number[] = [];
     this.#blocks.forEach(({ jobUse }, b) => {
       if (jobUse === undefined) return;
-      for (const value of jobUse.changes.slice(this.#heard[b])) {
+      for (const value of jobUse.changes.slice(this.#caughtUp[b])) {
         for (const it of this.#having[b]?.get(value) ?? []) this.#refresh(it, changed);
       }
-      this.#heard[b] = jobUse.changes.length;
+      this.#caughtUp[b] = jobUse.changes.length;
     });
     return changed;
   }

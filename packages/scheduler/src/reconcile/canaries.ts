@@ -1,6 +1,6 @@
 import type { AllocationView } from "@steppe/state";
 import type { Wanted } from "./changes.ts";
-import { awaitingReplacement, isStoppedAtLeisure, present } from "./disconnect.ts";
+import { awaitingReplacement, present, stopsOnClient } from "./disconnect.ts";
 import type { GroupOptions, Sorted } from "./group.ts";
 import { NameIndexes } from "./names.ts";
 import type { Pace } from "./pace.ts";
@@ -21,7 +21,7 @@ export function canariesWanted(
 ): Wanted[] {
   const { replace, lost, migrate } = canaries;
   // A lost canary may already have been replaced while it was unknown.
-  const gone = lost.filter((it) => !isStoppedAtLeisure(it) && it.NextAllocation === "");
+  const gone = lost.filter((it) => !stopsOnClient(it) && it.NextAllocation === "");
   const missed = [...replace, ...gone, ...migrate, ...awaitingReplacement(canaries)];
   const replaced = missed.map((previous) => ({
     ...replacementOf(previous, previous.NameIndex, options),

@@ -38,7 +38,7 @@ export class Case {
     return this.of.job.Type === "batch";
   }
 
-  get isTold(): boolean {
+  get isStopRequested(): boolean {
     return this.allocation.DesiredStatus !== "run";
   }
 

@@ -18,7 +18,7 @@ export function desiredUpdates(changes: Counted, sorted: readonly Sorted[]): Des
   const destructive = wanted.filter(isUpdate).length;
   const canaries = wanted.filter((it) => it.canary === true && !(it.previous && leaving.has(it.previous))).length;
   return DesiredUpdates.create({
-    Ignore: staying.length - inPlace.length + sorted.reduce((sum, it) => sum + settled(it), 0),
+    Ignore: staying.length - inPlace.length + sorted.reduce((sum, it) => sum + ignoredCount(it), 0),
     Place: wanted.length - destructive - canaries - leaving.size,
     Migrate: leaving.size,
     Stop: stops.length - leaving.size,
@@ -42,5 +42,5 @@ const isUpdate = ({ stop }: Wanted): boolean => stop?.reason === STOP.updating;
 /**
  * Number of allocations that count towards the group's size but need no action, such as completed batch allocations.
  */
-const settled = (sorted: Sorted): number =>
+const ignoredCount = (sorted: Sorted): number =>
   present(sorted).length - sorted.keep.length - sorted.migrate.length - sorted.retire.length;

@@ -23,14 +23,14 @@ export function awaitingReplacement({ disconnect, unknown }: Sorted): Allocation
 }
 
 /** Whether a lost allocation has `stop_on_client_after`. Its replacement waits until the node has stopped it. */
-export function isStoppedAtLeisure(lost: AllocationView): boolean {
+export function stopsOnClient(lost: AllocationView): boolean {
   return (disconnectOf(lost)?.StopOnClientAfter ?? 0) > 0;
 }
 
 /** The allocations that count towards the group's size, running or not. Their names are not available for reuse. */
 export function present(sorted: Sorted): AllocationView[] {
   const { keep, migrate, retire, done, spent, wait, unknown, disconnect, lost } = sorted;
-  const silent = [...unreplaced(unknown), ...unreplaced(disconnect), ...lost.filter(isStoppedAtLeisure)];
+  const silent = [...unreplaced(unknown), ...unreplaced(disconnect), ...lost.filter(stopsOnClient)];
   return [keep, migrate, retire, done, spent, wait, silent].flat();
 }
 

@@ -1,6 +1,6 @@
 import { DesiredUpdates } from "@steppe/proto";
 import type { GroupChanges, Wanted } from "./changes.ts";
-import { beginning, type GroupOptions, standing } from "./group.ts";
+import { asPaused, type GroupOptions, newDeploymentState } from "./group.ts";
 import { isHeld } from "./pace.ts";
 import { isCanarying } from "./rollout.ts";
 
@@ -10,9 +10,9 @@ import { isCanarying } from "./rollout.ts";
  * uses failover.
  */
 export function firstPlacements(given: GroupOptions): GroupChanges | undefined {
-  const { group, rollout } = given.rollout.pending ? standing(given) : given;
+  const { group, rollout } = given.rollout.pending ? asPaused(given) : given;
   if (rollout.state !== undefined || given.failover !== undefined) return undefined;
-  const begun = beginning(NOTHING, NOTHING_KEPT, given);
+  const begun = newDeploymentState(NOTHING, NOTHING_KEPT, given);
   if (isCanarying(begun)) return undefined;
   const wanted: Wanted[] = [];
   if (!isHeld(rollout, begun)) for (let nameIndex = 0; nameIndex < given.count; nameIndex++) wanted.push({ nameIndex });

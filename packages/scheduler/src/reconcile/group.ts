@@ -5,7 +5,7 @@ import { canariesWanted } from "./canaries.ts";
 import type { GroupCase } from "./case.ts";
 import type { GroupChanges, Later, Stop, Wanted } from "./changes.ts";
 import { desiredUpdates } from "./desired-updates.ts";
-import { awaitingReplacement, disconnectOf, isStoppedAtLeisure, present, survivor } from "./disconnect.ts";
+import { awaitingReplacement, disconnectOf, present, stopsOnClient, survivor } from "./disconnect.ts";
 import { type GroupFailover, missingInstance } from "./failover.ts";
 import { firstPlacements } from "./first-placements.ts";
 import { NameIndexes } from "./names.ts";
@@ -35,17 +35,17 @@ export function reconcileGroup(allocations: readonly AllocationView[], given: Gr
 
 /** The general path of `reconcileGroup`, for any number of allocations. */
 export function compareGroup(allocations: readonly AllocationView[], given: GroupOptions): GroupChanges {
-  const options = given.rollout.pending ? standing(given) : given;
+  const options = given.rollout.pending ? asPaused(given) : given;
   // In a drained region the count is 0, and canaries are surplus like all other allocations.
   const isCanary = (it: AllocationView) => options.count > 0 && isCanaryOf(it, options.rollout);
   const canaries = sort(allocations.filter(isCanary), options);
   const others = allocations.filter((it) => !isCanary(it));
   const sorted = sort(others, options);
   const both = [sorted, canaries];
-  const reunions = both.map((it) => reunite(it, options));
+  const reconnections = both.map((it) => reconcileReconnecting(it, options));
   const surplus = takeSurplus(sorted, options);
   const divided = divideKept(sorted.keep, options);
-  const begun = beginning(allocations, divided, given);
+  const begun = newDeploymentState(allocations, divided, given);
   const kept = options.rollout.pending ? holdAll(divided) : divided;
   const pace = paceOf(options, sorted, begun);
   const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
@@ -59,7 +59,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const changes = {
     group: options.group,
     stops: [
-      ...reunions.flatMap(({ stops }) => stops),
+      ...reconnections.flatMap(({ stops }) => stops),
       ...surplus.map((it) => stopOf(it, options)),
       ...both.flatMap((it) => stopsOf(it, options)),
     ],
@@ -74,7 +74,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
     later: both.flatMap((it) => laterOf(it, options)),
     disconnects: both.flatMap(({ disconnect }) => disconnect),
     timeouts: both.flatMap((it) => timeoutsOf(it, options)),
-    reconnects: reunions.flatMap(({ back }) => back).filter((it) => stay.has(it)),
+    reconnects: reconnections.flatMap(({ back }) => back).filter((it) => stay.has(it)),
     heldBack: held.length,
     begun,
   };
@@ -86,7 +86,7 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
 }
 
 /** Treats a rollout that waits for other regions as paused, even before its deployment exists. */
-export function standing(options: GroupOptions): GroupOptions {
+export function asPaused(options: GroupOptions): GroupOptions {
   if (options.failover && options.rollout.status === "failed") return options;
   return { ...options, rollout: { ...options.rollout, status: "paused" } };
 }
@@ -127,14 +127,14 @@ function sort(allocations: Iterable<AllocationView>, of: GroupCase): Sorted {
   return sorted;
 }
 
-interface Reunion {
+interface Reconnection {
   readonly stops: Stop[];
   /** The reconnected allocations that continue. They were added to the `keep` or `migrate` bucket. */
   readonly back: AllocationView[];
 }
 
 /** Resolves reconnected allocations against their replacements: one allocation of each name continues. */
-function reunite(sorted: Sorted, { updates }: GroupOptions): Reunion {
+function reconcileReconnecting(sorted: Sorted, { updates }: GroupOptions): Reconnection {
   const finished = new Set(sorted.done.map(({ NameIndex }) => NameIndex));
   // If a batch allocation completed while it was unknown, its replacement is no longer needed.
   const needless = sorted.keep.filter(({ NameIndex }) => finished.has(NameIndex));
@@ -198,7 +198,7 @@ function divideKept(kept: readonly AllocationView[], { updates, mayStay }: Group
  * The group's state in a new deployment, or undefined if the group needs none. A deployment begins if the group has
  * outdated allocations, or none of the current version. Canaries are used only for destructive updates.
  */
-export function beginning(
+export function newDeploymentState(
   allocations: readonly AllocationView[],
   { inPlace, destructive }: Pick<Kept, "inPlace" | "destructive">,
   { group, count, rollout, updates, failover }: GroupOptions,
@@ -244,7 +244,7 @@ function moves({ migrate }: Sorted, pace: Pace, options: GroupOptions): Wanted[]
 function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] {
   const there = present(sorted);
   const names = new NameIndexes(there.map(({ NameIndex }) => NameIndex));
-  const lost = sorted.lost.filter((it) => !isStoppedAtLeisure(it));
+  const lost = sorted.lost.filter((it) => !stopsOnClient(it));
   let room = Math.max(0, options.count - there.length);
   const wanted: Wanted[] = [];
   for (const previous of [...sorted.replace, ...lost, ...awaitingReplacement(sorted)].slice(0, room)) {
@@ -296,7 +296,7 @@ function laterOf({ wait, lost, migrate }: Sorted, options: GroupOptions): Later[
   const stopped = migrate.filter((it) => followsPolicy(it) && mayReschedule(it, options));
   return [
     ...[...unwatched, ...stopped].map((allocation) => ({ allocation, at: dueTime(allocation, options) })),
-    ...lost.filter(isStoppedAtLeisure).map((allocation) => stoppedLater(allocation, options)),
+    ...lost.filter(stopsOnClient).map((allocation) => stoppedLater(allocation, options)),
   ];
 }
 

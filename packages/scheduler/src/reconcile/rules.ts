@@ -46,11 +46,11 @@ type Rule = readonly [name: string, holds: (it: Case) => boolean, bucket: Bucket
 /** The classification rules for service and batch jobs. The first matching rule decides. */
 export const RULES: readonly Rule[] = [
   ["batch, stopped by the drain of its node: not begun again in this version", isRetired, "done"],
-  ["told to stop, but a batch task of this version ended well first", isDoneThoughTold, "done"],
+  ["told to stop, but a batch task of this version ended well first", isDoneDespiteStop, "done"],
   ["told to stop for a replacement that was then refused", isAwaitingReplacement, "replace"],
   ["lost, or stopped by a user to be rescheduled, and its time has not come", isAwaitingFollowUp, "wait"],
   ["lost or stopped so, and this is the evaluation it waited for", isLeftLongEnough, "replace"],
-  ["told to stop", (it) => it.isTold, "ignore"],
+  ["told to stop", (it) => it.isStopRequested, "ignore"],
   ["ended, and no longer wanted", (it) => it.allocation.clientTerminal && !it.wanted, "ignore"],
   ["ended, batch, of an older version: a new version starts again", isOldBatch, "ignore"],
   ["stopped by its node, and not replaced yet", isInterrupted, "replace"],
@@ -110,7 +110,7 @@ function isDrainedBatch(it: Case): boolean {
 }
 
 function isRetired(it: Case): boolean {
-  const isDrained = it.isTold && it.allocation.DesiredDescription === ALLOCATION_DESCRIPTIONS.drained;
+  const isDrained = it.isStopRequested && it.allocation.DesiredDescription === ALLOCATION_DESCRIPTIONS.drained;
   return isDrained && it.isBatch && it.wanted && it.isCurrent;
 }
 
@@ -118,9 +118,9 @@ function isRetired(it: Case): boolean {
  * A batch allocation that succeeded although it was asked to stop. A migrated allocation is excluded: its tasks were
  * interrupted, even if they exited cleanly on the signal.
  */
-function isDoneThoughTold(it: Case): boolean {
+function isDoneDespiteStop(it: Case): boolean {
   return (
-    it.isTold &&
+    it.isStopRequested &&
     it.allocation.DesiredDescription !== ALLOCATION_DESCRIPTIONS.migrating &&
     it.isBatch &&
     it.wanted &&
@@ -133,7 +133,7 @@ function isDoneThoughTold(it: Case): boolean {
 /** An earlier plan stopped the failed allocation, but its replacement was rejected: another worker filled the node. */
 function isAwaitingReplacement(it: Case): boolean {
   const { DesiredDescription, NextAllocation } = it.allocation;
-  const stopped = it.isTold && it.hasFailed && DesiredDescription === ALLOCATION_DESCRIPTIONS.rescheduled;
+  const stopped = it.isStopRequested && it.hasFailed && DesiredDescription === ALLOCATION_DESCRIPTIONS.rescheduled;
   return stopped && NextAllocation === "" && it.wanted && (!it.isBatch || it.isCurrent);
 }
 
@@ -183,7 +183,7 @@ function isUnreplaced(it: Case): boolean {
   const { ClientStatus, DesiredDescription, NextAllocation } = it.allocation;
   // An allocation that was stopped for another reason before its node went down needs no replacement.
   const isLost = ClientStatus === "lost" && DesiredDescription === ALLOCATION_DESCRIPTIONS.lost;
-  const hasEnded = isLost || (it.isTold && followsPolicy(it.allocation));
+  const hasEnded = isLost || (it.isStopRequested && followsPolicy(it.allocation));
   const isOpen = hasEnded && NextAllocation === "" && !isLeftCanary(it);
   return isOpen && it.wanted && (!it.isBatch || it.isCurrent);
 }

@@ -23,9 +23,11 @@ export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationVi
   const names = new Set(sorted.keep.filter((it) => updates.isCurrent(it)).map(({ NameIndex }) => NameIndex));
   const older = sorted.keep.filter((it) => !updates.isCurrent(it) && names.has(it.NameIndex));
   const doubled = take(sorted, "keep", older.slice(0, Math.max(0, excess())));
-  const ailment = (it: AllocationView) => ailmentOf(it, options);
-  const ailing = failover ? sorted.keep.filter((it) => ailment(it) > 0).sort((a, b) => ailment(a) - ailment(b)) : [];
-  const unhealthy = take(sorted, "keep", cutEnd(ailing, excess()));
+  const priority = (it: AllocationView) => stopPriorityOf(it, options);
+  const suspect = failover
+    ? sorted.keep.filter((it) => priority(it) > 0).sort((a, b) => priority(a) - priority(b))
+    : [];
+  const unhealthy = take(sorted, "keep", cutEnd(suspect, excess()));
   return [...failed, ...leaving, ...unknown, ...doubled, ...unhealthy, ...cutEnd(sorted.keep, excess())];
 }
 
@@ -33,7 +35,7 @@ export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationVi
  * Ranks an allocation from 0 (healthy) to 4 (first to stop). Restarts count against it, because a task that is running
  * now may be in a crash loop.
  */
-function ailmentOf(allocation: AllocationView, { group, now }: GroupOptions): number {
+function stopPriorityOf(allocation: AllocationView, { group, now }: GroupOptions): number {
   const isStarting = !allocation.isHealthy && now - allocation.CreateTime < (group.Update?.MinHealthyTime ?? 0);
   if (isStarting || allocation.ClientStatus !== "running" || allocation.FailingChecks?.Unhealthy) return 4;
   // An in-place update clears the health status even of a long-healthy allocation, so unset ranks better than false.

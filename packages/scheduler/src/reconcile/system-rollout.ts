@@ -3,7 +3,10 @@ import type { DeploymentState, TaskGroup } from "@steppe/proto";
 import type { AllocationView } from "@steppe/state";
 import { beginGroup, type GroupRollout, isCanarying } from "./rollout.ts";
 
-/** The reconciliation state of one group of a system job. The caller records every allocation, then calls `settle`. */
+/**
+ * The reconciliation state of one group of a system job. The caller records every allocation, then calls
+ * `chooseReplacements`.
+ */
 export class GroupOnNodes {
   readonly group: TaskGroup;
   /** Slots that need no further allocation. */
@@ -40,7 +43,10 @@ export class GroupOnNodes {
     return this.#rollout.pending;
   }
 
-  /** Whether an existing or new deployment waits for other regions, so that nothing is placed. Valid after `settle`. */
+  /**
+   * Whether an existing or new deployment waits for other regions, so that nothing is placed. Valid after
+   * `chooseReplacements`.
+   */
   get isHeld(): boolean {
     return this.isPending && (this.begun !== undefined || this.#rollout.status !== "none");
   }
@@ -62,7 +68,7 @@ export class GroupOnNodes {
    * Chooses the outdated allocations to replace in this pass, once all allocations are recorded. `nodes` is the number
    * of feasible nodes.
    */
-  settle(nodes: number): void {
+  chooseReplacements(nodes: number): void {
     this.begun = this.#begin(nodes);
     const state = this.begun ?? this.#rollout.state;
     const most = this.#most(state);

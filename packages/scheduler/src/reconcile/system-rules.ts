@@ -45,7 +45,7 @@ type Rule = readonly [name: string, holds: (it: SystemCase) => boolean, bucket: 
 
 /** The classification rules for system and sysbatch jobs. The first matching rule decides. */
 const SYSTEM_RULES: readonly Rule[] = [
-  ["told to stop, but a sysbatch task of this version ended well first", isDoneThoughTold, "settled"],
+  ["told to stop, but a sysbatch task of this version ended well first", isDoneDespiteStop, "settled"],
   ["lost, sysbatch: it may have done its work unseen", isLostOnce, "settled"],
   ["told to stop", ({ allocation }) => allocation.DesiredStatus !== "run", "ignore"],
   ["ended, sysbatch: once a node and version", hasEndedOnce, "settled"],
@@ -68,7 +68,7 @@ export function classifySystem(it: SystemCase): SystemBucket {
 
 const isOnce = ({ job }: SystemCase): boolean => job.Type === "sysbatch";
 
-function isDoneThoughTold(it: SystemCase): boolean {
+function isDoneDespiteStop(it: SystemCase): boolean {
   const { allocation, updates } = it;
   const done = allocation.ClientStatus === "complete" && ranSuccessfully({ TaskStates: allocation.TaskForms });
   return allocation.DesiredStatus !== "run" && isOnce(it) && done && updates.isCurrent(allocation);

@@ -6,7 +6,7 @@ import { scheduleTimeouts } from "../follow-ups.ts";
 import type { Pass } from "../pass.ts";
 import type { Rows } from "../plan/rows.ts";
 import { STOP, type StopReason } from "../plan/stop-reasons.ts";
-import { Ground } from "../preempt/ground.ts";
+import { NodeFit } from "../preempt/node-fit.ts";
 import { preemptionScore } from "../preempt/preemption-score.ts";
 import { BinPack } from "../rank/bin-pack.ts";
 import { disconnectOf } from "./disconnect.ts";
@@ -61,7 +61,7 @@ function launchIndexOf({ job, jobView, view, evaluation }: Pass, updates: Update
 }
 
 function roll(pass: Pass, on: GroupOnNodes): void {
-  on.settle(pass.candidates(on.group).slots.length);
+  on.chooseReplacements(pass.candidates(on.group).slots.length);
   const { Name } = on.group;
   count(pass, Name, "Canary", on.canaries.size);
   count(pass, Name, "DestructiveUpdate", on.replaced.size - on.canaries.size);
@@ -156,7 +156,7 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
   if (fresh > 0) count(pass, group.Name, "Place", fresh);
   if (unplaced.length === 0) return;
   candidates.restrict(unplaced);
-  pass.draft.fallShort(group.Name, unplaced.length, explain(), pass.verdicts(group));
+  pass.draft.recordUnplaced(group.Name, unplaced.length, explain(), pass.verdicts(group));
 }
 
 /**
@@ -176,8 +176,8 @@ function placeOn(pass: Pass, on: GroupOnNodes, rows: Rows, slot: number, claiman
     if (before !== undefined) pass.draft.stop(before, STOP.notNeeded);
     return true;
   }
-  const ground = new Ground(pass.room, ask, claimant);
-  const victims = ground.fits(slot) ? [] : pass.evictions?.victims(slot, ground);
+  const nodeFit = new NodeFit(pass.room, ask, claimant);
+  const victims = nodeFit.fits(slot) ? [] : pass.evictions?.victims(slot, nodeFit);
   if (victims === undefined) {
     if (before === undefined) return false;
     pass.room.take(slot, before.Ask);

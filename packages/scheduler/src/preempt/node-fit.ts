@@ -3,7 +3,7 @@ import type { Claimant } from "../claims/claimant.ts";
 import type { Room } from "../room.ts";
 
 /** Tests whether one allocation of a group fits on a node, while victims are tentatively freed and restored. */
-export class Ground {
+export class NodeFit {
   readonly #room: Room;
   readonly #ask: Ask;
   readonly #claimant: Claimant;
