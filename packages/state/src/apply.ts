@@ -68,7 +68,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   state.index = index;
   state.time = Math.max(state.time, entry.Time);
   const changes = new Changes(index);
-  const Commands = entry.Commands.map((command) => state.pieces.completed(command));
+  const Commands = entry.Commands.map((command) => state.pieces.reassemble(command));
   const outcomes = Commands.map((command) => applyOnce(state, command, changes));
   // Fold in the table digests at each change of the lease. The next renewal compares the result with the leader's.
   if (changes.lease && state.logVersion >= 5) foldTableDigests(state);
@@ -84,24 +84,24 @@ function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   if (known !== undefined) return known;
   const outcome = dispatch(state, createStep(state.index, state.time, command.IDSeed, changes), command);
   outcome.Fingerprint = command.Fingerprint;
-  const isPiece = command.Kind?.$case === "CommandPiece";
+  const isChunk = command.Kind?.$case === "CommandPiece";
   const outcomes = command.RememberLong ? state.longOutcomes : state.outcomes;
   const bytesMax = state.logVersion >= OUTCOME_BYTES_LOG_VERSION ? REMEMBER_BYTES_MAX : Number.POSITIVE_INFINITY;
-  if (command.RequestID !== "" && !isPiece) outcomes.remember(command.RequestID, outcome, state.time, bytesMax);
+  if (command.RequestID !== "" && !isChunk) outcomes.remember(command.RequestID, outcome, state.time, bytesMax);
   state.digest.text(outcome.Refusal?.Code ?? "");
   return outcome;
 }
 
-function keepPiece(state: State, step: Step, piece: CommandPiece): Outcome {
-  state.digest.text(piece.Cut);
-  state.digest.number(piece.Number);
-  if (piece.Last)
+function bufferChunk(state: State, step: Step, chunk: CommandPiece): Outcome {
+  state.digest.text(chunk.Cut);
+  state.digest.number(chunk.Number);
+  if (chunk.Last)
     return refuse(
       step,
       "no-quorum",
       "part of the request was lost before it reached the log: nothing was changed, retry the request",
     );
-  state.pieces.keep(piece, state.time);
+  state.pieces.keep(chunk, state.time);
   return done(step);
 }
 
@@ -212,7 +212,7 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
     case "MoveDeployment":
       return moveDeployment(state, step, kind.value);
     case "CommandPiece":
-      return keepPiece(state, step, kind.value);
+      return bufferChunk(state, step, kind.value);
     case "ChangeAcl":
       return changeAcl(state, step, kind.value);
     case "RaiseLogVersion":

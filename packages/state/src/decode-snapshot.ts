@@ -16,7 +16,7 @@ import { State } from "./state.ts";
 import { differingTables } from "./table-digests.ts";
 import { AllocationState, askOf, groupOf, type Moment, type Origin } from "./tables/allocations.ts";
 import { JobState } from "./tables/jobs.ts";
-import { keptMetrics } from "./tables/metrics.ts";
+import { compactMetrics } from "./tables/metrics.ts";
 import { serviceKey } from "./tables/services.ts";
 
 /** Rebuilds the state from a snapshot. Throws if the snapshot is incomplete, corrupt or of an unknown format. */
@@ -31,8 +31,8 @@ export class SnapshotDecoder {
   readonly #restore = new Restore();
   readonly #records = new SnapshotRecords();
 
-  push(piece: Uint8Array): void {
-    for (const record of this.#records.read(piece)) this.#restore.take(record);
+  push(chunk: Uint8Array): void {
+    for (const record of this.#records.read(chunk)) this.#restore.take(record);
   }
 
   finish(): State {
@@ -124,7 +124,7 @@ class Restore {
         this.#service(kind.value);
         return;
       case "Metric":
-        this.#metrics.set(kind.value.Number, keptMetrics(this.#state, kind.value.Metrics));
+        this.#metrics.set(kind.value.Number, compactMetrics(this.#state, kind.value.Metrics));
         return;
       case "Allocation":
         this.#allocation(kind.value);

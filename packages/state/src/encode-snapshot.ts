@@ -50,7 +50,7 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
 
 /** Records are batched into chunks of up to this size. A larger record gets a chunk of its own. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 const LENGTH_BYTES = 4;
 
 /**
@@ -58,21 +58,21 @@ const LENGTH_BYTES = 4;
  * make V8 run a full garbage collection for every 64 MiB of buffers that survive the young generation.
  */
 export function* encodeSnapshot(state: State): Generator<Uint8Array> {
-  let piece = new Uint8Array(PIECE_BYTES);
+  let chunk = new Uint8Array(CHUNK_BYTES);
   let filled = 0;
   for (const kind of allKinds(state)) {
     const body = SnapshotRecord.encode({ Kind: kind }).finishShared();
     const size = LENGTH_BYTES + body.length;
-    if (filled + size > piece.length) {
-      if (filled > 0) yield piece.subarray(0, filled);
-      piece = new Uint8Array(Math.max(size, PIECE_BYTES));
+    if (filled + size > chunk.length) {
+      if (filled > 0) yield chunk.subarray(0, filled);
+      chunk = new Uint8Array(Math.max(size, CHUNK_BYTES));
       filled = 0;
     }
-    new DataView(piece.buffer).setUint32(filled, body.length);
-    piece.set(body, filled + LENGTH_BYTES);
+    new DataView(chunk.buffer).setUint32(filled, body.length);
+    chunk.set(body, filled + LENGTH_BYTES);
     filled += size;
   }
-  yield piece.subarray(0, filled);
+  yield chunk.subarray(0, filled);
 }
 
 function* allKinds(state: State): Generator<RecordKind> {
@@ -96,8 +96,8 @@ function* snapshotKinds(state: State): Generator<RecordKind> {
   for (const pool of state.nodePools.changed()) yield { $case: "NodePool", value: pool };
   const placed = new Map<Job, number>();
   for (const job of state.jobs.byKey.values()) yield { $case: "Job", value: jobRecord(job, placed) };
-  for (const owed of state.owed.byJob.values()) yield { $case: "OwedCopies", value: owed };
-  for (const owed of state.queuedWrites.values()) yield { $case: "OwedWrite", value: owed };
+  for (const pending of state.owed.byJob.values()) yield { $case: "OwedCopies", value: pending };
+  for (const pending of state.queuedWrites.values()) yield { $case: "OwedWrite", value: pending };
   for (const value of state.registrations.values()) yield { $case: "Registration", value };
   for (const value of state.regions.values()) yield { $case: "Region", value };
   for (const value of state.failovers.values()) yield { $case: "Failover", value };

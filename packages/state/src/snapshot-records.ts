@@ -9,8 +9,8 @@ export class SnapshotRecords {
     return this.#rest.length > 0;
   }
 
-  *read(piece: Uint8Array): Generator<SnapshotRecord> {
-    const bytes = this.#rest.length === 0 ? piece : concat(this.#rest, piece);
+  *read(chunk: Uint8Array): Generator<SnapshotRecord> {
+    const bytes = this.#rest.length === 0 ? chunk : concat(this.#rest, chunk);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     let position = 0;
     while (position + 4 <= bytes.length) {

@@ -32,7 +32,7 @@ import { GROUP_END_LOG_VERSION, PLAN_LOG_VERSION } from "./log-version.ts";
 import type { Step } from "./step.ts";
 import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
-import { CommandPieces } from "./tables/command-pieces.ts";
+import { CommandChunks } from "./tables/command-chunks.ts";
 import { type DeploymentEntry, DeploymentTable } from "./tables/deployments.ts";
 import { DigestedMap } from "./tables/digested-map.ts";
 import { EvaluationTable } from "./tables/evaluations.ts";
@@ -41,8 +41,8 @@ import { type JobState, JobTable } from "./tables/jobs.ts";
 import { NamespaceTable } from "./tables/namespaces.ts";
 import { NodePoolTable } from "./tables/node-pools.ts";
 import { isUsable, NodeTable } from "./tables/nodes.ts";
+import { OutboxTable } from "./tables/outbox.ts";
 import { OutcomeTable, REMEMBER_LONG_NS } from "./tables/outcomes.ts";
-import { OwedCopiesTable } from "./tables/owed-copies.ts";
 import { failingServicesOf, isWindingDown, NO_SERVICES, offersServices, servicesOf } from "./tables/registrations.ts";
 import { RootKeyTable } from "./tables/root-keys.ts";
 import { ServiceTable, serviceKey } from "./tables/services.ts";
@@ -82,7 +82,8 @@ export class State {
   readonly services: ServiceTable = new ServiceTable();
   readonly acl: AclTable = new AclTable();
   readonly rootKeys: RootKeyTable = new RootKeyTable();
-  readonly owed: OwedCopiesTable = new OwedCopiesTable();
+  /** The outbox. This field and `pieces` cannot be renamed: their names are keys of the stored table digests. */
+  readonly owed: OutboxTable = new OutboxTable();
   readonly outcomes: OutcomeTable = new OutcomeTable();
   /** The outcomes of other regions' queued writes, which may be redelivered days later. */
   readonly longOutcomes: OutcomeTable = new OutcomeTable(REMEMBER_LONG_NS);
@@ -93,7 +94,7 @@ export class State {
   readonly failovers: DigestedMap<JobFailover, JobKey> = new DigestedMap(JobFailover);
   readonly votes: DigestedMap<Vote, JobKey> = new DigestedMap(Vote);
   readonly singletons: DigestedMap<SingletonLease, JobKey> = new DigestedMap(SingletonLease);
-  readonly pieces: CommandPieces = new CommandPieces();
+  readonly pieces: CommandChunks = new CommandChunks();
   /** These four pools deduplicate equal values to save memory. They do not affect the observable state. */
   readonly taskForms: TaskForms = new TaskForms();
   readonly healths: Healths = new Healths();
@@ -255,8 +256,8 @@ export class State {
     else if (heldBefore && allocation.Ask !== askBefore) this.#askChanged(allocation, askBefore);
     if (job !== undefined && namedBefore !== allocation.holdsName) this.#name(job, allocation, namedBefore ? -1 : 1);
     if (job !== undefined) this.#countChange(step, job, allocation, statusBefore);
-    this.#settleServices(step, allocation, offeredBefore);
-    this.#settleChecks(step, failingBefore, failingServicesOf(this, allocation));
+    this.#syncServices(step, allocation, offeredBefore);
+    this.#syncChecks(step, failingBefore, failingServicesOf(this, allocation));
     this.#allocationChanged(step, job, allocation, byServer);
   }
 
@@ -278,7 +279,7 @@ export class State {
    * Registers the allocation's new and changed services, and deregisters those that it no longer offers. Unchanged
    * services are skipped, so that a registration deleted by a user does not reappear.
    */
-  #settleServices(
+  #syncServices(
     step: Step,
     allocation: AllocationState,
     before: ReadonlyMap<string, ServiceRegistration> = NO_SERVICES,
@@ -304,7 +305,7 @@ export class State {
   }
 
   /** Records changed check results under a separate index, so that lookups which ignore checks are not woken. */
-  #settleChecks(step: Step, before: typeof NO_SERVICES, after: typeof NO_SERVICES): void {
+  #syncChecks(step: Step, before: typeof NO_SERVICES, after: typeof NO_SERVICES): void {
     if (before === after) return;
     for (const [id, { Namespace, ServiceName }] of [...before, ...after]) {
       if (before.has(id) && after.has(id)) continue;
@@ -366,16 +367,16 @@ export class State {
   }
 
   /** Only the leader reads the outbox, so no table index advances. */
-  putOwed(owed: OwedCopies): void {
-    this.owed.put(owed);
-    this.digest.text(owed.JobID);
-    this.digest.number(owed.Rollout);
-    this.digest.word(owed.Regions.length);
+  putOutboxEntry(pending: OwedCopies): void {
+    this.owed.put(pending);
+    this.digest.text(pending.JobID);
+    this.digest.number(pending.Rollout);
+    this.digest.word(pending.Regions.length);
   }
 
-  putQueuedWrite(step: Step, owed: OwedWrite): void {
-    const { ID = "", Status = "" } = owed.Queued ?? {};
-    this.queuedWrites.set(ID, owed);
+  putQueuedWrite(step: Step, pending: OwedWrite): void {
+    const { ID = "", Status = "" } = pending.Queued ?? {};
+    this.queuedWrites.set(ID, pending);
     this.touch(step, "queued-writes", ID);
     this.digest.text(Status);
   }

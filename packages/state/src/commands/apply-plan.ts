@@ -7,14 +7,14 @@ import { AllocationState, askOf, groupOf, type Origin } from "../tables/allocati
 import type { DeploymentEntry } from "../tables/deployments.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
-import { keptMetrics } from "../tables/metrics.ts";
+import { compactMetrics } from "../tables/metrics.ts";
 import { failsOver } from "../wanted-count.ts";
 import { cancelBlocked, supersedeBlocked } from "./blocked-evaluations.ts";
 import { checkPlan, nameCheck, type Row } from "./check-plan.ts";
-import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-course.ts";
+import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-lifecycle.ts";
 import { followPlacements } from "./deployment-totals.ts";
 import { loseIfAbandoned } from "./lost-allocations.ts";
-import { evaluateRobbed, preempt } from "./preempt.ts";
+import { evaluatePreempted, preempt } from "./preempt.ts";
 import { withPromotion } from "./promote-registration.ts";
 
 /**
@@ -27,8 +27,8 @@ export function applyPlan(state: State, step: Step, plan: Plan): Outcome {
     return refuse(step, "stale-plan", `evaluation ${plan.EvalID} is not open`);
   }
   const job = state.jobs.get(plan.Namespace, plan.JobID);
-  if (!describes(plan, job)) return refuse(step, "stale-plan", `job ${plan.JobID} changed while its plan was made`);
-  if (!agrees(state, plan, job)) {
+  if (!matchesJob(plan, job)) return refuse(step, "stale-plan", `job ${plan.JobID} changed while its plan was made`);
+  if (!matchesDeployment(state, plan, job)) {
     return refuse(step, "stale-plan", `the deployment of job ${plan.JobID} changed while its plan was made`);
   }
   const stopped = stoppedBy(state, plan);
@@ -50,13 +50,13 @@ export function applyPlan(state: State, step: Step, plan: Plan): Outcome {
       origins: new Map(),
       deployment,
       joined: new Map(),
-      robbed: new Set(),
+      preemptedJobs: new Set(),
     };
     updateInPlace(state, step, job, plan, placing);
     for (const row of checked.rows) place(state, step, job, row, placing);
     if (deployment !== undefined) countJoined(state, step, deployment, placing.joined);
     for (const nodeId of reconnect(state, step, job, plan)) rejectedNodes.add(nodeId);
-    evaluateRobbed(state, step, placing.robbed);
+    evaluatePreempted(state, step, placing.preemptedJobs);
   }
   followUp(state, step, plan);
   if (rejectedNodes.size === 0) finish(state, step, plan, job);
@@ -65,7 +65,7 @@ export function applyPlan(state: State, step: Step, plan: Plan): Outcome {
 }
 
 /** Whether the plan was made for the job's current version. */
-function describes(plan: Plan, job: JobState | undefined): boolean {
+function matchesJob(plan: Plan, job: JobState | undefined): boolean {
   if (job === undefined) return plan.JobCreateIndex === 0;
   return plan.JobCreateIndex === job.job.CreateIndex && plan.JobModifyIndex === job.job.JobModifyIndex;
 }
@@ -74,7 +74,7 @@ function describes(plan: Plan, job: JobState | undefined): boolean {
  * Whether the plan's view of the deployment still holds: an existing deployment has not been paused, promoted or ended
  * since the plan was made, and a new deployment would be the job's only active one.
  */
-function agrees(state: State, plan: Plan, job: JobState | undefined): boolean {
+function matchesDeployment(state: State, plan: Plan, job: JobState | undefined): boolean {
   if (plan.Deployment !== undefined) return job !== undefined && activeDeployment(state, job) === undefined;
   if (plan.DeploymentID === "") return true;
   const entry = state.deployments.get(plan.DeploymentID);
@@ -192,7 +192,7 @@ interface Placing {
   readonly deployment: DeploymentEntry | undefined;
   readonly joined: Joined;
   /** Jobs whose allocations were evicted. */
-  readonly robbed: Set<JobState>;
+  readonly preemptedJobs: Set<JobState>;
 }
 
 /** Adds a running allocation to the deployment, and clears its health so that the deployment awaits a new report. */
@@ -206,7 +206,7 @@ function join(state: State, allocation: AllocationState, { deployment, joined }:
 }
 
 function place(state: State, step: Step, job: JobState, row: Row, placing: Placing): void {
-  const { deployment, joined, robbed } = placing;
+  const { deployment, joined, preemptedJobs } = placing;
   const { group, version, placements, row: n, slot, victims } = row;
   const origin = originOf(state, step, placements, placing);
   const allocation = new AllocationState(row.id, version, askOf(group), row.nameIndex, row.nodeId, origin);
@@ -226,7 +226,7 @@ function place(state: State, step: Step, job: JobState, row: Row, placing: Placi
   if (!isFirst) allocation.amend({ PreviousAllocation, RescheduleTracker });
   if (victims.length > 0) {
     allocation.amend({ PreemptedAllocations: victims.map(({ ID }) => ID) });
-    preempt(state, step, allocation, victims, robbed);
+    preempt(state, step, allocation, victims, preemptedJobs);
   }
   state.addAllocation(step, job, allocation, slot);
   const previous = isFirst ? undefined : state.allocations.get(PreviousAllocation);
@@ -241,7 +241,7 @@ function originOf(state: State, { moment }: Step, placements: Placements, { eval
   let origin = origins.get(placements);
   if (origin === undefined) {
     const { TaskGroup, Metrics } = placements;
-    origin = { TaskGroup: state.texts.of(TaskGroup), EvalID: evalId, Metrics: keptMetrics(state, Metrics), moment };
+    origin = { TaskGroup: state.texts.of(TaskGroup), EvalID: evalId, Metrics: compactMetrics(state, Metrics), moment };
     origins.set(placements, origin);
   }
   return origin;

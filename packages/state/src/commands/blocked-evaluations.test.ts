@@ -10,10 +10,10 @@ function blocked() {
   const register = () =>
     ledger.run({ $case: "RegisterJob", value: { ...RegisterJob.create(), Job: mockJob({ ID: "web" }) } }).EvalID;
   /** Completes the evaluation, and creates a blocked evaluation for the failed placements. */
-  const block = (evalId: string, failed = AllocMetric.create(), told = failed): string => {
+  const block = (evalId: string, failed = AllocMetric.create(), blockedOn = failed): string => {
     const fields = { ID: ledger.id(), Namespace: "default", JobID: "web", Type: "service", Status: "blocked" };
     const index = { SnapshotIndex: ledger.state.index };
-    const waiting = Evaluation.create({ ...fields, ...index, FailedTGAllocs: { web: told } });
+    const waiting = Evaluation.create({ ...fields, ...index, FailedTGAllocs: { web: blockedOn } });
     const FailedTGAllocs = { web: failed };
     const Result = { ...PlanResult.create(), Status: "complete", BlockedEval: waiting.ID, FailedTGAllocs };
     const plan = { ...planFor(ledger, evalId, "web", "web", []), Evaluations: [waiting], Result };

@@ -93,13 +93,13 @@ export class ClaimCheck {
       given.length === asks.length &&
       new Set(keys).size === keys.length &&
       keys.every((key) => !this.#overlay.isDeviceHeld(slot, key)) &&
-      asks.every((ask, i) => isThere(ask, given[i] as AllocatedDeviceResource, node))
+      asks.every((ask, i) => satisfiesRequest(ask, given[i] as AllocatedDeviceResource, node))
     );
   }
 }
 
 /** Whether the assigned devices match the request in name and count, and exist on the node and are healthy. */
-function isThere({ request, count }: DeviceAsk, given: AllocatedDeviceResource, node: Node): boolean {
+function satisfiesRequest({ request, count }: DeviceAsk, given: AllocatedDeviceResource, node: Node): boolean {
   if (given.DeviceIDs.length !== count || !isDeviceKind(request.Name, given)) return false;
   const healthy = new Set<string>();
   for (const kind of node.NodeResources?.Devices ?? []) {

@@ -3,36 +3,41 @@ import type { AllocDeploymentStatus } from "@steppe/proto";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
-import { amendGroups, deadlineFrom } from "./deployment-course.ts";
+import { amendGroups, deadlineFrom } from "./deployment-lifecycle.ts";
 
 /** The change in a group's counts when allocations turn healthy or unhealthy. */
-export interface Turned {
+export interface HealthDelta {
   readonly healthy: number;
   readonly unhealthy: number;
   /** At least one allocation turned healthy, which extends the progress deadline. */
   readonly isProgress: boolean;
 }
 
-type Said = Pick<AllocDeploymentStatus, "Healthy" | "Timestamp">;
+type HealthReport = Pick<AllocDeploymentStatus, "Healthy" | "Timestamp">;
 
 /** Sets an allocation's health and updates its deployment's counts. Overrides a known health, as only a user may. */
-export function takeHealth(state: State, step: Step, allocation: AllocationState, said: Said): void {
-  const turned = judge(state, step, allocation, said);
-  if (turned !== undefined) countHealth(state, step, allocation.DeploymentID, [[allocation.TaskGroup, turned]]);
+export function overrideHealth(state: State, step: Step, allocation: AllocationState, report: HealthReport): void {
+  const delta = recordHealth(state, step, allocation, report);
+  if (delta !== undefined) countHealth(state, step, allocation.DeploymentID, [[allocation.TaskGroup, delta]]);
 }
 
 /** Sets an allocation's health. Returns the change in counts for the caller to apply, or undefined if there is none. */
-export function judge(state: State, step: Step, allocation: AllocationState, said: Said): Turned | undefined {
+export function recordHealth(
+  state: State,
+  step: Step,
+  allocation: AllocationState,
+  report: HealthReport,
+): HealthDelta | undefined {
   const before = allocation.isHealthy;
-  const { Healthy, Timestamp } = said;
+  const { Healthy, Timestamp } = report;
   if (Healthy === undefined || Healthy === before) return undefined;
   const health = state.healths.of({ Healthy, Canary: allocation.isCanary, ModifyIndex: step.index });
   allocation.fare(health, Timestamp);
-  return TURNED[Number(Healthy)]?.[before === undefined ? 0 : 1];
+  return HEALTH_DELTAS[Number(Healthy)]?.[before === undefined ? 0 : 1];
 }
 
 /** Indexed by [the allocation is healthy now][it had the opposite health before]. */
-const TURNED: readonly (readonly Turned[])[] = [
+const HEALTH_DELTAS: readonly (readonly HealthDelta[])[] = [
   [
     { healthy: 0, unhealthy: 1, isProgress: false },
     { healthy: -1, unhealthy: 1, isProgress: false },
@@ -47,7 +52,7 @@ export function countHealth(
   state: State,
   step: Step,
   deploymentId: string,
-  groups: Iterable<readonly [name: string, turned: Turned]>,
+  groups: Iterable<readonly [name: string, delta: HealthDelta]>,
 ): void {
   const entry = state.deployments.get(deploymentId);
   if (entry === undefined || !entry.active) return;
@@ -62,25 +67,25 @@ export function countHealth(
 
 /** Sums the health changes of many allocations, so that each deployment is written once. */
 export class HealthTally {
-  readonly #groups: Map<string, Map<string, Turned>> = new Map();
+  readonly #groups: Map<string, Map<string, HealthDelta>> = new Map();
 
-  add({ DeploymentID, TaskGroup }: AllocationState, turned: Turned): void {
+  add({ DeploymentID, TaskGroup }: AllocationState, delta: HealthDelta): void {
     let groups = this.#groups.get(DeploymentID);
     if (groups === undefined) {
       groups = new Map();
       this.#groups.set(DeploymentID, groups);
     }
-    const so = groups.get(TaskGroup) ?? NOTHING;
+    const sum = groups.get(TaskGroup) ?? NOTHING;
     groups.set(TaskGroup, {
-      healthy: so.healthy + turned.healthy,
-      unhealthy: so.unhealthy + turned.unhealthy,
-      isProgress: so.isProgress || turned.isProgress,
+      healthy: sum.healthy + delta.healthy,
+      unhealthy: sum.unhealthy + delta.unhealthy,
+      isProgress: sum.isProgress || delta.isProgress,
     });
   }
 
-  settle(state: State, step: Step): void {
+  flush(state: State, step: Step): void {
     for (const [deploymentId, groups] of this.#groups) countHealth(state, step, deploymentId, groups);
   }
 }
 
-const NOTHING: Turned = { healthy: 0, unhealthy: 0, isProgress: false };
+const NOTHING: HealthDelta = { healthy: 0, unhealthy: 0, isProgress: false };

@@ -8,7 +8,7 @@ import type { Step } from "../step.ts";
 import { type AllocationState, groupOf } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { wantedCount } from "../wanted-count.ts";
-import { activeDeployment, amendGroups, deadlineFrom, decide, runningDescription } from "./deployment-course.ts";
+import { activeDeployment, amendGroups, deadlineFrom, decide, runningDescription } from "./deployment-lifecycle.ts";
 import { createEvaluation } from "./evaluations.ts";
 
 /** Adjusts the deployment to new counts. Plans made for the old counts become stale, since they might complete it. */

@@ -24,6 +24,7 @@ import { FAILOVER_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
+import { overrideHealth } from "./deployment-health.ts";
 import {
   awaitsPromotion,
   deadlineFrom,
@@ -32,8 +33,7 @@ import {
   rollbackVersion,
   runningDescription,
   succeed,
-} from "./deployment-course.ts";
-import { takeHealth } from "./deployment-health.ts";
+} from "./deployment-lifecycle.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
@@ -232,7 +232,7 @@ function setHealth(state: State, step: Step, id: string, Healthy: boolean): void
   const allocation = state.allocations.get(id);
   if (allocation === undefined) return;
   state.changeAllocation(step, allocation, true, (it) =>
-    takeHealth(state, step, it, { Healthy, Timestamp: step.time }),
+    overrideHealth(state, step, it, { Healthy, Timestamp: step.time }),
   );
 }
 

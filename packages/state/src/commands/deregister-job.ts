@@ -5,7 +5,7 @@ import { done, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
-import { cancelActive } from "./deployment-course.ts";
+import { cancelActive } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource } from "./register-job.ts";
 
@@ -15,7 +15,7 @@ export function deregisterJob(state: State, step: Step, command: DeregisterJob):
   if (job === undefined) return done(step);
   if (command.Purge) closeEvaluations(state, step, job);
   const spec = job.job;
-  if (command.NoShutdownDelay) hurry(job);
+  if (command.NoShutdownDelay) skipShutdownDelay(job);
   if (command.Purge) state.removeJob(step, job);
   else stop(state, step, job);
   // A blocked or delayed evaluation would keep the stopped job from becoming dead.
@@ -55,7 +55,7 @@ function stop(state: State, step: Step, job: JobState): void {
  * Sets `NoShutdownDelay` without recording a change. Node agents are notified later, when the scheduler stops the
  * allocations or a purge deletes them.
  */
-function hurry(job: JobState): void {
+function skipShutdownDelay(job: JobState): void {
   for (const allocation of job.allocations) if (!allocation.terminal) allocation.amend({ NoShutdownDelay: true });
 }
 

@@ -3,7 +3,7 @@ import { PLAN_LOG_VERSION } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
-import { markStable } from "./deployment-course.ts";
+import { markStable } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource, putJob, singletonConflict, singletonElsewhere } from "./register-job.ts";
 

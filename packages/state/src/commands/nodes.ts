@@ -57,7 +57,7 @@ export function deregisterNodes(state: State, step: Step, command: DeregisterNod
   // A purge gives system jobs nothing new to place, so only the jobs with allocations on the nodes are evaluated.
   const evaluations = new NodeEvaluations(state, step).jobsOn(nodes);
   for (const node of nodes) {
-    for (const allocation of state.nodes.allocationsOf(node.ID)) giveUp(state, step, allocation);
+    for (const allocation of state.nodes.allocationsOf(node.ID)) markLost(state, step, allocation);
     state.removeNode(step, node.ID);
     loseAbandoned(state, step, node);
   }
@@ -109,7 +109,7 @@ export function evaluateNode(state: State, step: Step, { NodeID }: EvaluateNode)
 }
 
 /** Marks a live allocation of a purged node as lost, since no agent will report its end. */
-function giveUp(state: State, step: Step, allocation: AllocationState): void {
+function markLost(state: State, step: Step, allocation: AllocationState): void {
   if (allocation.terminal) return;
   state.changeAllocation(step, allocation, true, (it) => {
     it.DesiredStatus = "stop";

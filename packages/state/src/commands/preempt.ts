@@ -5,13 +5,13 @@ import type { AllocationState } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { createEvaluation } from "./evaluations.ts";
 
-/** Evicts `victims` to make room for `preemptor`, and adds their jobs to `robbed`. */
+/** Evicts `victims` to make room for `preemptor`, and adds their jobs to `preemptedJobs`. */
 export function preempt(
   state: State,
   step: Step,
   preemptor: AllocationState,
   victims: readonly AllocationState[],
-  robbed: Set<JobState>,
+  preemptedJobs: Set<JobState>,
 ): void {
   for (const victim of victims) {
     state.changeAllocation(step, victim, true, (it) => {
@@ -19,13 +19,13 @@ export function preempt(
       it.amend({ DesiredDescription: preemptedBy(preemptor.ID), PreemptedByAllocation: preemptor.ID });
     });
     const job = state.jobs.get(victim.Namespace, victim.JobID);
-    if (job !== undefined) robbed.add(job);
+    if (job !== undefined) preemptedJobs.add(job);
   }
 }
 
 /** Creates one evaluation for each job with preempted allocations, to place them elsewhere. */
-export function evaluateRobbed(state: State, step: Step, robbed: ReadonlySet<JobState>): void {
-  for (const job of robbed) {
+export function evaluatePreempted(state: State, step: Step, preemptedJobs: ReadonlySet<JobState>): void {
+  for (const job of preemptedJobs) {
     createEvaluation(state, step, job.job, "preemption");
     state.refreshStatus(step, job);
   }

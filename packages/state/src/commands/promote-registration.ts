@@ -5,7 +5,7 @@ import type { Deployment, Job } from "@steppe/proto";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
-import { activeDeployment, runningDescription } from "./deployment-course.ts";
+import { activeDeployment, runningDescription } from "./deployment-lifecycle.ts";
 
 /**
  * Marks the job's newest registration as promoted, and puts it in the outbox for `regions`. Every region forwards a
@@ -18,7 +18,7 @@ export function promoteRegistration(state: State, step: Step, job: JobState, reg
   state.registrations.set(job.key, { ...registration, Write });
   if (!isRegisteredVersion(job, job.job)) return;
   const pending = state.owed.byJob.get(job.key)?.Regions ?? [];
-  state.putOwed({ ...Write, Regions: [...new Set([...pending, ...regions])] });
+  state.putOutboxEntry({ ...Write, Regions: [...new Set([...pending, ...regions])] });
   const deployment = activeDeployment(state, job)?.deployment;
   if (deployment !== undefined) state.putDeployment(step, withPromotion(state, job, deployment));
 }

@@ -20,7 +20,7 @@ export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outc
     bytes += known.Request.length;
     const { ID, Region, ModifyTime } = known.Queued as QueuedWrite;
     if (isOver(known.Queued) && ModifyTime < step.time - DAY) state.removeQueuedWrite(step, ID);
-    else if (known.RequestID === RequestID && Region === given.Region && !cameToNothing(known.Queued)) {
+    else if (known.RequestID === RequestID && Region === given.Region && !endedWithoutEffect(known.Queued)) {
       if (known.Fingerprint !== Fingerprint) return refuse(step, "key-reused", KEY_REUSED);
       return done(step, { QueuedWriteID: ID });
     }
@@ -38,13 +38,13 @@ export function queueWrite(state: State, step: Step, { Owed }: QueueWrite): Outc
 export function moveQueuedWrite(state: State, step: Step, command: MoveQueuedWrite): Outcome {
   const { Term, ID, Status, StatusDescription } = command;
   if (Term !== 0 && termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
-  const owed = state.queuedWrites.get(ID);
-  if (owed?.Queued === undefined) return refuse(step, "not-found", "queued write not found");
+  const write = state.queuedWrites.get(ID);
+  if (write?.Queued === undefined) return refuse(step, "not-found", "queued write not found");
   if (Status !== "") {
-    const Queued = { ...owed.Queued, Status, StatusDescription, ModifyTime: step.time, ModifyIndex: step.index };
-    state.putQueuedWrite(step, { ...owed, Queued, Request: isOver(Queued) ? new Uint8Array(0) : owed.Request });
-  } else if (owed.Queued.Status === "sent") {
-    const text = `cannot cancel a write that was already sent to region "${owed.Queued.Region}"; its status is updated when the region responds`;
+    const Queued = { ...write.Queued, Status, StatusDescription, ModifyTime: step.time, ModifyIndex: step.index };
+    state.putQueuedWrite(step, { ...write, Queued, Request: isOver(Queued) ? new Uint8Array(0) : write.Request });
+  } else if (write.Queued.Status === "sent") {
+    const text = `cannot cancel a write that was already sent to region "${write.Queued.Region}"; its status is updated when the region responds`;
     return refuse(step, "refused", text);
   } else state.removeQueuedWrite(step, ID);
   return done(step);
@@ -52,9 +52,9 @@ export function moveQueuedWrite(state: State, step: Step, command: MoveQueuedWri
 
 /** Whether the queued write has reached a terminal status. */
 export function isOver(queued: QueuedWrite | undefined): boolean {
-  return queued?.Status === "done" || cameToNothing(queued);
+  return queued?.Status === "done" || endedWithoutEffect(queued);
 }
 
-function cameToNothing(queued: QueuedWrite | undefined): boolean {
+function endedWithoutEffect(queued: QueuedWrite | undefined): boolean {
   return !["waiting", "sent", "done"].includes(queued?.Status ?? "");
 }

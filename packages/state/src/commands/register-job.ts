@@ -8,7 +8,7 @@ import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
 import { JobState } from "../tables/jobs.ts";
 import type { StateView } from "../view.ts";
-import { cancelActive } from "./deployment-course.ts";
+import { cancelActive } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carryExtras } from "./failover.ts";
 

@@ -31,7 +31,7 @@ function world() {
 }
 
 /** The observable state, without the digest. */
-function told({ state }: Ledger) {
+function observableState({ state }: Ledger) {
   return {
     allocations: [...state.allocations.byId.values()].map((it) => ({
       ...it,
@@ -89,7 +89,7 @@ test("reports of many allocations at once, the same state as updates one by one"
           const Updates = list.map(({ ID, DeploymentID, said }) => ({ ...said, ID, DeploymentID }));
           oneByOne.ledger.run({ $case: "UpdateAllocations", value: { Updates } });
         }
-        expect(told(together.ledger)).toEqual(told(oneByOne.ledger));
+        expect(observableState(together.ledger)).toEqual(observableState(oneByOne.ledger));
         expect(together.ledger.replay().digest.value).toBe(together.ledger.state.digest.value);
       },
     ),

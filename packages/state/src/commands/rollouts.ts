@@ -42,7 +42,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (state.logVersion >= REGIONAL_JOBS_LOG_VERSION) job.amend({ Rollout });
   state.jobs.classify(job);
   state.digest.number(Rollout);
-  owe(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
+  recordAndEnqueue(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
   if (command.Owed?.Promoted) promoteRegistration(state, step, job, command.Owed.Regions);
   return { ...outcome, Rollout };
 }
@@ -61,7 +61,7 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
   const stopHere = () => stopAs(state, step, Deregister, Rollout);
   const recorded = (outcome: Outcome, JobRegions: string[]): Outcome => {
     state.digest.number(Rollout);
-    owe(state, command.Owed && { ...command.Owed, JobRegions }, Rollout);
+    recordAndEnqueue(state, command.Owed && { ...command.Owed, JobRegions }, Rollout);
     return { ...outcome, Rollout };
   };
   if (state.logVersion < STOP_REGIONS_LOG_VERSION) return recorded(stopHere(), []);
@@ -120,14 +120,14 @@ function newestSeen({ jobs, registrations }: State, namespace: string, id: strin
 }
 
 /** Records a registration or stop as the job's newest, and puts it in the outbox in place of any earlier one. */
-function owe(state: State, owed: OwedCopies | undefined, Rollout: number): void {
-  if (owed === undefined) return;
-  state.putOwed({ ...owed, Rollout });
+function recordAndEnqueue(state: State, pending: OwedCopies | undefined, Rollout: number): void {
+  if (pending === undefined) return;
+  state.putOutboxEntry({ ...pending, Rollout });
   if (state.logVersion < FAILOVER_LOG_VERSION) return;
-  if (owed.Job === undefined) forgetOldStops(state);
-  const Key = jobKey(owed.Namespace, owed.JobID);
+  if (pending.Job === undefined) forgetOldStops(state);
+  const Key = jobKey(pending.Namespace, pending.JobID);
   const Earlier = earlierRegistrations(state, Key);
-  state.registrations.set(Key, { Key, Rollout, Write: { ...owed, Rollout, Regions: [] }, Earlier, Voters: [] });
+  state.registrations.set(Key, { Key, Rollout, Write: { ...pending, Rollout, Regions: [] }, Earlier, Voters: [] });
 }
 
 /** The superseded registrations to keep for a global revert, or for a start after a global stop. */
@@ -151,7 +151,7 @@ export function oweAgain(state: State, step: Step, { Term, Region, Jobs }: OweAg
   for (const key of Jobs) {
     const write = state.registrations.get(key)?.Write;
     const Regions = [...new Set([...(state.owed.byJob.get(key)?.Regions ?? []), Region])];
-    if (write !== undefined) state.putOwed({ ...write, Regions });
+    if (write !== undefined) state.putOutboxEntry({ ...write, Regions });
   }
   state.touch(step, "failover", Region);
   return done(step);
@@ -160,8 +160,8 @@ export function oweAgain(state: State, step: Step, { Term, Region, Jobs }: OweAg
 export function settleCopies(state: State, step: Step, command: SettleCopies): Outcome {
   const { Term, Namespace, JobID, Rollout, Regions } = command;
   if (Term !== 0 && termPassed(state, Term)) return refuse(step, "stale-term", "the lease term has passed");
-  const owed = state.owed.get(Namespace, JobID);
-  if (owed === undefined || owed.Rollout !== Rollout) return done(step);
-  state.putOwed({ ...owed, Regions: owed.Regions.filter((name) => !Regions.includes(name)) });
+  const pending = state.owed.get(Namespace, JobID);
+  if (pending === undefined || pending.Rollout !== Rollout) return done(step);
+  state.putOutboxEntry({ ...pending, Regions: pending.Regions.filter((name) => !Regions.includes(name)) });
   return done(step);
 }

@@ -1,7 +1,7 @@
 import type { Job, Outcome, ScaleJob, ScalingPolicy } from "@steppe/proto";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
-import { activeDeployment } from "./deployment-course.ts";
+import { activeDeployment } from "./deployment-lifecycle.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { carrySource, putJob } from "./register-job.ts";
 

@@ -6,32 +6,32 @@ import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import type { PackedTasks } from "../tables/task-forms.ts";
-import { countHealth, HealthTally, judge, type Turned } from "./deployment-health.ts";
+import { countHealth, type HealthDelta, HealthTally, recordHealth } from "./deployment-health.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { noteEnded } from "./singleton-leases.ts";
 
 /** Applies status reports from node agents. Reports on deleted allocations are dropped. */
 export function updateAllocations(state: State, step: Step, command: UpdateAllocations): Outcome {
-  const followed = new Followed(state, step);
+  const followUps = new JobFollowUps(state, step);
   for (const update of command.Updates) {
     noteEnded(state, step, update.ID, update.ClientStatus);
     const allocation = state.allocations.get(update.ID);
-    if (allocation === undefined || !isNews(state, allocation, update)) continue;
+    if (allocation === undefined || !shouldApply(state, allocation, update)) continue;
     const before = allocation.ClientStatus;
     state.changeAllocation(step, allocation, false, (it) => {
-      take(state, it, update, state.taskForms.pack(update.TaskStates));
-      const turned = judgeOnce(state, step, it, update, update.DeploymentID);
-      if (turned !== undefined) countHealth(state, step, it.DeploymentID, [[it.TaskGroup, turned]]);
+      applyReport(state, it, update, state.taskForms.pack(update.TaskStates));
+      const delta = recordFirstHealth(state, step, it, update, update.DeploymentID);
+      if (delta !== undefined) countHealth(state, step, it.DeploymentID, [[it.TaskGroup, delta]]);
     });
-    followed.add(allocation, before, update.ClientStatus);
+    followUps.add(allocation, before, update.ClientStatus);
   }
-  followed.settle();
+  followUps.flush();
   return done(step);
 }
 
 /** The batched form of `updateAllocations`. The result is the same, but each deployment is written only once. */
 export function reportAllocations(state: State, step: Step, command: ReportAllocations): Outcome {
-  const followed = new Followed(state, step);
+  const followUps = new JobFollowUps(state, step);
   const tally = new HealthTally();
   for (const { Update: update, Of } of command.Reports) {
     if (update === undefined) continue;
@@ -40,24 +40,24 @@ export function reportAllocations(state: State, step: Step, command: ReportAlloc
       for (const id of reportedIds(AllocIDs)) {
         noteEnded(state, step, id, update.ClientStatus);
         const allocation = state.allocations.get(id);
-        if (allocation === undefined || !isNews(state, allocation, update)) continue;
+        if (allocation === undefined || !shouldApply(state, allocation, update)) continue;
         const before = allocation.ClientStatus;
         state.changeAllocation(step, allocation, false, (it) => {
-          take(state, it, update, tasks);
-          const turned = judgeOnce(state, step, it, update, DeploymentID);
-          if (turned !== undefined) tally.add(it, turned);
+          applyReport(state, it, update, tasks);
+          const delta = recordFirstHealth(state, step, it, update, DeploymentID);
+          if (delta !== undefined) tally.add(it, delta);
         });
-        followed.add(allocation, before, update.ClientStatus);
+        followUps.add(allocation, before, update.ClientStatus);
       }
     }
   }
-  tally.settle(state, step);
-  followed.settle();
+  tally.flush(state, step);
+  followUps.flush();
   return done(step);
 }
 
 /** Collects the evaluations and status refreshes that allocation reports cause, so that each job gets at most one. */
-class Followed {
+class JobFollowUps {
   readonly #state: State;
   readonly #step: Step;
   readonly #triggers: Map<JobState, string> = new Map();
@@ -87,14 +87,14 @@ class Followed {
     return isKnown && allocation.Job.Type !== "sysbatch" && wasStoppedByNode(allocation);
   }
 
-  settle(): void {
+  flush(): void {
     for (const [job, trigger] of this.#triggers) createEvaluation(this.#state, this.#step, job.job, trigger);
     for (const job of this.#touched) this.#state.refreshStatus(this.#step, job);
   }
 }
 
 /** Whether to apply the report. A late report must not revive an allocation that was lost or has ended. */
-function isNews(state: State, allocation: AllocationState, update: AllocationUpdate): boolean {
+function shouldApply(state: State, allocation: AllocationState, update: AllocationUpdate): boolean {
   if (allocation.ClientStatus === "lost") return false;
   const ended = allocation.ClientStatus === "complete" || allocation.ClientStatus === "failed";
   if (!ended) return true;
@@ -112,28 +112,29 @@ function repeatsEnd({ ClientStatus, TaskStates: known }: AllocationState, update
   return tasks.every(([name, task]) => sameMessage("TaskState", task, own(known, name)));
 }
 
-function take(state: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
+function applyReport(state: State, allocation: AllocationState, update: AllocationUpdate, tasks: PackedTasks): void {
   const { texts, logVersion } = state;
   const { FailingChecks, Services } = update;
   allocation.ClientStatus = texts.of(update.ClientStatus);
   allocation.ClientDescription = texts.of(update.ClientDescription);
   allocation.report(tasks);
   if (update.NetworkStatus !== undefined) allocation.amend({ NetworkStatus: update.NetworkStatus });
-  const hasNews = FailingChecks !== allocation.FailingChecks || Services.length + allocation.Services.length > 0;
-  if (hasNews && logVersion >= CHECKS_LOG_VERSION) allocation.amend({ FailingChecks, Services });
+  const updatesServices =
+    FailingChecks !== allocation.FailingChecks || Services.length + allocation.Services.length > 0;
+  if (updatesServices && logVersion >= CHECKS_LOG_VERSION) allocation.amend({ FailingChecks, Services });
 }
 
 /** Accepts a node's health report only while the health is unknown, and only for the current deployment. */
-function judgeOnce(
+function recordFirstHealth(
   state: State,
   step: Step,
   allocation: AllocationState,
   update: AllocationUpdate,
   of: string,
-): Turned | undefined {
+): HealthDelta | undefined {
   const isOpen = allocation.isHealthy === undefined && of === allocation.DeploymentID;
   if (update.DeploymentStatus === undefined || !isOpen) return undefined;
-  return judge(state, step, allocation, update.DeploymentStatus);
+  return recordHealth(state, step, allocation, update.DeploymentStatus);
 }
 
 /** Marks an allocation for migration. The scheduler then stops and replaces it, as in a node drain. */

@@ -22,11 +22,11 @@ test("allocation, copied, has all it had, and keeps it whatever becomes of the f
       get === undefined ? [] : [name],
     ),
   ] as (keyof AllocationState)[];
-  const told = (of: AllocationState) => Object.fromEntries(names.map((name) => [name, of[name]]));
-  const before = told(it);
+  const fieldsOf = (of: AllocationState) => Object.fromEntries(names.map((name) => [name, of[name]]));
+  const before = fieldsOf(it);
   const copy = it.copy();
-  expect(told(copy)).toEqual(before);
+  expect(fieldsOf(copy)).toEqual(before);
   it.ClientStatus = "complete";
   it.amend({ NextAllocation: "c" });
-  expect(told(copy)).toEqual(before);
+  expect(fieldsOf(copy)).toEqual(before);
 });

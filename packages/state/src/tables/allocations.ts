@@ -24,7 +24,7 @@ export interface Ask {
 }
 
 /** The fields that few allocations set. The other allocations share one default object. Never changed in place. */
-export interface Course {
+export interface RareFields {
   readonly DesiredDescription: string;
   readonly NetworkStatus: AllocNetworkStatus | undefined;
   readonly FailingChecks: FailingChecks | undefined;
@@ -47,7 +47,7 @@ export interface Course {
   readonly PreemptedByAllocation: string;
 }
 
-const UNEVENTFUL: Course = Object.freeze({
+const RARE_DEFAULTS: RareFields = Object.freeze({
   DesiredDescription: "",
   NetworkStatus: undefined,
   FailingChecks: undefined,
@@ -82,7 +82,7 @@ export interface Origin {
 /**
  * An allocation in memory. There may be millions, so common values are shared: the `Job` version, the `Ask`, the
  * `Origin`, the `Moment` of the last change, and the task states apart from their timestamps. Fields that few
- * allocations set are in `Course`. Field names match the API's where it has the field.
+ * allocations set are in `RareFields`. Field names match the API's where it has the field.
  */
 export class AllocationState {
   readonly ID: string;
@@ -103,7 +103,7 @@ export class AllocationState {
   #claims: PackedClaims | undefined = undefined;
   #form: TaskStates = NO_TASKS;
   #times: PackedTasks["times"] = undefined;
-  #course: Course = UNEVENTFUL;
+  #rare: RareFields = RARE_DEFAULTS;
   #health: Health | undefined = undefined;
   #healthTime = 0;
 
@@ -131,7 +131,7 @@ export class AllocationState {
     copy.#claims = this.#claims;
     copy.#form = this.#form;
     copy.#times = this.#times;
-    copy.#course = this.#course;
+    copy.#rare = this.#rare;
     copy.#health = this.#health;
     copy.#healthTime = this.#healthTime;
     return copy;
@@ -220,70 +220,70 @@ export class AllocationState {
   }
 
   /** Updates rarely set fields. Their object may be shared, so it is copied on write. */
-  amend(fields: Partial<Course>): void {
-    const before = this.#course;
-    const names = Object.keys(fields) as (keyof Course)[];
-    if (names.some((name) => fields[name] !== before[name])) this.#course = { ...before, ...fields };
+  amend(fields: Partial<RareFields>): void {
+    const before = this.#rare;
+    const names = Object.keys(fields) as (keyof RareFields)[];
+    if (names.some((name) => fields[name] !== before[name])) this.#rare = { ...before, ...fields };
   }
 
   get DesiredDescription(): string {
-    return this.#course.DesiredDescription;
+    return this.#rare.DesiredDescription;
   }
 
   get NetworkStatus(): AllocNetworkStatus | undefined {
-    return this.#course.NetworkStatus;
+    return this.#rare.NetworkStatus;
   }
 
   get FailingChecks(): FailingChecks | undefined {
-    return this.#course.FailingChecks;
+    return this.#rare.FailingChecks;
   }
 
   get Services(): readonly ResolvedService[] {
-    return this.#course.Services;
+    return this.#rare.Services;
   }
 
   get PreviousAllocation(): string {
-    return this.#course.PreviousAllocation;
+    return this.#rare.PreviousAllocation;
   }
 
   get NextAllocation(): string {
-    return this.#course.NextAllocation;
+    return this.#rare.NextAllocation;
   }
 
   get FollowupEvalID(): string {
-    return this.#course.FollowupEvalID;
+    return this.#rare.FollowupEvalID;
   }
 
   get RescheduleTracker(): RescheduleTracker | undefined {
-    return this.#course.RescheduleTracker;
+    return this.#rare.RescheduleTracker;
   }
 
   get ForceReschedule(): boolean {
-    return this.#course.ForceReschedule;
+    return this.#rare.ForceReschedule;
   }
 
   get Migrate(): boolean {
-    return this.#course.Migrate;
+    return this.#rare.Migrate;
   }
 
   get NoShutdownDelay(): boolean {
-    return this.#course.NoShutdownDelay;
+    return this.#rare.NoShutdownDelay;
   }
 
   get UnknownSince(): number {
-    return this.#course.UnknownSince;
+    return this.#rare.UnknownSince;
   }
 
   get Reschedule(): boolean {
-    return this.#course.Reschedule;
+    return this.#rare.Reschedule;
   }
 
   get PreemptedAllocations(): readonly string[] {
-    return this.#course.PreemptedAllocations;
+    return this.#rare.PreemptedAllocations;
   }
 
   get PreemptedByAllocation(): string {
-    return this.#course.PreemptedByAllocation;
+    return this.#rare.PreemptedByAllocation;
   }
 
   get Namespace(): string {

@@ -3,7 +3,7 @@ import type { NodeTable } from "./nodes.ts";
 import type { SharedParts } from "./shared-parts.ts";
 
 /** Compacts a plan's metrics for storage. Their size matters in small jobs, where only a few allocations share them. */
-export function keptMetrics(
+export function compactMetrics(
   { nodes, parts }: { readonly nodes: NodeTable; readonly parts: SharedParts },
   metrics: AllocMetric | undefined,
 ): AllocMetric | undefined {

@@ -26,8 +26,8 @@ export interface Remembered {
  * entry only by skipping all deleted entries, which costs a millisecond per write once every write evicts an outcome.
  */
 export class OutcomeTable {
-  readonly #byRequest: Map<string, Kept> = new Map();
-  readonly #oldestFirst: Fifo<Kept> = new Fifo();
+  readonly #byRequest: Map<string, StoredOutcome> = new Map();
+  readonly #oldestFirst: Fifo<StoredOutcome> = new Fifo();
   readonly #keepNs: number;
   #bytes = 0;
 
@@ -47,7 +47,7 @@ export class OutcomeTable {
   remember(requestId: string, outcome: Outcome, time: number, bytesMax: number = REMEMBER_BYTES_MAX): void {
     this.restore(requestId, { outcome, time });
     while (this.size > 1) {
-      const oldest = this.#oldestFirst.first as Kept;
+      const oldest = this.#oldestFirst.first as StoredOutcome;
       if (this.size <= REMEMBER_MAX && this.#bytes <= bytesMax && oldest.time > time - this.#keepNs) return;
       this.#bytes -= oldest.bytes;
       this.#byRequest.delete(oldest.requestId);
@@ -57,20 +57,20 @@ export class OutcomeTable {
 
   /** Like `remember`, but evicts nothing. */
   restore(requestId: string, { outcome, time }: Remembered): void {
-    const kept = new Kept(requestId, outcome, time);
-    this.#byRequest.set(requestId, kept);
-    this.#oldestFirst.push(kept);
-    this.#bytes += kept.bytes;
+    const stored = new StoredOutcome(requestId, outcome, time);
+    this.#byRequest.set(requestId, stored);
+    this.#oldestFirst.push(stored);
+    this.#bytes += stored.bytes;
   }
 
   /** Oldest first. */
   *entries(): Generator<readonly [requestId: string, remembered: Remembered]> {
-    for (const kept of this.#byRequest.values()) yield [kept.requestId, kept];
+    for (const stored of this.#byRequest.values()) yield [stored.requestId, stored];
   }
 }
 
 /** A stored outcome. Most outcomes set only a few common fields, and storing just those halves their memory. */
-class Kept implements Remembered {
+class StoredOutcome implements Remembered {
   readonly requestId: string;
   readonly time: number;
   /** The size that counts against the byte limit. Based on the encoding, so that all replicas evict alike. */
@@ -93,7 +93,7 @@ class Kept implements Remembered {
     this.#jobModifyIndex = outcome.JobModifyIndex;
     this.#placed = outcome.Placed;
     this.#fingerprint = outcome.Fingerprint;
-    this.#whole = tellsMore(outcome) ? outcome : undefined;
+    this.#whole = hasRareFields(outcome) ? outcome : undefined;
     this.bytes = requestId.length + (this.#whole ? Outcome.encode(outcome).finish() : outcome.Fingerprint).length;
   }
 
@@ -112,7 +112,7 @@ class Kept implements Remembered {
 }
 
 /** Whether the outcome sets a field that the compact form lacks. */
-function tellsMore(it: Outcome): boolean {
+function hasRareFields(it: Outcome): boolean {
   return (
     it.Refusal !== undefined ||
     it.Warnings.length > 0 ||

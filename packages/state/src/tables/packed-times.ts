@@ -9,9 +9,9 @@ export function packTimes(times: readonly number[]): string {
   const bytes: number[] = [];
   let before = 0;
   for (const time of times) {
-    const distance = time - before;
-    if (Math.abs(distance) <= DISTANCE_MAX && Number.isInteger(distance) && before + distance === time) {
-      pushDistance(bytes, distance);
+    const delta = time - before;
+    if (Math.abs(delta) <= DELTA_MAX && Number.isInteger(delta) && before + delta === time) {
+      pushDelta(bytes, delta);
     } else {
       bits.setFloat64(0, time);
       bytes.push(0);
@@ -44,8 +44,8 @@ export function unpackTimes(packed: string): number[] {
   return times;
 }
 
-function pushDistance(bytes: number[], distance: number): void {
-  let left = (distance >= 0 ? 2 * distance : -2 * distance - 1) + 1;
+function pushDelta(bytes: number[], delta: number): void {
+  let left = (delta >= 0 ? 2 * delta : -2 * delta - 1) + 1;
   while (left > 127) {
     bytes.push((left % 128) + 128);
     left = Math.floor(left / 128);
@@ -54,6 +54,6 @@ function pushDistance(bytes: number[], distance: number): void {
 }
 
 /** The limit on a delta, so that its encoding (twice the delta, plus 1) is still exact in a double. */
-const DISTANCE_MAX = 2 ** 51;
+const DELTA_MAX = 2 ** 51;
 
 const bits = new DataView(new ArrayBuffer(8));

@@ -9,12 +9,12 @@ import { groupOf } from "./allocations.ts";
 
 /** Whether the group declares a `nomad` service. Few groups do, and the others skip all work on registrations. */
 export function offersServices({ Services, Tasks }: TaskGroup): boolean {
-  if (Services.some(isOurs)) return true;
-  for (const task of Tasks) if (task.Services.some(isOurs)) return true;
+  if (Services.some(isNomadService)) return true;
+  for (const task of Tasks) if (task.Services.some(isNomadService)) return true;
   return false;
 }
 
-const isOurs = ({ Provider }: Service): boolean => Provider === "nomad";
+const isNomadService = ({ Provider }: Service): boolean => Provider === "nomad";
 
 /** The allocation's current registrations, by ID: group services while it runs, task services while their task runs. */
 export function servicesOf(
@@ -28,7 +28,7 @@ export function servicesOf(
   if (allocation.DesiredStatus !== "run" || allocation.ClientStatus !== "running" || node === undefined) return found;
   const ports = portsByTask(givenPorts(group, allocation.Claims));
   const add = (service: Service, owner: string, task: string, key: string) => {
-    if (!isOurs(service)) return;
+    if (!isNomadService(service)) return;
     // A task's own ports take precedence over those of the group's network.
     const port = ports.get(task)?.get(service.PortLabel) ?? ports.get("")?.get(service.PortLabel);
     const resolved = allocation.Services.find(({ Key }) => Key === key);
@@ -81,7 +81,7 @@ interface Place {
 function registrationOf(given: Service, owner: string, place: Place, resolved?: ResolvedService): ServiceRegistration {
   const { allocation, node } = place;
   const service = { ...given, ...resolved };
-  const fill = (text: string) => (resolved === undefined ? filled(text, place) : text);
+  const fill = (text: string) => (resolved === undefined ? interpolate(text, place) : text);
   const name = fill(service.Name);
   const tags = allocation.isCanary && service.CanaryTags.length > 0 ? service.CanaryTags : service.Tags;
   return {
@@ -119,7 +119,7 @@ function nodeAddress({ Attributes, HTTPAddr }: Node): string {
 }
 
 /** Interpolates `${...}` references. Unknown references are left as they are. */
-function filled(text: string, place: Place): string {
+function interpolate(text: string, place: Place): string {
   if (!text.includes("${")) return text;
   // Search only up to the last `}`. After it, the regex would scan from each `${` to the end, in quadratic time.
   const end = text.lastIndexOf("}") + 1;

@@ -3,7 +3,7 @@ import { type JobKey, jobKey } from "../changes.ts";
 import { DigestedMap } from "./digested-map.ts";
 
 /** The outbox of multiregion jobs: registrations and stops yet to reach other regions. Rows never change in place. */
-export class OwedCopiesTable {
+export class OutboxTable {
   readonly byJob: DigestedMap<OwedCopies, JobKey> = new DigestedMap(OwedCopies);
 
   get(namespace: string, jobId: string): OwedCopies | undefined {
@@ -11,9 +11,9 @@ export class OwedCopiesTable {
   }
 
   /** Replaces the job's outbox entry, or deletes it if no region is left to deliver to. */
-  put(owed: OwedCopies): void {
-    const key = jobKey(owed.Namespace, owed.JobID);
-    if (owed.Regions.length === 0) this.byJob.delete(key);
-    else this.byJob.set(key, owed);
+  put(entry: OwedCopies): void {
+    const key = jobKey(entry.Namespace, entry.JobID);
+    if (entry.Regions.length === 0) this.byJob.delete(key);
+    else this.byJob.set(key, entry);
   }
 }

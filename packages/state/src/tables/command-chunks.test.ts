@@ -7,20 +7,20 @@ import { encodeSnapshot } from "../encode-snapshot.ts";
 import { State } from "../state.ts";
 
 /** The entries that carry one job registration in `count` chunks. */
-function inPieces(job: string, cut: string, count: number): Entry[] {
+function inChunks(job: string, cut: string, count: number): Entry[] {
   const Kind = { $case: "RegisterJob", value: { ...RegisterJob.create(), Job: mockJob({ ID: job }) } } as const;
   const bytes = Command.encode({ RequestID: job, IDSeed: new Uint8Array(16), Fingerprint: "", Kind }).finish();
   const size = Math.ceil(bytes.length / count);
   return Array.from({ length: count }, (_, n) => {
     const value = { Cut: cut, Number: n, Bytes: bytes.slice(n * size, (n + 1) * size), Last: n === count - 1 };
     const RequestID = value.Last ? job : "";
-    const piece = {
+    const chunk = {
       RequestID,
       IDSeed: new Uint8Array(0),
       Fingerprint: "",
       Kind: { $case: "CommandPiece", value } as const,
     };
-    return { Time: 1e18 + n, Commands: [piece] };
+    return { Time: 1e18 + n, Commands: [chunk] };
   });
 }
 
@@ -30,9 +30,9 @@ function applied(state: State, entries: readonly Entry[]) {
 
 const jobs = (state: State) => [...state.jobs.byKey.values()].map(({ job }) => job.ID);
 
-test("command in pieces: applied with its last one, with entries of others in between", () => {
+test("command in chunks: applied with its last one, with entries of others in between", () => {
   const state = new State();
-  const [a, b] = [inPieces("a", "1", 3), inPieces("b", "2", 2)] as const;
+  const [a, b] = [inChunks("a", "1", 3), inChunks("b", "2", 2)] as const;
   const results = applied(state, [a[0], b[0], a[1], a[1], b[1], a[2]] as Entry[]);
   expect(jobs(state)).toEqual(["b", "a"]);
   const last = results.at(-1);
@@ -42,39 +42,39 @@ test("command in pieces: applied with its last one, with entries of others in be
   expect([...state.pieces.entries()]).toEqual([]);
 });
 
-test("command in pieces: a snapshot between them, both replicas go on alike", () => {
+test("command in chunks: a snapshot between them, both replicas go on alike", () => {
   const state = new State();
-  const pieces = inPieces("a", "1", 3);
-  applied(state, pieces.slice(0, 2));
+  const chunks = inChunks("a", "1", 3);
+  applied(state, chunks.slice(0, 2));
   const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(state)]));
-  for (const it of [state, restored]) applied(it, pieces.slice(2));
+  for (const it of [state, restored]) applied(it, chunks.slice(2));
   expect(jobs(restored)).toEqual(["a"]);
   expect(restored.digest.value).toBe(state.digest.value);
 });
 
-test("command in pieces: sent again after it was applied, is answered alike and changes nothing", () => {
+test("command in chunks: sent again after it was applied, is answered alike and changes nothing", () => {
   const state = new State();
-  const [first] = applied(state, inPieces("a", "1", 2)).slice(-1);
-  const again = applied(state, [...inPieces("a", "1", 2).slice(-1), ...inPieces("a", "2", 3)]);
+  const [first] = applied(state, inChunks("a", "1", 2)).slice(-1);
+  const again = applied(state, [...inChunks("a", "1", 2).slice(-1), ...inChunks("a", "2", 3)]);
   expect(again.at(0)?.outcomes).toEqual(first?.outcomes);
   expect(again.at(-1)?.outcomes).toEqual(first?.outcomes);
   expect(state.jobs.byKey.size).toBe(1);
 });
 
-test("command in pieces: one is missing, nothing is done and it may be sent again", () => {
+test("command in chunks: one is missing, nothing is done and it may be sent again", () => {
   const state = new State();
-  const pieces = inPieces("a", "1", 3);
-  const results = applied(state, [pieces[0], pieces[2]] as Entry[]);
+  const chunks = inChunks("a", "1", 3);
+  const results = applied(state, [chunks[0], chunks[2]] as Entry[]);
   expect(results[1]?.outcomes[0]?.Refusal?.Code).toBe("no-quorum");
   expect(jobs(state)).toEqual([]);
-  applied(state, inPieces("a", "2", 2));
+  applied(state, inChunks("a", "2", 2));
   expect(jobs(state)).toEqual(["a"]);
 });
 
-test("command in pieces: given up, its pieces are dropped once others come 10 minutes later", () => {
+test("command in chunks: given up, its chunks are dropped once others come 10 minutes later", () => {
   const state = new State();
-  applied(state, inPieces("a", "1", 3).slice(0, 2));
-  const later = inPieces("b", "2", 2).map((entry) => ({ ...entry, Time: entry.Time + 601e9 }));
+  applied(state, inChunks("a", "1", 3).slice(0, 2));
+  const later = inChunks("b", "2", 2).map((entry) => ({ ...entry, Time: entry.Time + 601e9 }));
   applied(state, later.slice(0, 1));
   expect([...state.pieces.entries()].map(({ Piece }) => Piece.Cut)).toEqual(["2"]);
 });
