@@ -10,7 +10,7 @@ export function digestOf<Row>(codec: Codec<Row>, row: Row): number {
   return hash >>> 0;
 }
 
-/** A table that keeps the sum of its rows' hashes, so that its digest is free to read. Rows must not change in place. */
+/** A table that keeps the sum of its rows' hashes, so its digest is free to read. Rows must not change in place. */
 export class DigestedMap<Row, Key = string> extends Map<Key, Row> {
   readonly #codec: Codec<Row>;
   #digest = 0;
