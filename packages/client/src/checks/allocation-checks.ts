@@ -1,10 +1,10 @@
-// The checks of one allocation: asked at their interval while their task runs.
+// Runs the service checks of one allocation, each at its interval while its task is running.
 //
-// 1. A check is asked for the first time when its task starts; what it answered before that start is forgotten.
-// 2. One answer at a time: the next interval begins when the answer is there.
-// 3. Failures in a row, once the grace after the start is over, lead to one restart; then they count again.
-// 4. Until a check's first answer, its service keeps the standing that it had. So a task that starts gets no traffic
-//    before it passes, and neither an update in place nor a restart of the agent takes a healthy one out.
+// 1. A check first runs when its task starts. Results from before that start are discarded.
+// 2. Probes of one check never overlap: the next interval begins when a result arrives.
+// 3. After the grace period, enough consecutive failures cause one restart, and the count starts again.
+// 4. Until a check's first result, its service keeps its previous status. So a starting task gets no traffic before it
+//    passes, and neither an in-place update nor an agent restart takes traffic away from a healthy task.
 import { createHash } from "node:crypto";
 import { type Clock, pause } from "@steppe/model";
 import type { FailingChecks } from "@steppe/proto";
@@ -17,15 +17,15 @@ export interface AllocationChecksParts {
   readonly allocName: string;
   readonly probe: Probe;
   readonly clock: Clock;
-  /** An answer came that differs from the last in what it says of health. */
+  /** Called when a check's status changes. */
   readonly changed: () => void;
-  /** `task` empty: all of the group. */
+  /** Restarts the task, or all tasks of the group if `task` is empty. */
   readonly restart: (task: string, reason: string) => void;
-  /** Each answer. */
+  /** Called with the result of every probe. */
   readonly answered: (plan: CheckPlan, answer: Answer) => void;
 }
 
-/** As the API shows it. */
+/** A check's latest result, in the API's format. */
 export interface CheckResult {
   readonly ID: string;
   readonly Mode: "healthiness" | "readiness";
@@ -40,12 +40,12 @@ export interface CheckResult {
   readonly Check: string;
 }
 
-/** How a check stands that a rollout waits for. */
+/** The state of a check that counts towards deployment health. */
 export interface CheckStanding {
   readonly service: string;
-  /** Empty for the group's own. */
+  /** Empty for a group-level service. */
   readonly task: string;
-  /** Wall time, nanoseconds; undefined while it does not pass. */
+  /** The wall time since which the check has been passing. Undefined if it is not passing. */
   readonly passingSinceNs: number | undefined;
 }
 
@@ -54,7 +54,7 @@ const PENDING_OUTPUT = "nomad: waiting to run";
 export class AllocationChecks {
   readonly #parts: AllocationChecksParts;
   readonly #watched = new Map<string, Watched>();
-  /** What the servers are told, as of the last `follow`. Undefined while all pass. */
+  /** The failing checks to report to the servers, or undefined if all pass. Updated by `follow`. */
   failing: FailingChecks | undefined;
 
   constructor(parts: AllocationChecksParts) {
@@ -65,7 +65,7 @@ export class AllocationChecks {
     return this.#watched.size === 0 && this.failing === undefined;
   }
 
-  /** To be called whenever the job or a task's state changes. */
+  /** Starts and stops checks to match `plans`. Call this whenever the job or a task's state changes. */
   follow(plans: readonly CheckPlan[], runs: (task: string) => boolean): void {
     const wanted = new Map(plans.map((plan) => [plan.key, plan]));
     for (const [key, watched] of this.#watched) {
@@ -116,7 +116,7 @@ class Watched {
     this.result = this.#told("pending", PENDING_OUTPUT, 0);
   }
 
-  /** Its task runs, and its first answer is still to come. */
+  /** Whether the check is running but has no result yet. */
   get isAwaited(): boolean {
     return this.#asking !== undefined && this.result.Status === "pending";
   }
@@ -135,7 +135,7 @@ class Watched {
     this.result = this.#told("pending", PENDING_OUTPUT, 0);
   }
 
-  /** Never rejects. */
+  /** Probes at the check's interval until the signal aborts. Never rejects. */
   async #ask(signal: AbortSignal): Promise<void> {
     const { clock, probe } = this.#parts;
     const { question, timeoutMs, intervalMs, restart } = this.plan;

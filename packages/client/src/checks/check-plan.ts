@@ -1,11 +1,11 @@
-// The checks that a group asks its node to make. Pure.
+// Derives from a task group the service checks that its node must run. Pure.
 import { checkedService, type GivenPort, givenPorts, own } from "@steppe/model";
 import type { AssignedAllocation, Node, Service, ServiceCheck, TaskGroup } from "@steppe/proto";
 import type { DriverNetwork } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
 import { interpolateService } from "./interpolate-service.ts";
 
-/** What is asked, of whom. An empty `host` is the allocation's own address in the group's network. */
+/** The target and parameters of a probe. An empty `host` means the allocation's address in the group's network. */
 export type Question =
   | { readonly kind: "tcp"; readonly host: string; readonly port: number }
   | {
@@ -13,15 +13,15 @@ export type Question =
       readonly host: string;
       readonly port: number;
       readonly tls: boolean;
-      /** Whether to ask who signed the certificate. */
+      /** Whether to verify the server's certificate. */
       readonly verify: boolean;
       readonly path: string;
       readonly method: string;
       readonly headers: Readonly<Record<string, readonly string[]>>;
       readonly body: string;
-      /** For the certificate; empty: the host's. */
+      /** The TLS server name. If it is empty, the host is used. */
       readonly serverName?: string;
-      /** As Consul judges: only 2xx is well, and 429 is a warning. */
+      /** Applies Consul's rules: only 2xx passes, and 429 is a warning. */
       readonly isStrict?: boolean;
     }
   | {
@@ -30,10 +30,10 @@ export type Question =
       readonly port: number;
       readonly tls: boolean;
       readonly verify: boolean;
-      /** Empty: the server as a whole. */
+      /** The gRPC service to check. If it is empty, the server's overall health is checked. */
       readonly service: string;
     }
-  /** A command in a task that is well when it exits with 0. */
+  /** Runs a command in a task. The check passes if the command exits with 0. */
   | {
       readonly kind: "script";
       readonly task: string;
@@ -42,16 +42,16 @@ export type Question =
     };
 
 export interface CheckPlan {
-  /** Of what the check says and where it stands: a check that changed is another one. */
+  /** Derived from all other fields, so a check whose definition or address changes counts as a new check. */
   readonly key: string;
   readonly check: string;
   readonly service: string;
-  /** The service as servers know it. */
+  /** Identifies the service in reports to the servers. */
   readonly serviceKey: string;
   readonly provider: string;
-  /** The task whose service it is; empty for the group's own. */
+  /** The task that declares the service. Empty for a group-level service. */
   readonly task: string;
-  /** Failing, it keeps a rollout waiting (`healthiness`) or does not (`readiness`). */
+  /** A failing `healthiness` check blocks a deployment. A failing `readiness` check does not. */
   readonly mode: "healthiness" | "readiness";
   readonly question: Question;
   readonly intervalMs: number;
@@ -60,11 +60,11 @@ export interface CheckPlan {
 }
 
 export interface RestartOnFailure {
-  /** Failures in a row that lead to a restart, from 1 on. */
+  /** The number of consecutive failures that causes a restart; at least 1. */
   readonly limit: number;
-  /** From a task's start on, failures do not count for so long. */
+  /** How long after a task's start failures are ignored. */
   readonly graceMs: number;
-  /** Empty: all tasks of the group. */
+  /** The task to restart. Empty means all tasks of the group. */
   readonly task: string;
   readonly ignoresWarnings: boolean;
 }
@@ -72,23 +72,23 @@ export interface RestartOnFailure {
 const INTERVAL_NS = 10e9;
 const TIMEOUT_NS = 2e9;
 
-/** A service of a group or of one of its tasks, with what its ports are read by. */
+/** A group-level or task-level service, with the data needed to resolve its address and ports. */
 export interface PlacedService {
-  /** Interpolated. */
+  /** The service with its variables interpolated. */
   readonly service: Service;
-  /** As the job has it, and servers know it. */
+  /** The service as written in the job, which is the form that the servers know. */
   readonly written: Service;
-  /** Empty for the group's own. */
+  /** Empty for a group-level service. */
   readonly task: string;
   readonly ports: readonly GivenPort[];
   readonly node: Node;
-  /** Of its task, while that runs. */
+  /** The driver's network for the task, while the task is running. */
   readonly driver?: DriverNetwork | undefined;
-  /** The older form of `to`, in the task's `config`. */
+  /** The task's `config.port_map`, which is the legacy form of a port's `to`. */
   readonly portMap?: Readonly<Record<string, string>>;
 }
 
-/** `variablesOf` a task's, or of the group where its name is empty. */
+/** Lists the services of a group and its tasks. `variablesOf("")` must return the group's variables. */
 export function servicesIn(
   group: TaskGroup,
   allocation: AssignedAllocation,
@@ -173,7 +173,7 @@ function httpQuestion(check: ServiceCheck, place: Place, isStrict: boolean): Que
   };
 }
 
-/** Where the task is in its driver's network, if the address mode means that. */
+/** The task's address and port in its driver's network. Undefined unless the address mode selects that network. */
 export function driverPlace(placed: PlacedService, mode: string, label: string): Place | undefined {
   const { service, driver, ports, portMap = {} } = placed;
   const isAuto = (mode === "" || mode === "auto") && service.Address === "";
@@ -182,7 +182,7 @@ export function driverPlace(placed: PlacedService, mode: string, label: string):
   return { host: driver.address, port: Number(own(portMap, label)) || port?.to || port?.value || Number(label) || 0 };
 }
 
-/** What a service is registered with. `inside`: the address in the group's own network, if it has one. */
+/** The address and port to register. `inside` is the allocation's address in the group's network, or empty. */
 export function servicePlace(placed: PlacedService, inside: string): Place {
   const { service, ports, node } = placed;
   const ofDriver = driverPlace(placed, service.AddressMode, service.PortLabel);
@@ -203,7 +203,7 @@ function addressOf(placed: PlacedService, check: ServiceCheck): Place {
   if (ofDriver !== undefined) return ofDriver;
   const port = ports.find((it) => it.label === label);
   const number = /^\d+$/.test(label) ? Number(label) : 0;
-  // A check that says nothing asks the host, also where others are told the allocation's address.
+  // A check without `address_mode` probes the host address, even if the service advertises the allocation's address.
   if (check.AddressMode.startsWith("alloc")) return { host: "", port: port?.to || port?.value || number };
   return { host: service.Address || port?.hostIp || nodeAddress(node), port: port?.value ?? number };
 }

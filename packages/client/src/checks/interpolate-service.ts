@@ -1,13 +1,13 @@
-// A service and its checks, with their references replaced. Pure.
+// Interpolates variables into a service and its checks. Pure.
 import type { Service, ServiceCheck } from "@steppe/proto";
 import { interpolate, interpolateMap, type Variables } from "../drivers/interpolate.ts";
 
-/** `task` has the service, and is empty for the group. Returns `service` itself if it has no reference. */
+/** `task` is empty for a group-level service. Returns `service` itself if it refers to no variable. */
 export function interpolateService(service: Service, task: string, variablesOf: (task: string) => Variables): Service {
   if (!JSON.stringify(service).includes("${")) return service;
   const variables = variablesOf(task);
   const fill = (text: string) => interpolate(text, variables);
-  // A script of a group's service runs in a task, and knows that task's variables.
+  // A script check of a group-level service runs in a task, so it also sees that task's variables.
   const variablesFor = ({ Type, TaskName }: ServiceCheck) =>
     task === "" && Type === "script" ? { ...variables, ...variablesOf(TaskName || service.TaskName) } : variables;
   return {

@@ -1,4 +1,4 @@
-// Over real sockets of this machine.
+// These tests probe real sockets on loopback.
 import { createServer, type Server as HttpServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from "node:net";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
@@ -16,7 +16,7 @@ beforeAll(async () => {
     response.statusCode = Number(/\d+/.exec(url ?? "")?.[0] ?? 200);
     response.end(`${method} ${url} ${headers["x-asked"]} ${"y".repeat(4000)}`);
   });
-  // Takes connections and says nothing.
+  // Accepts connections but never responds.
   silent = createTcpServer();
   for (const server of [http, silent]) {
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));

@@ -1,4 +1,4 @@
-// Asks one check's question once, over the network.
+// Runs a single TCP, HTTP or gRPC probe for a service check.
 import type { IncomingMessage } from "node:http";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
@@ -8,17 +8,16 @@ import type { Question } from "./check-plan.ts";
 
 export interface Answer {
   readonly ok: boolean;
-  /** Consul's third status: the service keeps its traffic. */
+  /** Consul's "warning" status, between passing and critical. The service still receives traffic. */
   readonly isWarning?: boolean;
   readonly output: string;
-  /** Of HTTP; 0 where none came. */
+  /** The HTTP status code, or 0 if there was no HTTP response. */
   readonly statusCode: number;
 }
 
-/** What is asked over the network. */
 export type NetworkQuestion = Exclude<Question, { kind: "script" }>;
 
-/** Never rejects. `signal` aborting makes the answer one of failure. */
+/** Never rejects. If `signal` aborts, the result is a failure. */
 export type Probe = (question: Question, timeoutMs: number, signal: AbortSignal) => Promise<Answer>;
 export type NetworkProbe = (question: NetworkQuestion, timeoutMs: number, signal: AbortSignal) => Promise<Answer>;
 
@@ -55,7 +54,7 @@ function askTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise<A
 async function askHttp(question: Question & { kind: "http" }, signal: AbortSignal): Promise<Answer> {
   const { host, port, path, method, body, verify, serverName, isStrict } = question;
   const origin = `${question.tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
-  // Node takes a list only for headers that may be repeated, which Host is not.
+  // Unwrap single values: Node.js rejects an array for a header that cannot be repeated, such as Host.
   const given = Object.entries(question.headers).map(([name, all]) => [name, all.length === 1 ? all[0] : [...all]]);
   const tls = { rejectUnauthorized: verify, ...(serverName && { servername: serverName }) };
   const request = { method, headers: Object.fromEntries(given), body, signal, tls };
@@ -78,10 +77,10 @@ async function beginningOf(reply: IncomingMessage): Promise<string> {
 }
 
 const HEALTH_METHOD = "/grpc.health.v1.Health/Check";
-/** The status SERVING, as the one field of the answer. */
+/** The protobuf encoding of a `HealthCheckResponse` with the status SERVING. */
 const SERVING = Buffer.from([0x08, 0x01]);
 
-/** By gRPC's own health protocol, which is one call of one text. */
+/** Uses the gRPC health checking protocol: one unary call, whose request holds only the service name. */
 async function askGrpc(question: NetworkQuestion & { kind: "grpc" }, signal: AbortSignal): Promise<Answer> {
   const { host, port, tls, verify, service } = question;
   const session = connectHttp2(`${tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`, {
@@ -99,7 +98,7 @@ async function askGrpc(question: NetworkQuestion & { kind: "grpc" }, signal: Abo
   }
 }
 
-/** The message, without what gRPC and HTTP put around it. */
+/** Resolves with the response message, stripped of its gRPC framing. */
 async function callHealth(session: ClientHttp2Session, service: string): Promise<Buffer> {
   const name = Buffer.from(service);
   const message = name.length === 0 ? name : Buffer.concat([Buffer.from([0x0a, ...varint(name.length)]), name]);

@@ -1,4 +1,4 @@
-// Checks that are commands: run in the task, as a user's own commands are.
+// Runs a script check inside its task, in the same way as `alloc exec`.
 import type { ExecProcess } from "../drivers/driver.ts";
 import type { Question } from "./check-plan.ts";
 import type { Answer } from "./probe.ts";
@@ -6,10 +6,10 @@ import type { Answer } from "./probe.ts";
 type ScriptQuestion = Question & { kind: "script" };
 
 const OUTPUT_MAX = 3 * 1024;
-/** As Consul has it: not well, and no failure either. */
+/** The exit code that means "warning", as in Consul. */
 const WARNING = 1;
 
-/** Never rejects. `exec` starts the command beside the task, or throws. */
+/** Never rejects. `exec` starts the command in the task, and may throw. */
 export async function probeScript(
   question: ScriptQuestion,
   exec: (task: string, command: readonly string[]) => ExecProcess,

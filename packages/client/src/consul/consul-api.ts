@@ -1,4 +1,4 @@
-// What the agent asks of Consul's HTTP API.
+// A client for the parts of Consul's HTTP API that the agent uses.
 import { setTimeout } from "node:timers/promises";
 import { textOfBytes } from "@steppe/template";
 import type { ConsulConfig } from "../config.ts";
@@ -6,11 +6,11 @@ import { type ApiAnswer, type ApiCall, ApiError, JsonApi, urlPath } from "../jso
 import type { Query } from "../query.ts";
 import * as is from "../shape.ts";
 
-/** How long Consul holds a query without news. */
+/** How long Consul holds a blocking query if nothing changes. */
 const WAIT = "60s";
-/** Consul adds up to a sixteenth of the wait. */
+/** Longer than `WAIT`, to which Consul adds up to a sixteenth as jitter. */
 const WAIT_TIMEOUT_MS = 75_000;
-/** Before each blocking query: a server that answers them at once must not cause a busy loop. */
+/** A pause before each blocking query, so that a server that never blocks causes no busy loop. */
 const QUERY_GAP_MS = 100;
 const POLL_MS = 15_000;
 
@@ -64,7 +64,7 @@ const LEAF = is.object({
 const NAMED = is.array(is.object({ Name: is.string, ID: TEXT, State: TEXT, Description: TEXT }));
 const SELF = is.object({ Config: is.object({ NodeName: is.string }) });
 
-/** A service on a node of Consul's, with its checks. */
+/** A service instance, with its Consul node and its checks. */
 export type HealthEntry = ReturnType<typeof HEALTH_ENTRY>;
 export type CatalogNode = ReturnType<typeof NODE>;
 /** Parameters of a query, such as `dc`, `near`, `tag` and `ns`. Empty ones are left out. */
@@ -93,19 +93,19 @@ export class ConsulApi {
     return this.#query(`kv.block(${named(path, place)})`, `/v1/kv/${urlPath(path)}`, place, read, undefined);
   }
 
-  /** All below it, by their whole names. */
+  /** All keys under the prefix, with their full paths. */
   keys(prefix: string, place: ConsulPlace): Query<readonly ConsulPair[]> {
     const query = { ...place, recurse: "" };
     return this.#query(`kv.list(${named(prefix, place)})`, `/v1/kv/${urlPath(prefix)}`, query, pairsOf, []);
   }
 
-  /** Whatever its checks say. */
+  /** All instances of the service, whether or not their checks pass. */
   service(name: string, place: ConsulPlace, kind: "service" | "connect" = "service"): Query<readonly HealthEntry[]> {
     const path = `/v1/health/${kind}/${encodeURIComponent(name)}`;
     return this.#query(`health.${kind}(${named(name, place)})`, path, place, is.array(HEALTH_ENTRY), []);
   }
 
-  /** Names, with the tags of all that have them. */
+  /** Maps each service name to the tags of all its instances. */
   services(place: ConsulPlace): Query<Readonly<Record<string, ReturnType<typeof TAGS>>>> {
     return this.#query(`catalog.services(${named("", place)})`, "/v1/catalog/services", place, is.map(TAGS), {});
   }
@@ -132,7 +132,7 @@ export class ConsulApi {
     return this.#polled("catalog.datacenters", "/v1/catalog/datacenters", is.array(is.string));
   }
 
-  /** Of the agent that is asked. */
+  /** The node name of the Consul agent that this client talks to. */
   ownName(): Query<string> {
     return this.#polled("agent.self", "/v1/agent/self", (body) => SELF(body).Config.NodeName);
   }
@@ -141,7 +141,7 @@ export class ConsulApi {
     return this.#polled(`list.${kind}`, `/v1/${kind}`, NAMED);
   }
 
-  /** For routes that do not block. */
+  /** Emulates a blocking query by polling, for endpoints that cannot block. */
   #polled<T>(name: string, path: string, read: (body: unknown) => T): Query<T> {
     let last = "";
     return {
@@ -175,7 +175,7 @@ export class ConsulApi {
           const { body, headers } = await this.call("GET", path, read, { query, signal, timeoutMs: WAIT_TIMEOUT_MS });
           return { value: body, index: indexIn(headers) };
         } catch (error) {
-          // Nothing is there yet, which is an answer too.
+          // A 404 is a valid result: the object does not exist yet.
           if (!(error instanceof ApiError) || error.status !== 404) throw error;
           return { value: absent, index: indexIn(error.headers) };
         }
@@ -184,13 +184,13 @@ export class ConsulApi {
   }
 }
 
-/** As a template writes it. */
+/** Formats a query in template syntax: `tag.name?params@dc~near`. */
 function named(name: string, { tag, dc, near, ...others }: ConsulPlace): string {
   const part = (mark: string, text: string | undefined) => (text ? mark + text : "");
   return `${tag ? `${tag}.` : ""}${name}${part("?", String(new URLSearchParams(others)))}${part("@", dc)}${part("~", near)}`;
 }
 
-/** Throws without an index: a proxy's 404 must not be taken for a deleted key. */
+/** Throws if the header is missing, so that a proxy's 404 is not mistaken for a deleted key. */
 function indexIn(headers: ApiAnswer["headers"]): number {
   return is.count(Number(headers["x-consul-index"]), "X-Consul-Index");
 }

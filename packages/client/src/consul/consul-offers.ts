@@ -1,4 +1,4 @@
-// What one allocation offers in Consul as its tasks come and go, and what Consul makes of it.
+// Registers one allocation's services in Consul while their tasks run, and tracks their health as Consul reports it.
 import { checkedService, quote } from "@steppe/model";
 import type { AssignedAllocation, TaskGroup } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
@@ -14,7 +14,7 @@ export interface OffersOwner {
 
 interface Offered {
   readonly placed: PlacedService;
-  /** Undefined while its task does not run. */
+  /** The Consul registration. Undefined while the service's task is not running. */
   readonly entry: ConsulService | undefined;
 }
 
@@ -23,7 +23,7 @@ export class ConsulOffers {
   readonly #registry: ConsulRegistry;
   readonly #owner: OffersOwner;
   #offered: readonly Offered[] = [];
-  /** By service ID, since when it has been registered with all checks passing. */
+  /** By service ID: the time since which the service has been registered with all checks passing. */
   #passingSinceNs = new Map<string, number>();
 
   constructor(allocId: string, registry: ConsulRegistry, owner: OffersOwner) {
@@ -32,7 +32,7 @@ export class ConsulOffers {
     this.#owner = owner;
   }
 
-  /** `address`: inside the group's own network. */
+  /** Updates the registrations. `address` is the allocation's address in the group's network. */
   follow(
     group: TaskGroup,
     { DeploymentStatus }: AssignedAllocation,
@@ -72,7 +72,7 @@ export class ConsulOffers {
     }));
   }
 
-  /** `standing` follows Consul only while this is on. */
+  /** Turns health polling on or off. `standing` reflects Consul's view only while polling is on. */
   watch(isOn: boolean): void {
     if (!isOn) this.#passingSinceNs.clear();
     this.#registry.watch(this.#allocId, isOn && this.#offered.length > 0 ? this.#seen : undefined);
@@ -95,7 +95,7 @@ export class ConsulOffers {
   }
 }
 
-/** A sidecar proxy stands for those with one, and there is none. */
+/** Excludes Consul Connect services: they are reached through a sidecar proxy, which Steppe does not run. */
 function isForConsul({ service: { Provider, Connect } }: PlacedService): boolean {
   return Provider === "consul" && Connect === undefined;
 }

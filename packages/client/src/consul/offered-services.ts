@@ -1,4 +1,4 @@
-// What an allocation offers in Consul, as its agent is told of it. Pure.
+// Builds the Consul registrations for an allocation's services. Pure.
 import { createHash } from "node:crypto";
 import type { ServiceCheck } from "@steppe/proto";
 import { type CheckPlan, nodeAddress, type PlacedService, plansOf, servicePlace } from "../checks/check-plan.ts";
@@ -19,15 +19,15 @@ export interface Offer {
   readonly allocId: string;
   readonly group: string;
   readonly isCanary: boolean;
-  /** Inside the group's own network; empty: it has none. */
+  /** The allocation's address in the group's own network, or empty if there is no such network. */
   readonly address: string;
 }
 
-/** Which node keeps it, so that it takes back no other one's. */
+/** The metadata key for the ID of the registering node. A node deregisters only its own services. */
 export const NODE_META = "steppe-node";
-/** Of all that was registered. */
+/** The metadata key for a digest of the whole registration, which shows whether Consul's version is current. */
 export const DIGEST_META = "steppe-digest";
-/** How much later than its interval the answer of a script may come. */
+/** A script check's TTL in Consul is its interval plus this grace period. */
 const SCRIPT_GRACE_MS = 31_000;
 
 export function consulService(placed: PlacedService, offer: Offer): ConsulService {
@@ -73,13 +73,13 @@ interface ConsulAddress {
   readonly Port: number;
 }
 
-/** `host`, `host:port` or `[host]:port`. */
+/** Parses `host`, `host:port` or `[host]:port`. */
 function addressIn(text: string, otherwise: number): ConsulAddress {
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(text) ?? [];
   return { Address: bracketed ?? plain ?? text, Port: port === undefined ? otherwise : Number(port) };
 }
 
-/** By which its answers are reported. */
+/** The check's ID in Consul. */
 export function checkId(serviceId: string, plan: CheckPlan): string {
   return createHash("sha256").update(`${serviceId} ${plan.key}`).digest("hex").slice(0, 40);
 }
@@ -99,7 +99,7 @@ function checkOf(check: ServiceCheck, plan: CheckPlan, serviceId: string, inside
   return { ...Object.fromEntries(Object.entries(all).filter(([, value]) => value)), CheckID: all.CheckID };
 }
 
-/** Consul asks by itself what it can reach; what runs in a task is told to it. */
+/** Consul runs network checks itself. A script check becomes a TTL check, whose results the node agent reports. */
 function questionOf(
   { question, intervalMs, timeoutMs }: CheckPlan,
   { TLSServerName }: ServiceCheck,

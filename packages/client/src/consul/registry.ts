@@ -1,8 +1,8 @@
-// Keeps in Consul what this node's allocations offer.
+// Keeps the Consul agent's registrations in sync with the services of this node's allocations.
 //
-// 1. What is wanted is compared with what Consul's agent has, after each change and now and then.
-// 2. Only what bears this node's ID is taken back: several agents may share one of Consul's.
-// 3. An earlier life's services are left until `start`, by which time the allocations that live on have said theirs.
+// 1. The desired services are compared with the registered ones after each change, and periodically.
+// 2. Only services with this node's ID are deregistered, because several node agents may share one Consul agent.
+// 3. Services of a previous agent process stay until `start`. By then the restored allocations have declared theirs.
 import type { Clock, Logger } from "@steppe/model";
 import { type ApiCall, ApiError } from "../json-api.ts";
 import * as is from "../shape.ts";
@@ -10,7 +10,7 @@ import type { ConsulApi } from "./consul-api.ts";
 import { type ConsulService, DIGEST_META, NODE_META } from "./offered-services.ts";
 
 const SYNC_MS = 30_000;
-/** While a rollout waits for Consul's word. */
+/** The sync interval while an allocation's deployment health depends on Consul's checks. */
 const WATCH_MS = 500;
 const CLOSE_MS = 3_000;
 
@@ -30,15 +30,15 @@ export class ConsulRegistry {
   readonly #nodeId: string;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** By allocation. */
+  /** The desired services, by allocation ID. */
   readonly #offers = new Map<string, Offer>();
   readonly #watchers = new Map<string, (nowNs: number) => void>();
-  /** By digest: the services that Consul has, and when it last refused the others. */
+  /** The digests of the services that Consul has. `#refusedMs` holds, by digest, the time of the last rejection. */
   #registered = new Set<string | undefined>();
   #refusedMs = new Map<string | undefined, number>();
   /** By check ID. */
   #statuses = new Map<string, { readonly Status: string }>();
-  /** The last answer of each script. */
+  /** The last result of each script check, by check ID. */
   readonly #reports = new Map<string, object>();
   readonly #closing = new AbortController();
   #changed = Promise.withResolvers<void>();
@@ -52,7 +52,7 @@ export class ConsulRegistry {
     this.#logger = logger;
   }
 
-  /** In place of what the allocation offered before. */
+  /** Replaces the allocation's desired services. */
   offer(allocId: string, services: readonly ConsulService[], refused: Refused = () => {}): void {
     const before = this.#offers.get(allocId)?.services ?? [];
     if (before.map(digestOf).join() === services.map(digestOf).join()) return;
@@ -61,7 +61,7 @@ export class ConsulRegistry {
     this.#changed.resolve();
   }
 
-  /** `seen` is called after each look at Consul, until it is replaced with undefined. */
+  /** Calls `seen` after each sync with Consul. Pass undefined to stop watching. */
   watch(allocId: string, seen: ((nowNs: number) => void) | undefined): void {
     if (seen !== undefined && this.#watchers.size === 0) this.#changed.resolve();
     if (seen === undefined) this.#watchers.delete(allocId);
@@ -72,12 +72,12 @@ export class ConsulRegistry {
     return this.#registered.has(digestOf(service));
   }
 
-  /** Known only while somebody watches. */
+  /** Check statuses are fetched only while there is a watcher. */
   statusOf(checkId: string): string | undefined {
     return this.#statuses.get(checkId)?.Status;
   }
 
-  /** The answer of a check that Consul cannot make itself. */
+  /** Reports the result of a script check, which Consul cannot run itself. */
   report(checkId: string, Status: "passing" | "warning" | "critical", Output: string): void {
     this.#reports.set(checkId, { Status, Output });
     void this.#sendReport(checkId);
@@ -87,7 +87,7 @@ export class ConsulRegistry {
     const body = this.#reports.get(checkId);
     if (body === undefined) return;
     await this.api.call("PUT", `/v1/agent/check/update/${checkId}`, is.anything, { body }).catch((error: unknown) => {
-      // Not registered yet, or gone meanwhile: it is told again after its registration.
+      // The check may not be registered at the moment. Its result is sent again after each registration.
       this.#logger.debug({ err: error }, "failed to report a check result to Consul");
     });
   }
@@ -96,7 +96,7 @@ export class ConsulRegistry {
     this.#running ??= this.#run();
   }
 
-  /** Resolves once the last changes are told, or Consul does not answer. */
+  /** Resolves once a final sync has succeeded, failed or timed out. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#running;
@@ -164,7 +164,7 @@ export class ConsulRegistry {
     if (refusedMs === undefined) refused(service, refusal);
   }
 
-  /** Resolves with Consul's refusal, if any: one service does not hold up the others. */
+  /** If Consul rejects the request, resolves with its message, so that one bad service does not block the others. */
   async #put(path: string, call: ApiCall): Promise<string | undefined> {
     try {
       await this.api.call("PUT", path, is.anything, call);

@@ -1,13 +1,13 @@
-// What queries of a task's templates were answered last. Each is asked again and again, as a blocking query, for as
+// Caches the latest results of the queries of a task's templates. Each query is repeated as a blocking query for as
 // long as a template reads it.
 import { isDeepStrictEqual } from "node:util";
 import { backoffMs, type Clock, type Logger, pause, type Random } from "@steppe/model";
 import { type Query, Refusal } from "../query.ts";
 
 export interface AnswersParts {
-  /** An answer came that is another one. */
+  /** Called when a query has a new result, or is rejected before its first result. */
   readonly changed: () => void;
-  /** Tries after which a refusal is final; 0: never. Default 12, which take about five minutes, as in Nomad. */
+  /** How often a rejected query is retried; 0 = no limit. The default of 12 takes about five minutes, as in Nomad. */
   readonly refusalsMax?: number | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -18,7 +18,7 @@ const RETRY = { baseMs: 250, maxMs: 60_000 };
 
 const REFUSALS_MAX = 12;
 
-/** Of the queries that the last rendering did not read. They pile up while one answer stays missing. */
+/** Limits the watched queries that the last rendering did not read. They accumulate while any result is missing. */
 const OTHERS_MAX = 1_000;
 
 interface Followed {
@@ -27,9 +27,9 @@ interface Followed {
   /** Resolves once the first try has ended. */
   readonly tried: PromiseWithResolvers<void>;
   answer: { readonly value: unknown } | undefined;
-  /** Of the last try. */
+  /** The error of the last attempt, or empty if it succeeded. */
   problem: string;
-  /** In a row. */
+  /** The number of consecutive rejections. */
   refusals: number;
 }
 
@@ -42,18 +42,18 @@ export class Answers {
     this.#parts = parts;
   }
 
-  /** Undefined until there is an answer. */
+  /** The query's latest result, or undefined before the first one. */
   recall<T>({ name }: Query<T>): { readonly value: T } | undefined {
     return this.#followed.get(name)?.answer as { readonly value: T } | undefined;
   }
 
-  /** Its name, and why there is no answer if that is known. */
+  /** The query's name, followed by its last error if it has one. */
   describe(name: string): string {
     const problem = this.#followed.get(name)?.problem ?? "";
     return problem === "" ? name : `${name} (${problem})`;
   }
 
-  /** Whether the regions now give another answer than the last one that has arrived. */
+  /** Whether the servers' current value differs from the cached result. */
   async isBehind({ name }: Query, signal: AbortSignal): Promise<boolean> {
     const followed = this.#followed.get(name);
     if (followed?.query.peek === undefined) return false;
@@ -67,14 +67,14 @@ export class Answers {
     }
   }
 
-  /** Asks again for what Vault revokes with a token. Resolves when each has been tried once. */
+  /** Refetches the secrets that Vault revokes along with the old token. Resolves after one attempt for each. */
   async replaceLeased(): Promise<void> {
     const leased = [...this.#followed.values()].filter((it) => it.answer && it.query.endsWithToken?.(it.answer.value));
     for (const { closing } of leased) closing.abort();
     if (!this.#closed) await Promise.all(leased.map(({ query, answer }) => this.#begin(query, answer).tried.promise));
   }
 
-  /** Asks these, and no others any more unless `keepsOthers`. */
+  /** Watches `queries`. Stops watching all other queries, unless `keepsOthers` is set. */
   follow(queries: ReadonlyMap<string, Query>, keepsOthers: boolean): void {
     if (this.#closed) return;
     for (const [name, { closing }] of this.#followed) {
@@ -106,14 +106,14 @@ export class Answers {
     let index: number | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
-        // 0 would be answered at once, again and again, where nothing of its kind was ever written.
+        // Data that was never written has index 0, which never blocks. Use 1 to avoid a busy loop.
         const answer = await query.fetch(index === undefined ? 0 : Math.max(1, index), signal);
         if (signal.aborted) return;
         failures = 0;
         followed.problem = "";
         followed.refusals = 0;
         if (answer.index === index) continue;
-        // A smaller one is of a region that was set up again.
+        // Accept a lower index too: it means that the region was rebuilt.
         index = answer.index;
         followed.answer = { value: answer.value };
         tried.resolve();

@@ -1,4 +1,4 @@
-// Consul's functions of templates, answered by Consul.
+// The data behind the Consul template functions, read from a real Consul.
 import { type Functions, GoMap } from "@steppe/template";
 import { textOf } from "@steppe/template/functions";
 import type { CatalogNode, ConsulApi, ConsulPlace, HealthEntry } from "../consul/consul-api.ts";
@@ -26,7 +26,7 @@ export function consulData(consul: ConsulApi, ask: Ask): ConsulData {
   };
 }
 
-/** Those that only a Consul can answer. */
+/** The template functions that are available only when Consul is configured. */
 export function catalogFunctions(consul: ConsulApi, ask: Ask): Functions {
   const joined = (words: readonly unknown[], between = "") => words.map(textOf).join(between);
   return {
@@ -59,7 +59,7 @@ export function catalogFunctions(consul: ConsulApi, ask: Ask): Functions {
   };
 }
 
-/** `name[?ns=…&peer=…][@datacenter][~near]` */
+/** Parses `name[?ns=…&peer=…][@datacenter][~near]`. */
 function placed(text: string): { readonly name: string; readonly place: ConsulPlace } {
   const [, name = "", search, dc, near] =
     /^(.*?)(?:\?([\w=&-]+))?(?:@([^@/~]+))?(?:~([\w.-]+))?$/.exec(text.trim()) ?? [];
@@ -69,7 +69,7 @@ function placed(text: string): { readonly name: string; readonly place: ConsulPl
   };
 }
 
-/** `[tag.]name…[|status,…]`: those that pass, unless it says which. A tag may have dots. */
+/** Looks up `[tag.]name…[|status,…]`. The status defaults to "passing". A tag may contain dots. */
 function servicesOf(consul: ConsulApi, ask: Ask, kind: "service" | "connect", text: string): FoundService[] {
   const [asked = "", filter = "passing"] = text.split("|");
   const { name: tagged, place } = placed(asked);

@@ -1,10 +1,10 @@
-// Consul's functions, whoever answers them.
+// The Consul template functions that can be served either by Consul or from the region's variables and services.
 import type { Functions } from "@steppe/template";
 import { exploded, listOf, textOf, wholeOf } from "@steppe/template/functions";
 
 export interface Pair {
   readonly Path: string;
-  /** Without the prefix that was asked for. */
+  /** `Path` without the requested prefix. */
   readonly Key: string;
   readonly Value: string;
 }
@@ -16,9 +16,9 @@ export interface FoundService {
   readonly ServiceMeta: ReadonlyMap<string, unknown>;
 }
 
-/** What a template reads. Each gives the last answer, and what stands for none while there is none. */
+/** The functions' data source. Each method returns its latest result, or an empty value before the first one. */
 export interface ConsulData {
-  /** `waits`: the template has to wait for it. */
+  /** With `waits`, the template is not rendered until the key exists. */
   key(path: string, waits: boolean): string | undefined;
   below(prefix: string, waits: boolean): readonly Pair[];
   service(text: string): readonly FoundService[];
@@ -66,7 +66,7 @@ export function consulFunctions(data: ConsulData): Functions {
   };
 }
 
-/** With `|int`, padded so that the groups sort by number. */
+/** One component of a `byMeta` group name. With `|int`, it is zero-padded so that groups sort numerically. */
 function metaPart({ ServiceMeta }: FoundService, key: string): string {
   const value = String(ServiceMeta.get(key.replace(/\|int$/, "")) ?? "");
   return (key.endsWith("|int") ? String(wholeOf(value || "0")).padStart(5, "0") : value || `_no_${key}_`).replace(

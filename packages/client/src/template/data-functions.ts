@@ -1,4 +1,4 @@
-// The functions that read what others change in the region: variables and services.
+// The template functions that read the region's variables and services.
 import type { ServiceRegistration, Variable, VariableMetadata } from "@steppe/proto";
 import { type Functions, GoMap, STRING } from "@steppe/template";
 import { textOf, wholeOf } from "@steppe/template/functions";
@@ -7,8 +7,8 @@ import type { LastKnown } from "./last-known.ts";
 import type { Queries } from "./queries.ts";
 
 /**
- * The last answer to a query; undefined until there is one, and then the template has to wait. `isEnough` says whether
- * it can do with this answer.
+ * Returns a query's latest result, or undefined before the first one. The template is not rendered until there is a
+ * result, and `isEnough` accepts it.
  */
 export type Ask = <T>(query: Query<T>, isEnough?: (value: T) => boolean) => T | undefined;
 
@@ -65,7 +65,7 @@ interface Service {
   readonly Port: bigint;
 }
 
-/** `[tag.]name[@region][|filter]`, or so many of them by a key: `nomadService 2 "key" "name"`. */
+/** Takes `[tag.]name[@region][|filter]`. `nomadService 2 "key" "name"` picks two instances, stable for that key. */
 function nomadService(queries: Queries, ask: Ask, lastKnown: LastKnown, args: readonly unknown[]): Service[] {
   if (args.length !== 1 && args.length !== 3)
     throw new Error("expected arguments <service> or <count> <key> <service>");
@@ -77,7 +77,7 @@ function nomadService(queries: Queries, ask: Ask, lastKnown: LastKnown, args: re
     if (choose !== "" || at !== "")
       throw new Error('the service filter "all" cannot be combined with a count or @region');
     const found = ask(queries.serviceInAllRegions(name, tag, filter !== "all", lastKnown)) ?? [];
-    // Only here, as a further field would change what `toJSON` renders in existing templates.
+    // Only "all" lookups get `Region`: elsewhere a new field would change the `toJSON` output of existing templates.
     return found.map((it) => ({ ...sharedFields(it), Region: it.Region }));
   }
   const options = filters.length === 0 ? { choose } : { choose, tag, only: filterOf(filter) };

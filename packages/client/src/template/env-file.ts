@@ -1,10 +1,10 @@
 import { setOwn } from "@steppe/model";
 
 const LINE = /^(?:export\s+)?([A-Za-z_][\w./]*)\s*=\s*(.*)$/s;
-/** Quoted as in JSON, quoted as it is, a comment, or plain. */
+/** One token of a value: a JSON string, a single-quoted literal, a comment, or unquoted text. */
 const PIECE = /("(?:[^"\\]|\\.)*")|'([^']*)'|(#.*)|([^"'#]+)/y;
 
-/** Lines `KEY=value` as variables. Throws with the number of the line that is none. */
+/** Parses `KEY=value` lines. Throws an error with the line number if a line is malformed. */
 export function parseEnvFile(text: string): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const [i, line] of text.split("\n").entries()) {

@@ -1,7 +1,8 @@
-// The instances that a task's templates last got from each region, for lookups of all regions.
+// Remembers the service instances that a task's templates last received from each region, for all-region lookups.
 //
-// While a region is unreachable, its instances stay as this task knew them. The servers alone cannot promise that: one
-// that has restarted has no read replica of the region, and a read replica may lag behind what the region last answered.
+// While a region is unreachable, the task keeps seeing that region's last known instances. The servers alone cannot
+// guarantee this: a restarted server has no read replica of the region, and a read replica may lag behind the region's
+// last response.
 import { join } from "node:path";
 import { compareText, heapBytes, type Logger } from "@steppe/model";
 import type { ServiceRegistration, ServiceRegistrationsResponse } from "@steppe/proto";
@@ -13,17 +14,17 @@ export interface RegionInstance extends ServiceRegistration {
 }
 
 interface Lookup {
-  /** By region, and then in the servers' order. */
+  /** Sorted by region, and within a region in the servers' order. */
   readonly instances: readonly RegionInstance[];
-  /** Unreachable regions of which nothing is known, not even that they have no instances. */
+  /** Unreachable regions for which no result is known, not even an empty one. */
   readonly unknown: readonly string[];
 }
 
 const FORMAT = 1;
-/** A template may compute the names that it looks up, so lookups that are no longer made would pile up. */
+/** The cache's size limit. A template may compute the names that it looks up, so stale lookups would accumulate. */
 const BYTES_MAX = 16 * 2 ** 20;
 
-/** Stored in a file, so that a restart of the agent changes no rendering either. */
+/** The cache is stored in a file, so that an agent restart does not change what templates render. */
 export class LastKnown {
   readonly #path: string;
   readonly #logger: Logger;
@@ -35,7 +36,7 @@ export class LastKnown {
     this.#logger = logger;
   }
 
-  /** Takes the newest response to the lookup `name`, and returns what the task is to see. */
+  /** Records the latest response to the lookup `name`, and returns the instances that the task should see. */
   update(name: string, response: ServiceRegistrationsResponse): readonly RegionInstance[] {
     const lookup = this.#merge(name, response);
     const known = this.#known();
@@ -46,12 +47,12 @@ export class LastKnown {
       bytes -= heapBytes(oldest);
       known.delete(oldest[0]);
     }
-    // By name, so that the file changes only when the instances do.
+    // Sort by name, so that the file changes only when the instances do.
     this.#write([...known.set(name, lookup)].sort(([a], [b]) => compareText(a, b)));
     return lookup.instances;
   }
 
-  /** As `update`, but keeps nothing. */
+  /** Like `update`, but records nothing. */
   peek(name: string, response: ServiceRegistrationsResponse): readonly RegionInstance[] {
     return this.#merge(name, response).instances;
   }

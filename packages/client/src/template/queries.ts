@@ -1,4 +1,4 @@
-// What templates ask of the region, each as a blocking query.
+// The blocking queries with which templates read the region's variables and services.
 import type { RegionServices } from "@steppe/model";
 import {
   QueryOptions,
@@ -11,7 +11,7 @@ import {
 import type { Query } from "../query.ts";
 import type { LastKnown, RegionInstance } from "./last-known.ts";
 
-/** The region's variables and services, and other nodes. */
+/** The server APIs through which a node reads variables, services, allocations and other nodes' files. */
 export type RegionReads = Pick<RegionServices, "variables" | "services" | "clientCalls"> & {
   readonly allocations: Pick<RegionServices["allocations"], "get">;
 };
@@ -19,22 +19,22 @@ export type RegionReads = Pick<RegionServices, "variables" | "services" | "clien
 export interface ReadContext {
   readonly reads: RegionReads;
   readonly namespace: string;
-  /** Shows the servers for which allocation is read. */
+  /** Identifies to the servers the allocation on whose behalf the node reads. */
   readonly token: string;
 }
 
 export interface ServiceOptions {
-  /** `<number>|<key>`: so many of them, the same ones for the same key. */
+  /** `<count>|<key>` selects that many instances. The same key selects the same instances. */
   readonly choose?: string;
   /** The instances whose checks pass: in the region, or in the nearest region that has any. */
   readonly only?: "passing" | "nearest";
-  /** Applied by the server, so before `choose` and `nearest`. */
+  /** The server filters by tag before it applies `choose` and `nearest`. */
   readonly tag?: string;
 }
 
-/** Nanoseconds that a server holds a query without news. */
+/** How long a server holds a blocking query if nothing changes. */
 const WAIT_NS = 60e9;
-/** Beyond that. */
+/** The time allowed for a response, on top of `WAIT_NS`. */
 const TIMEOUT_MS = 10_000;
 
 export class Queries {
@@ -78,7 +78,7 @@ export class Queries {
     });
   }
 
-  /** The instances of all regions. Those of an unreachable region stay as `lastKnown` has them. */
+  /** The service's instances in all regions. For an unreachable region they come from `lastKnown`. */
   serviceInAllRegions(
     name: string,
     tag: string,
@@ -135,7 +135,7 @@ export class Queries {
 
 interface Place {
   readonly namespace: string;
-  /** Empty: the node's own. */
+  /** Empty means the node's own region. */
   readonly region: string;
 }
 

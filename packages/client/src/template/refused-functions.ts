@@ -1,10 +1,10 @@
-// What templates may not call, with the reason.
+// Stubs for unavailable template functions. Each throws an error that gives the reason.
 import type { Functions } from "@steppe/template";
 
 const CERTIFICATES = ["genCA", "genSelfSignedCert", "genSignedCert"].flatMap((it) => [it, `${it}WithKey`]);
 
 export const REFUSED_FUNCTIONS: Functions = {
-  // They reach the machine, not the task. Nomad disables them too.
+  // These functions would give a template access to the host. Nomad disables them too.
   ...refusing(["executeTemplate", "plugin", "writeToFile"], "function is disabled"),
   ...refusing(["exportedServices", "importedServices"], "Consul Enterprise's partitions are not supported"),
   ...refusing(
@@ -18,7 +18,7 @@ export const WITHOUT_CONSUL: Functions = refusing(
   "requires Consul: add a consul block to the node agent's configuration",
 );
 
-/** Of a task that has no token. */
+/** Used for a task that has no Vault token. */
 export const WITHOUT_VAULT: Functions = refusing(
   ["pkiCert", "secret", "secrets"],
   "requires Vault: add a vault block to the task, and enable vault in the node agent's configuration",

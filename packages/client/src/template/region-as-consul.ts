@@ -1,5 +1,5 @@
-// Where no Consul is configured the region answers for it, since jobs that were written for Consul name the same things:
-// `service` finds what Steppe registers, and `key "app/port"` is the item `port` of the variable `app`.
+// Serves the Consul template functions from the region when Consul is not configured, for jobs written for Consul.
+// `service` finds Steppe's own registrations, and `key "app/port"` reads the item `port` of the variable `app`.
 import { own } from "@steppe/model";
 import { GoMap } from "@steppe/template";
 import type { ConsulData, FoundService, Pair } from "./consul-functions.ts";
@@ -37,7 +37,7 @@ function serviceNamed(queries: Queries, ask: Ask, text: string): FoundService[] 
     }));
 }
 
-/** The variable that holds a key, and the item in it. A key without a folder is an item `value`. */
+/** Maps a Consul key to a variable and an item. A key without a slash maps to the item `value` of that variable. */
 function placeOfKey(key: string): readonly [path: string, item: string] {
   const trimmed = key.trim().replace(/^\/+|\/+$/g, "");
   const slash = trimmed.lastIndexOf("/");

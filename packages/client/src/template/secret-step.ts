@@ -1,4 +1,4 @@
-// A task's `secret` blocks: read once before its first start, and then known as `${secret.NAME.KEY}`.
+// Reads a task's `secret` blocks once, before its first start, and exposes them as `${secret.NAME.KEY}`.
 import { execFile } from "node:child_process";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
@@ -68,7 +68,7 @@ async function itemsOf(
   return result ?? {};
 }
 
-/** Undefined if the task is killed first. */
+/** Waits until the query has a value. Resolves with undefined if the task is killed first. */
 async function untilThere<T>(
   query: Query<T>,
   parts: TemplateStepParts,

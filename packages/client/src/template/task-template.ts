@@ -1,4 +1,4 @@
-// One `template` block of a task: its text, made again from what is known, and its file.
+// Renders one `template` block of a task from cached query results, and writes its destination file.
 import type { Clock } from "@steppe/model";
 import type { Task, Template as TemplateBlock } from "@steppe/proto";
 import { bytesOf, parseTemplate, type Template, TemplateError, textOfBytes } from "@steppe/template";
@@ -36,14 +36,14 @@ export interface TemplateParts {
 }
 
 export interface Rendering {
-  /** Undefined while an answer is missing. */
+  /** Undefined while any query result is missing. */
   readonly text: string | undefined;
   readonly queries: ReadonlyMap<string, Query>;
-  /** Names of the queries that it waits for. */
+  /** The names of the queries whose results are missing. */
   readonly missing: ReadonlySet<string>;
 }
 
-/** Of a template, and of a file that one reads. */
+/** The size limit for a template's source file, and for any file that a template reads. */
 const FILE_BYTES_MAX = 4 * 2 ** 20;
 /** As in Nomad. */
 const FILE_POLL_MS = 2000;
@@ -73,7 +73,7 @@ export class TaskTemplate {
     };
     const read = (path: string) => {
       const file = taskPath(path, context);
-      // Read here as well, so that a file that may not be read fails the task at once.
+      // Read the file here and not only in its query, so that a forbidden file fails the task at once.
       const text = readIfRendered(file);
       ask(fileQuery(path, file, clock), () => text !== undefined);
       return text ?? "";
@@ -112,13 +112,13 @@ export class TaskTemplate {
     try {
       text = this.#template.render(undefined);
     } catch (error) {
-      // What is wrong may be that an answer is missing, as with the first of no services.
+      // Ignore errors while a result is missing, which may be their cause, as when indexing an empty service list.
       if (!(error instanceof TemplateError) || this.#missing.size === 0) throw error;
     }
     return { text: this.#missing.size === 0 ? text : undefined, queries: this.#queries, missing: this.#missing };
   }
 
-  /** What its last rendering read. */
+  /** The queries that the last rendering read. */
   get queries(): readonly Query[] {
     return [...this.#queries.values()];
   }
@@ -127,7 +127,7 @@ export class TaskTemplate {
     return this.#written() === textOfBytes(bytesOf(text));
   }
 
-  /** False when the file has this text already. */
+  /** Writes the destination file. Returns false if the file already has this text. */
   write(text: string): boolean {
     const { root, path } = this.#file;
     if (this.hasText(text)) return false;
@@ -138,7 +138,7 @@ export class TaskTemplate {
     return true;
   }
 
-  /** Variables that its text gives the task. Throws when a line of it gives none. */
+  /** The environment variables that the text defines, if the block sets `env`. Throws on a malformed line. */
   variables(text: string): Record<string, string> {
     return this.block.Envvars === true ? parseEnvFile(text) : {};
   }
@@ -156,7 +156,7 @@ function readText({ root, path }: TaskPath, bytesMax = FILE_BYTES_MAX): string {
   return textOfBytes(readInside(root, path, bytesMax));
 }
 
-/** Undefined while there is none: another template or task may still write it. */
+/** Undefined if the file does not exist yet: another template or task may still write it. */
 function readIfRendered(file: TaskPath): string | undefined {
   return unlessMissing(() => readText(file));
 }

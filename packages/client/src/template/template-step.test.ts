@@ -25,7 +25,7 @@ let dir: string;
 let region: RegionData;
 let runner: AllocRunner;
 let state: TaskState;
-/** What the driver was given, start by start. */
+/** The environment that the driver received at each start. */
 let envs: Readonly<Record<string, string>>[];
 let signals: string[];
 
@@ -184,7 +184,7 @@ describe("before the start", () => {
 describe("a lookup of all regions", () => {
   const EmbeddedTmpl = '{{ range nomadService "db|all" }}{{ .Region }}{{ .Port }} {{ end }}';
 
-  /** `rows` such as "eu1 us2": a region and a port each. */
+  /** Each word of `rows`, as in "eu1 us2", is an instance: a region followed by a port. */
   async function answer(rows: string, { Copied = [] as string[], missing = [] as string[] } = {}): Promise<void> {
     const all = rows.split(" ");
     const Missing = missing.map((Region) => ({ Region, Reason: "" }));

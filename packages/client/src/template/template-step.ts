@@ -1,8 +1,8 @@
-// The templates of one task: rendered before it starts, then followed for as long as it is there.
+// Renders a task's templates before it starts, and keeps them up to date until the task is dead.
 //
-// 1. The task starts once every template has all that it reads; until then, events tell what is missing.
-// 2. A change is acted upon (`change_mode`) while the task runs. One that comes between two starts is in the next one.
-// 3. What cannot be made into text any more leaves the file as it is, and the task running.
+// 1. The task starts once every template has all its data. Until then, task events list the missing data.
+// 2. A change triggers `change_mode` only while the task is running. Between two runs, the next start picks it up.
+// 3. If a later rendering fails, the file stays unchanged and the task keeps running.
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { ChangeScript, Task } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
@@ -18,9 +18,9 @@ import { TaskTemplate } from "./task-template.ts";
 
 export interface TemplateStepParts extends ReadContext {
   readonly task: Task;
-  /** Undefined: the region answers for it. */
+  /** If undefined, the Consul functions read the region's variables and services instead. */
   readonly consul: ConsulApi | undefined;
-  /** Undefined: the task has no token. */
+  /** Undefined if the task has no Vault token. */
   readonly vault: VaultAccess | undefined;
   readonly refusalsMax?: number | undefined;
   readonly clock: Clock;
@@ -28,10 +28,10 @@ export interface TemplateStepParts extends ReadContext {
   readonly logger: Logger;
 }
 
-/** How long the user is not told what a template waits for. */
+/** How long a template waits for data before a task event reports what is missing. */
 const MISSING_AFTER_MS = 3_000;
 const MISSING_SHOWN_MAX = 3;
-/** Without a `wait` block: changes that come close together are one. */
+/** The default `wait` block, which coalesces changes that arrive close together. */
 const WAIT = { minNs: 5e9, maxNs: 240e9 };
 const SPLAY_NS = 5e9;
 const SCRIPT_TIMEOUT_NS = 5e9;
@@ -47,13 +47,13 @@ class TemplateStep implements PrestartStep {
   readonly #closing = new AbortController();
   #changed = Promise.withResolvers<void>();
   #templates: readonly TaskTemplate[] = [];
-  /** By template: the variables that it gives. */
+  /** The environment variables that each template defines. */
   readonly #env = new Map<TaskTemplate, Record<string, string>>();
   #request: PrestartRequest | undefined;
-  /** Changed since the task's last start was prepared, and not yet acted upon. */
+  /** Templates that have changed since the task's last prestart, and whose `change_mode` has not been applied yet. */
   readonly #dirty = new Set<TaskTemplate>();
   #isFirstStart = true;
-  /** An answer has changed since the last rendering, or that rendering lacked one. */
+  /** Whether a query result has changed since the last rendering, or was missing in that rendering. */
   #isStale = false;
 
   constructor(parts: TemplateStepParts) {
@@ -63,7 +63,7 @@ class TemplateStep implements PrestartStep {
       this.#changed.resolve();
     };
     this.#answers = new Answers({ ...parts, changed });
-    // Before the task is told of the new token, or it would start again with revoked credentials.
+    // Re-render before the task is notified of a new token, or it would restart with revoked credentials.
     parts.vault?.onNewToken(async () => {
       await this.#answers.replaceLeased();
       this.#renderAgain();
@@ -89,7 +89,7 @@ class TemplateStep implements PrestartStep {
     const acting = this.#templates.filter(({ block }) => block.ChangeMode !== "noop" && block.Once !== true);
     const queries = acting.flatMap((template) => template.queries);
     const isBehind = await Promise.all(queries.map((query) => this.#answers.isBehind(query, signal)));
-    // The later stages are looked at last, so that a change that moves on meanwhile is not missed.
+    // A change moves from the servers to the cache to the file. Checking in that order cannot miss one in transit.
     const unseen = queries[isBehind.indexOf(true)];
     if (unseen !== undefined) return `a change of ${unseen.name} has not reached its templates yet`;
     const changing = acting.find((it) => this.#dirty.has(it) || (this.#isStale && wouldChange(it)));
@@ -99,7 +99,7 @@ class TemplateStep implements PrestartStep {
   close(): void {
     this.#closing.abort();
     this.#answers.close();
-    // The step lives as long as the allocation's files.
+    // Free the memory now: this step stays referenced until the allocation is garbage-collected.
     this.#templates = [];
     this.#env.clear();
     this.#dirty.clear();
@@ -154,7 +154,7 @@ class TemplateStep implements PrestartStep {
     signal.removeEventListener("abort", stop);
   }
 
-  /** Writes those that are complete. Returns what the others wait for. */
+  /** Writes the templates that have all their data. Returns the names of the queries that the others wait for. */
   #render(templates: readonly TaskTemplate[]): string[] {
     const queries = new Map<string, Query>();
     const missing = new Set<string>();
@@ -168,7 +168,7 @@ class TemplateStep implements PrestartStep {
       if (template.write(rendering.text)) this.#dirty.add(template);
     }
     this.#isStale = missing.size > 0;
-    // Without an answer it is not known yet what else a template reads.
+    // Keep the old queries while a result is missing, because an incomplete rendering may not have reached them.
     this.#answers.follow(queries, missing.size > 0);
     return [...missing];
   }
@@ -197,7 +197,9 @@ class TemplateStep implements PrestartStep {
     }
   }
 
-  /** Returns when no change came for the shortest time that a template asks for, or its longest time is over. */
+  /**
+   * Debounces changes: waits for `wait.min` of quiet, but at most `wait.max`. The smallest values of all blocks win.
+   */
   async #untilQuiet(): Promise<void> {
     const { clock } = this.#parts;
     const waits = this.#templates.map(({ block: { Wait } }) => Wait);
@@ -226,14 +228,14 @@ class TemplateStep implements PrestartStep {
     }
   }
 
-  /** Does what the changed templates ask for, after a part of their splay. */
+  /** Applies the `change_mode` of the changed templates, after a random fraction of their splay. */
   async #act(): Promise<void> {
     const { clock, random } = this.#parts;
     const acting = [...this.#dirty].filter(({ block }) => block.ChangeMode !== "noop");
     const splayNs = Math.max(0, ...acting.map(({ block }) => block.Splay ?? SPLAY_NS));
     if (acting.length > 0) await clock.after((splayNs / 1e6) * random.fraction(), this.#closing.signal).catch(() => {});
     const task = this.#request?.task;
-    // A start that is being prepared has all of it; one under way is told when it is done.
+    // A task that is not running gets the changes at its next prestart or, if already past that, through `started`.
     if (this.#closing.signal.aborted || task?.isRunning !== true) return;
     const changed = [...this.#dirty];
     this.#dirty.clear();
@@ -245,7 +247,7 @@ class TemplateStep implements PrestartStep {
         await task.signal(signal, "Template re-rendered");
       }
     } catch (error) {
-      // It ended by itself in this moment: what starts next has the new files.
+      // Ignore the error if the task has just exited by itself: its next start sees the new files.
       if (task.isRunning) task.fail(happen.templateFailed(error));
     }
     await this.#runScripts(changed.flatMap(({ block }) => (block.ChangeMode === "script" ? scriptOf(block) : [])));
@@ -280,7 +282,7 @@ function wouldChange(template: TaskTemplate): boolean {
     const { text } = template.render();
     return text === undefined || !template.hasText(text);
   } catch {
-    // The file stays as it is.
+    // A failed rendering leaves the file unchanged.
     return false;
   }
 }

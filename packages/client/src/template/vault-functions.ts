@@ -1,4 +1,4 @@
-// `secret`, `secrets` and `pkiCert` of templates.
+// The template functions `secret`, `secrets` and `pkiCert`.
 import { type Functions, STRING } from "@steppe/template";
 import { fromPlain, textOf } from "@steppe/template/functions";
 import type { Certificate, SecretQueries } from "../vault/secret-queries.ts";
@@ -7,7 +7,7 @@ import type { Ask } from "./data-functions.ts";
 
 export interface OwnFile {
   readonly path: string;
-  /** Undefined before the first rendering. */
+  /** Reads the template's destination file. Returns undefined before the first rendering. */
   read(): string | undefined;
 }
 
@@ -53,7 +53,7 @@ function shownCertificate({ Cert, Key, CAChain }: Certificate): object {
   return { ...parts, Data: () => parts, [STRING]: () => Cert };
 }
 
-/** `key=value` each. An empty one makes a write without data. */
+/** Parses `key=value` arguments. An empty argument is skipped, which allows a write without data. */
 function bodyOf(fields: readonly unknown[]): Record<string, string> {
   const pairs = fields.map(textOf).flatMap((field) => {
     const [, name, value = ""] = /^([^=]+)=(.*)$/s.exec(field) ?? [];

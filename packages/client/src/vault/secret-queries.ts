@@ -1,22 +1,22 @@
-// What tasks read from Vault. It has no blocking queries, so each secret is read again when its own lifetime says so.
+// Queries for Vault secrets. Vault has no blocking queries, so each secret is renewed or refetched based on its TTL.
 import { hash, X509Certificate } from "node:crypto";
 import type { Clock } from "@steppe/model";
 import { ApiError } from "../json-api.ts";
 import { type Query, Refusal } from "../query.ts";
 import type { VaultAccess, VaultSecret } from "./vault-api.ts";
 
-/** Of what has no lifetime, and at the latest of what can be read again without effect. */
+/** The refetch interval for a secret without a TTL, and the longest interval for a read without side effects. */
 const READ_AGAIN_MS = 300_000;
-/** What cannot be renewed is used for this part of its life. */
+/** The fraction of its TTL after which a non-renewable secret is replaced. */
 const USED_FOR = 0.9;
-/** So that a lifetime that has passed causes no busy loop. */
+/** The shortest wait between fetches, so that an expired TTL causes no busy loop. */
 const PAUSE_MS_MIN = 1000;
-/** Timers overflow after 24 days, and a machine may sleep. */
+/** Long waits are split, because timers overflow after 24 days and the machine may be suspended. */
 const TIMER_MS_MAX = 3_600_000;
 
 type Body = Readonly<Record<string, string>>;
 
-/** As PEM. */
+/** All fields are PEM-encoded. */
 export interface Certificate {
   readonly Cert: string;
   readonly Key: string;
@@ -32,7 +32,7 @@ export class SecretQueries {
     this.#clock = clock;
   }
 
-  /** `written` may have a query, such as `?version=1`. */
+  /** `written` is the path as written in the job. It may have a query string, such as `?version=1`. */
   read(written: string): Query<VaultSecret | undefined> {
     const { api, token } = this.#vault;
     const [given = "", search] = written.split("?");
@@ -64,7 +64,7 @@ export class SecretQueries {
     return this.#followed(`vault.list(${trimmed(written)})`, get, () => this.#nowMs + READ_AGAIN_MS);
   }
 
-  /** The one in the template's own file is kept while it is valid, so that a restart of the agent issues none. */
+  /** Reuses the certificate in the template's file until it is due for renewal, so an agent restart issues none. */
   certificate(written: string, body: Body, file: string, stored: () => string | undefined): Query<Certificate> {
     const { api, token } = this.#vault;
     const get = async (signal: AbortSignal) => {
@@ -84,7 +84,7 @@ export class SecretQueries {
     return this.#clock.wallNs() / 1e6;
   }
 
-  /** Where a versioned engine keeps what a path names, unless the path begins with one of its folders. */
+  /** For a KV v2 engine, inserts `folders[0]` after the mount, unless the path already has one of `folders` there. */
   async #inEngine(path: string, folders: readonly string[], signal: AbortSignal): Promise<string> {
     const versioned = await this.#vault.api.versioned(path, this.#vault.token(), signal);
     if (versioned === undefined || folders.some((it) => versioned.rest.startsWith(`${it}/`))) return path;
@@ -97,7 +97,7 @@ export class SecretQueries {
     return { ...query, endsWithToken: (secret) => Boolean(secret?.lease_id || secret?.auth) };
   }
 
-  /** Asked again, it answers only once there is another value. A try that fails leaves the time that it is due. */
+  /** Emulates a blocking query: later fetches resolve only with a changed value. A failure keeps the due time. */
   #followed<T>(name: string, get: Getter<T>, dueMsOf: (value: T) => number, renew?: Renewer<T>): Query<T> {
     let last: { readonly value: T; dueMs: number; isRenewed: boolean } | undefined;
     const next = async (index: number, signal: AbortSignal) => {
@@ -119,7 +119,7 @@ export class SecretQueries {
     return { name, fetch: (index, signal) => next(index, signal).catch(asRefusal) };
   }
 
-  /** Undefined: it cannot be renewed, or not any more. */
+  /** Resolves with undefined if the secret is not renewable, or Vault rejects the renewal. */
   async #renew(secret: VaultSecret | undefined, signal: AbortSignal): ReturnType<Renewer<unknown>> {
     const { api, token } = this.#vault;
     const lease = secret?.auth ?? secret;
@@ -128,7 +128,7 @@ export class SecretQueries {
       const leftMs = secret.auth
         ? (await api.renew(secret.auth.client_token)).leaseMs
         : (await api.renewLease(secret.lease_id, token(), signal)) * 1000;
-      // Close to its maximum TTL, it gets less and less.
+      // Renewals get shorter near the maximum TTL. One below half the original lease counts as the last.
       return { leftMs, isLast: leftMs < lease.lease_duration * 500 };
     } catch (error) {
       if (isRefused(error)) return undefined;
@@ -140,20 +140,20 @@ export class SecretQueries {
 type Getter<T> = (signal: AbortSignal) => Promise<T>;
 type Renewer<T> = (value: T, signal: AbortSignal) => Promise<{ leftMs: number; isLast: boolean } | undefined>;
 
-/** Until it is renewed, or read again. */
+/** How long to use a secret before renewing or refetching it. */
 function keptForMs(secret: VaultSecret | undefined, isRead: boolean, nowMs: number): number {
   const { lease_duration: seconds = 0, renewable = false } = secret?.auth ?? secret ?? {};
   if ((secret?.lease_id || secret?.auth) && seconds > 0) return seconds * 1000 * (renewable ? 0.5 : USED_FOR);
   const { certificate, expiration, secret_id_ttl, rotation_period, rotation_schedule, ttl } = secret?.data ?? {};
   if (certificate && Number(expiration) > 0) return (Number(expiration) * 1000 - nowMs) * USED_FOR;
   if (Number(secret_id_ttl) > 0) return Number(secret_id_ttl) * 1000 * USED_FOR;
-  // A static role's next password is there only after the rotation.
+  // Wait an extra second: a static role's new password exists only after the rotation.
   if ((rotation_period || rotation_schedule) && typeof ttl === "number") return (ttl + 1) * 1000;
   const statedMs = seconds * 1000 * USED_FOR || READ_AGAIN_MS;
   return isRead ? Math.min(statedMs, READ_AGAIN_MS) : statedMs;
 }
 
-/** Undefined unless the text has a certificate that is no authority's. */
+/** Extracts the PEM blocks of the text. Returns undefined unless they include a leaf (non-CA) certificate. */
 function certificateIn(text: string): Certificate | undefined {
   const blocks = [...new Set(text.match(/-----BEGIN ([A-Z ]+)-----[^-]+-----END \1-----/g))].map((it) => `${it}\n`);
   const isAuthority = (pem: string) => new X509Certificate(pem).ca;
@@ -167,7 +167,7 @@ function certificateIn(text: string): Certificate | undefined {
   }
 }
 
-/** Unix milliseconds. */
+/** When the certificate is due for renewal, in Unix milliseconds. */
 function renewalOf({ Cert }: Certificate): number {
   const { validFromDate, validToDate } = new X509Certificate(Cert);
   const lifeMs = validToDate.getTime() - validFromDate.getTime();
@@ -176,7 +176,7 @@ function renewalOf({ Cert }: Certificate): number {
 
 function contentOf(value: unknown): string {
   const { data = value, auth } = (value ?? {}) as Partial<VaultSecret>;
-  // A static role counts its `ttl` down.
+  // Ignore a static role's `ttl`, which counts down although the secret has not changed.
   const isRotated = typeof data === "object" && data !== null && "last_vault_rotation" in data;
   return JSON.stringify([isRotated ? { ...data, ttl: 0 } : data, auth]);
 }
@@ -194,5 +194,5 @@ function unlessMissing(error: unknown): undefined {
 }
 
 const trimmed = (path: string): string => path.trim().replace(/^\/+|\/+$/g, "");
-/** What is written may be secret itself, and names are shown. */
+/** Query names are shown to users, so they contain only a digest of the request body, which may be secret. */
 const digestOf = (body: Body): string => hash("sha256", JSON.stringify(body)).slice(0, 8);

@@ -1,4 +1,4 @@
-// What the agent asks of Vault's HTTP API.
+// A client for the parts of Vault's HTTP API that the agent uses.
 import type { VaultConfig } from "../config.ts";
 import { type ApiCall, ApiError, JsonApi, urlPath } from "../json-api.ts";
 import * as is from "../shape.ts";
@@ -6,16 +6,16 @@ import * as is from "../shape.ts";
 /** A task's access to Vault. */
 export interface VaultAccess {
   readonly api: VaultApi;
-  /** As it is now. */
+  /** Returns the task's current token. */
   readonly token: () => string;
-  /** The task is told of a new token once the listener's promise has resolved. */
+  /** The task is notified of a new token once the listener's promise has resolved. */
   onNewToken(listener: () => Promise<void>): void;
 }
 
 export interface VaultToken {
   readonly token: string;
   readonly renewable: boolean;
-  /** How long it lives; 0: for ever. */
+  /** The token's TTL, or 0 if it never expires. */
   readonly leaseMs: number;
 }
 
@@ -47,7 +47,7 @@ const STATUS = is.object({ version: is.name, cluster_id: is.optional(is.name), c
 
 export type VaultSecret = ReturnType<typeof SECRET>;
 
-/** A path of a `kv` engine, in parts; undefined: it is of another one, or of the first version. */
+/** A path in a KV v2 engine, split into the engine's mount and the rest. */
 export interface VersionedPath {
   readonly mount: string;
   readonly rest: string;
@@ -67,13 +67,13 @@ export class VaultApi {
     return this.#config;
   }
 
-  /** A task's token, for the identity that the servers have signed. */
+  /** Exchanges a task's signed workload identity for a Vault token. */
   async login(jwt: string, role: string): Promise<VaultToken> {
     const body = { jwt, ...(role !== "" && { role }) };
     return tokenOf(await this.#call("POST", `auth/${urlPath(this.#config.jwtPath)}/login`, "", AUTH, { body }));
   }
 
-  /** A task's token, as a child of the agent's own. */
+  /** Creates a token for a task, as a child of the agent's token. */
   async childToken(name: string, policies: readonly string[], role: string): Promise<VaultToken> {
     const path = role === "" ? "auth/token/create" : `auth/token/create/${urlPath(role)}`;
     const body = { display_name: name, ...(policies.length > 0 && { policies }) };
@@ -84,7 +84,7 @@ export class VaultApi {
     return tokenOf(await this.#call("POST", "auth/token/renew-self", token, AUTH, { body: {} }));
   }
 
-  /** Throws `ApiError` 404 where there is none. */
+  /** Throws an `ApiError` with status 404 if the secret does not exist. */
   async read(path: string, token: string, signal: AbortSignal, query: ApiCall["query"] = {}): Promise<VaultSecret> {
     return this.#call("GET", urlPath(path), token, SECRET, { signal, query });
   }
@@ -99,7 +99,7 @@ export class VaultApi {
     return data.keys ?? [];
   }
 
-  /** Resolves with how long the secret lives from now on. */
+  /** Resolves with the new lease duration, in seconds. */
   async renewLease(id: string, token: string, signal: AbortSignal): Promise<number> {
     const body = { lease_id: id };
     const answer = await this.#call("PUT", "sys/leases/renew", token, SECRET, { body, signal });
@@ -112,13 +112,13 @@ export class VaultApi {
       const { path: mount, options } = data;
       return options?.version === "2" ? { mount, rest: `${path}/`.slice(mount.length).replace(/\/$/, "") } : undefined;
     } catch (error) {
-      // Whoever may read a secret need not be allowed to ask this: then the path is taken as written.
+      // A token that may read a secret may still be denied this lookup. The path is then used as written.
       if (error instanceof ApiError && error.status >= 400 && error.status < 500) return undefined;
       throw error;
     }
   }
 
-  /** Anybody may ask. */
+  /** Needs no token. */
   async status(
     signal: AbortSignal,
   ): Promise<{ readonly version: string; readonly clusterId: string; readonly clusterName: string }> {

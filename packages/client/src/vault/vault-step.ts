@@ -1,4 +1,4 @@
-// A task's token of Vault: got before it starts, kept alive for as long as it is there, and replaced when it ends.
+// Obtains a task's Vault token before the task starts, keeps renewing it, and replaces it when it cannot be renewed.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { backoffMs, type Clock, type Logger, type Random, retry } from "@steppe/model";
@@ -14,7 +14,7 @@ import type { VaultAccess, VaultApi, VaultToken } from "./vault-api.ts";
 export interface VaultStepParts {
   readonly api: VaultApi;
   readonly vault: Vault;
-  /** The task's signed identity to log in with; undefined where it has none. */
+  /** Returns the signed workload identity to log in with. Undefined if the task has no Vault identity. */
   readonly identity: (() => Promise<string>) | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -22,7 +22,7 @@ export interface VaultStepParts {
 }
 
 const RETRY = { baseMs: 5_000, maxMs: 180_000 };
-/** Of one that an earlier life of the agent got: how much of its lease is left is not known. */
+/** The lease to assume for a token restored after an agent restart, whose remaining TTL is unknown. */
 const RECOVERED_LEASE_MS = 30_000;
 const REPLACE_WITHIN_MS = 60_000;
 const KEPT_BYTES_MAX = 64 * 1024;
@@ -65,7 +65,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     this.#closing.abort();
   }
 
-  /** Throws `PrestartError`: the restart policy tries again where that may help. */
+  /** Obtains the first token. Throws `PrestartError`, marked as recoverable if the failure is transient. */
   async #first(): Promise<VaultToken> {
     try {
       return await this.#derive();
@@ -74,7 +74,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     }
   }
 
-  /** A new token, in the task's files. */
+  /** Obtains a new token and writes it to the task's directory. */
   async #derive(): Promise<VaultToken> {
     const { vault, identity } = this.#parts;
     const { context } = this.#request as PrestartRequest;
@@ -97,7 +97,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
         "the task has no workload identity for Vault: set vault.default_identity on the servers, or vault.token on the node agent",
       );
     }
-    // Without either it would have all that the agent's may do.
+    // Without policies or a role, the child token would inherit all policies of the agent's token.
     if (Policies.length === 0 && role === "") throw new Error("the task's vault block must set policies or role");
     return this.api.childToken(`${allocId}-${taskName}`, Policies, role);
   }
@@ -111,7 +111,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
         await clock.after(this.#current.leaseMs / 2, signal);
         const renewed = await this.#patiently(() => this.api.renew(this.token())).catch(() => undefined);
         signal.throwIfAborted();
-        // Close to its maximum TTL it gets less and less. The next one must be in use before Vault revokes its secrets.
+        // Renewals get shorter near the maximum TTL. Replace the token before Vault revokes it and its secrets.
         if (renewed !== undefined && renewed.leaseMs >= Math.min(longestMs / 2, REPLACE_WITHIN_MS))
           this.#current = renewed;
         else await this.#replace();
@@ -123,7 +123,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     }
   }
 
-  /** Throws what Vault refuses. */
+  /** Retries transient failures with backoff, and throws any other error. */
   async #patiently(call: () => Promise<VaultToken>): Promise<VaultToken> {
     const { clock, random } = this.#parts;
     const token = await retry(clock, this.#closing.signal, call, (error, failures) => {
@@ -146,9 +146,9 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 }
 
-/** The agent's own copy. The task may be able to put a link here, so it is read and written only inside its directory. */
+/** The agent's copy of the token. A task may plant a symlink here, so use only `readInside` and `writeInside`. */
 const keptIn = ({ taskDir }: TaskContext): string => join(taskDir, "private", "vault_token.json");
-/** Where earlier releases wrote it. */
+/** Where earlier releases stored the token. */
 const formerlyKeptIn = ({ supervisorDir, taskName }: TaskContext): string =>
   join(supervisorDir, `${taskName}.vault-token`);
 
@@ -161,7 +161,7 @@ function recoveredToken(context: TaskContext): VaultToken | undefined {
   return { ...kept, leaseMs: Math.min(kept.leaseMs, RECOVERED_LEASE_MS) };
 }
 
-/** Vault is away or sealed: not refused for good. */
+/** Whether the error is transient: Vault is unreachable, sealed, failing or rate-limiting. */
 function mayPass(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 0 || error.status >= 500 || error.status === 429);
 }

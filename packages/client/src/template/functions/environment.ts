@@ -4,7 +4,7 @@ import type { Functions } from "@steppe/template";
 import { textOf } from "@steppe/template/functions";
 import type { Variables } from "../../drivers/interpolate.ts";
 
-/** What the task's environment, the node's facts and files of the task say. `read` throws for files outside. */
+/** Template functions that read the task's variables and files. `read` throws outside the task's directories. */
 export function environmentFunctions(task: Task, variables: Variables, read: (path: string) => string): Functions {
   const find = (name: unknown) => own(variables, textOf(name));
   return {

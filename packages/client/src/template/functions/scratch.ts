@@ -2,7 +2,7 @@
 import { bytesOf, type Functions, goQuote, goString, sortedEntries, sprintf, typeName } from "@steppe/template";
 import { mapOf, textOf } from "@steppe/template/functions";
 
-/** `values`: to be emptied before each rendering. */
+/** The caller must clear `values` before each rendering. */
 export function scratchFunction(values: Map<string, unknown>): Functions {
   const setter = (replaces: boolean) => (map: Map<string, unknown>, key: unknown, value: unknown) => {
     if (replaces || !map.has(textOf(key))) map.set(textOf(key), value);
@@ -25,7 +25,7 @@ export function scratchFunction(values: Map<string, unknown>): Functions {
   return { scratch: () => methods };
 }
 
-/** In Nomad the first two write to the agent's own output. */
+/** `spew_dump` and `spew_printf` do nothing here. In Nomad they write to the agent's stdout. */
 export const SPEW_FUNCTIONS: Functions = {
   spew_dump: () => "",
   spew_printf: () => "",

@@ -6,7 +6,7 @@ import { type Functions, parseTemplate } from "@steppe/template";
 import { listOf, regexp, textOf, wholeOf } from "@steppe/template/functions";
 import { isInNetwork } from "../../fingerprint/in-network.ts";
 
-/** An address of an interface, with its attributes by their names. */
+/** An address of a network interface. The field names are the attribute names that templates use. */
 interface Address {
   readonly name: string;
   readonly address: string;
@@ -22,11 +22,11 @@ export type Interfaces = NodeJS.Dict<NetworkInterfaceInfo[]>;
 const RFC_1918 = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
 const RFC_6598 = ["100.64.0.0/10"];
 const PRIVATE = [...RFC_1918, ...RFC_6598, "fc00::/7"];
-/** Neither private nor reachable from elsewhere. */
+/** Special-purpose ranges, which count as neither private nor public. */
 const SPECIAL = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "192.0.2.0/24", "198.18.0.0/15", "::1/128", "fe80::/10"];
 const RFCS = { 1918: RFC_1918, 4193: ["fc00::/7"], 6598: RFC_6598, 6890: [...PRIVATE, ...SPECIAL] };
 
-/** `defaultInterface`: the one that the machine's default route goes through. */
+/** `defaultInterface` returns the interface of the host's default route. */
 export function sockaddrFunction(interfaces = networkInterfaces, defaultInterface = readDefaultInterface): Functions {
   return {
     sockaddr: (...words) => {
@@ -36,7 +36,7 @@ export function sockaddrFunction(interfaces = networkInterfaces, defaultInterfac
   };
 }
 
-/** Also for the addresses of an agent's configuration. Throws `TemplateError`. */
+/** Renders a sockaddr template, from a task or from an agent's configuration. Throws `TemplateError`. */
 export function renderAddressTemplate(
   source: string,
   interfaces: Interfaces = networkInterfaces(),
@@ -100,7 +100,10 @@ function attributeOf(of: unknown, name: string): string {
   return value;
 }
 
-/** `network`: within it; `flags`: has them all, separated by `|`; `name` and `address`: regular expressions. */
+/**
+ * The test of `include` and `exclude`. `network` matches addresses within a CIDR range, `flags` requires all of the
+ * `|`-separated flags, and `name` and `address` take regular expressions.
+ */
 function matches(it: Address, by: string, value: string): boolean {
   switch (by) {
     case "network":
@@ -155,7 +158,7 @@ function addressesOf(interfaces: Interfaces): Address[] {
   );
 }
 
-/** Undefined where there is none, or the system does not say it this way. */
+/** Undefined if there is no default route, or no /proc/net/route. */
 function readDefaultInterface(): string | undefined {
   try {
     const routes = readFileSync("/proc/net/route", "latin1").split("\n").slice(1);
