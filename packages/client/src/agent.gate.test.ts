@@ -1,4 +1,4 @@
-// Real processes, on the machine's clock: each wait is for a process or an update to come about.
+// These tests use real processes and the real clock, so they wait for conditions.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

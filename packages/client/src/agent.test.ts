@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   const stopped = Promise.all(agents.map((agent) => agent.stop({ drain: true })));
-  // Tasks that take their time to end are given it.
+  // Give slow tasks time to stop.
   await clock.advance(10_000);
   await stopped;
   rmSync(dir, { recursive: true });
@@ -64,7 +64,7 @@ async function assignOne(job = longRunning()): Promise<AssignedAllocation> {
   return assigned;
 }
 
-/** The agent hears nothing of what happens `meanwhile`. */
+/** Breaks the allocation stream, and runs `meanwhile` before the agent reconnects. */
 async function reconnect(meanwhile: () => void = () => {}): Promise<void> {
   server.streams.at(-1)?.fail(new Error("reset"));
   meanwhile();
@@ -81,7 +81,7 @@ test("agent: registers what the machine has, with an identity that outlives it",
     Datacenter: "dc7",
     NodeClass: "big",
     NodePool: "default",
-    // Job files refer to what every node of Nomad tells.
+    // Job files refer to Nomad's default node metadata.
     Meta: { rack: "r1", "connect.log_level": "info", "connect.proxy_concurrency": "1" },
   });
   expect(again?.SecretID).toBe(node?.SecretID);
@@ -365,7 +365,7 @@ test("agent: after a reboot without a list from the servers, a task starts after
   expect(startsOf(assigned)).toBe(2);
 });
 
-/** Returns a function that frees it. */
+/** Simulates a full disk. Returns a function that ends the simulation. */
 function fillDisk(): () => void {
   const write = vi.spyOn(AllocationStore.prototype, "write").mockImplementation(() => {
     throw new Error("database or disk is full");

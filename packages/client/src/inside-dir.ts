@@ -1,8 +1,9 @@
-// The agent's only way to the files below an allocation's directory.
+// All of the agent's access to files below an allocation's directory goes through this module.
 //
-// A task may replace any of them at any moment, with a link, a FIFO or a device: a container can mount the whole
-// directory. So the kernel never resolves such a path. Each name on the way is pinned without being followed, examined,
-// and then used through its descriptor. The allocation's directory itself is safe, as no task can write to its parent.
+// A task may replace any such file at any moment with a symlink, a FIFO or a device, since a container can mount the
+// whole directory. So the kernel never resolves a whole path. Each component is pinned (opened without following
+// symlinks), examined, and then used through its descriptor. The allocation's directory itself is safe, because no task
+// can write to its parent.
 import {
   chmodSync,
   closeSync,
@@ -26,16 +27,16 @@ import { basename, dirname, join, relative, resolve, sep } from "node:path";
 
 export interface FileRights {
   readonly mode: number;
-  /** Default: the agent's own. */
+  /** Default: the agent's user. */
   readonly uid?: number;
   readonly gid?: number;
 }
 
-/** Where descriptors have no names, as on macOS, a link that appears between the check and the use is not noticed. */
+/** Without /proc/self/fd, as on macOS, a symlink swapped in between a check and the use goes unnoticed. */
 const CAN_PIN = process.platform === "linux" && existsSync("/proc/self/fd");
 /** Linux's flag for a descriptor that only refers to a file. No device is opened, and no FIFO blocks. */
 const O_PATH = 0o10000000;
-/** As in Linux. */
+/** The most symlinks followed in one path, as in Linux. */
 const LINKS_MAX = 40;
 
 export class EscapeError extends Error {
@@ -44,17 +45,17 @@ export class EscapeError extends Error {
   }
 }
 
-/** A file of any kind, which stays the same one whatever is renamed. */
+/** A reference to a file of any type. It keeps referring to the same inode, even if the path is renamed or replaced. */
 export class Pinned implements Disposable {
-  /** Where it was found, with the links below the root resolved. For messages and comparisons, not for access. */
+  /** The file's path, with symlinks below the root resolved. Use it for messages and comparisons, never for access. */
   readonly path: string;
   readonly info: Stats;
-  /** Names it until it is disposed of, also as the `cwd` of a child process. */
+  /** A path that refers to the pinned file until disposal. It also works as the `cwd` of a child process. */
   readonly handle: string;
-  /** Undefined where nothing can be pinned. */
+  /** Undefined on platforms that cannot pin files. */
   readonly fd: number | undefined;
 
-  /** Does not follow the last name of `at`. The caller vouches for the names before it. */
+  /** Does not follow a symlink in the last component of `at`. The caller must ensure that the others are safe. */
   constructor(path: string, at: string = path) {
     try {
       this.fd = CAN_PIN ? openSync(at, O_PATH | constants.O_NOFOLLOW) : undefined;
@@ -67,7 +68,7 @@ export class Pinned implements Disposable {
     this.handle = this.fd === undefined ? at : `/proc/self/fd/${this.fd}`;
   }
 
-  /** A path for the calls that do not follow their last name: mkdir, rename, symlink, unlink, an exclusive create. */
+  /** A child's path, only for calls that follow no final symlink: mkdir, rename, symlink, unlink, exclusive create. */
   entry(name: string): string {
     return join(this.handle, name);
   }
@@ -76,7 +77,7 @@ export class Pinned implements Disposable {
     return new Pinned(join(this.path, name), this.entry(name));
   }
 
-  /** Creates a directory if nothing has the name. The result is whatever has it then. */
+  /** Pins the child `name`, first creating a directory if it is missing. The result may be a file of any type. */
   ensure(name: string, mode = 0o777): Pinned {
     try {
       mkdirSync(this.entry(name), mode);
@@ -86,7 +87,7 @@ export class Pinned implements Disposable {
     return this.child(name);
   }
 
-  /** A file with a second name may be one of the host's, where the kernel lets users link what is not theirs. */
+  /** False for a file with other hard links: on some kernels, a task can hard-link a host file that it does not own. */
   get isWritable(): boolean {
     return this.info.isFile() && this.info.nlink <= 1;
   }
@@ -95,13 +96,13 @@ export class Pinned implements Disposable {
     return this.isWritable || (this.info.isFile() && (this.info.mode & 0o004) !== 0);
   }
 
-  /** Throws unless it is a regular file that the agent may use in that way. */
+  /** Opens the file. Throws unless it is a regular file that is safe to read or write, as `flags` requires. */
   open(flags: number = constants.O_RDONLY): number {
     if (!this.info.isFile()) throw new Error(`${this.path} is not a file`);
     if (!(flags === constants.O_RDONLY ? this.isReadable : this.isWritable)) {
       throw new Error(`${this.path} has other hard links`);
     }
-    // A lease that a task holds on the file would block the agent.
+    // Without O_NONBLOCK, a task could block the agent by holding a lease (F_SETLEASE) on the file.
     return openSync(this.handle, flags | constants.O_NONBLOCK | (CAN_PIN ? 0 : constants.O_NOFOLLOW));
   }
 
@@ -110,15 +111,16 @@ export class Pinned implements Disposable {
   }
 }
 
-/** Of paths as they are written; links are not looked at. */
+/** Compares the paths lexically, without resolving symlinks. */
 export function isInside(root: string, path: string): boolean {
   const inside = relative(root, path);
   return inside !== ".." && !inside.startsWith(`..${sep}`);
 }
 
 /**
- * Follows links as long as they stay inside `root`, and throws `EscapeError` otherwise. No task may be able to replace
- * the parent of `root`: it is an allocation's directory, or one directly in it. `create`: makes missing directories.
+ * Pins `path`. Follows symlinks that stay inside `root`, and throws `EscapeError` for others. No task may be able to
+ * replace the parent of `root`, so `root` must be an allocation's directory or a direct child of one. With `create`,
+ * missing directories are created.
  */
 export function pinInside(root: string, path: string, { create = false } = {}): Pinned {
   let found: Pinned | string = path;
@@ -131,12 +133,12 @@ export function pinInside(root: string, path: string, { create = false } = {}): 
   return found;
 }
 
-/** A task sees this path where the data directory is behind a link, and may make its own links with it. */
+/** If the data directory is behind a symlink, tasks see this resolved path, and may use it in their own symlinks. */
 function realRoot(root: string): string {
   return join(realpathSync(dirname(root)), basename(root));
 }
 
-/** At the first link, returns the path to try instead. */
+/** Pins the path component by component. At the first symlink, returns the path to try instead. */
 function walk(root: string, path: string, create: boolean): Pinned | string {
   const names = relative(root, path).split(sep).filter(Boolean);
   let at = new Pinned(root);
@@ -154,7 +156,7 @@ function walk(root: string, path: string, create: boolean): Pinned | string {
   return at;
 }
 
-/** Undefined where `attempt` finds no such file. */
+/** Returns undefined if `attempt` throws ENOENT. */
 export function unlessMissing<T>(attempt: () => T): T | undefined {
   try {
     return attempt();
@@ -164,7 +166,7 @@ export function unlessMissing<T>(attempt: () => T): T | undefined {
   }
 }
 
-/** Replaces the file in one step, with its folders made. Throws when `path` leaves `root`, by `..` or through a link. */
+/** Replaces a file atomically, creating its directories. Throws if `path` escapes `root` by `..` or a symlink. */
 export function writeInside(root: string, path: string, content: string | Uint8Array, rights: FileRights): void {
   using folder = pinInside(root, dirname(path), { create: true });
   const temporary = folder.entry(`.${basename(path)}.new`);
@@ -172,7 +174,7 @@ export function writeInside(root: string, path: string, content: string | Uint8A
   const file = openSync(temporary, "wx", rights.mode);
   try {
     writeFileSync(file, content);
-    // What the process's umask took away.
+    // Restore the mode bits that the umask cleared.
     fchmodSync(file, rights.mode);
     if (rights.uid !== undefined || rights.gid !== undefined) fchownSync(file, rights.uid ?? -1, rights.gid ?? -1);
     renameSync(temporary, folder.entry(basename(path)));
@@ -190,7 +192,7 @@ export function openInside(root: string, path: string): number {
   return file.open();
 }
 
-/** Throws as `openInside`, and when the file is too large. */
+/** Throws in the same cases as `openInside`, and if the file exceeds `bytesMax`. */
 export function readInside(root: string, path: string, bytesMax: number): Buffer {
   const file = openInside(root, path);
   try {
@@ -203,7 +205,7 @@ export function readInside(root: string, path: string, bytesMax: number): Buffer
   }
 }
 
-/** False, and nothing changes, unless the path is a file inside `root`. */
+/** Returns whether the file is executable now. Changes nothing unless `path` is a regular file inside `root`. */
 export function makeExecutableInside(root: string, path: string): boolean {
   try {
     using file = pinInside(root, path);

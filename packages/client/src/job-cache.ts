@@ -1,11 +1,11 @@
 import type { AssignedAllocation, Job, NodeAllocations } from "@steppe/proto";
 import { isTerminal } from "./runner/client-status.ts";
 
-/** The job versions that a stream has carried: allocations refer to them. */
+/** Caches the job versions received on the allocation stream, which allocations refer to by ID and version. */
 export class JobCache {
   readonly #jobs = new Map<string, Job>();
 
-  /** After a full message, only the jobs of its live allocations stay. Some may have come ahead of it. */
+  /** Adds a message's jobs. A full message evicts only unused jobs, as the jobs it needs may have arrived earlier. */
   take({ Jobs, Full, Allocations }: NodeAllocations): void {
     for (const job of Jobs) this.#jobs.set(key(job.Namespace, job.ID, job.Version), job);
     if (!Full) return;

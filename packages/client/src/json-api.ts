@@ -1,4 +1,4 @@
-// JSON over HTTP as Consul and Vault speak it.
+// A client for the JSON-over-HTTP APIs of Consul and Vault.
 import { readFileSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
@@ -8,7 +8,7 @@ import type { Shape } from "./shape.ts";
 export interface ApiPlace {
   /** `http://host:port` or `https://host:port`. */
   readonly address: string;
-  /** Of files; empty: none. */
+  /** `ca`, `cert` and `key` are file paths, and are empty if unset. */
   readonly tls: {
     readonly ca: string;
     readonly cert: string;
@@ -23,7 +23,7 @@ export interface ApiCall {
   readonly headers?: Readonly<Record<string, string | undefined>>;
   readonly body?: object;
   readonly signal?: AbortSignal;
-  /** For the whole answer. Default 10 s. */
+  /** The timeout for the whole response, including its body. Default 10 s. */
   readonly timeoutMs?: number;
 }
 
@@ -32,7 +32,7 @@ export interface ApiAnswer<T = unknown> {
   readonly headers: IncomingMessage["headers"];
 }
 
-/** `status` 0: no reply came, or none that the service itself would give. Another try may help. */
+/** A `status` of 0 means that the response was missing or malformed, so a retry may help. */
 export class ApiError extends Error {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
@@ -46,14 +46,14 @@ export class ApiError extends Error {
 }
 
 const TIMEOUT_MS = 10_000;
-/** No secret and no list of services is larger. */
+/** The size limit for responses, which is ample for any secret or list of services. */
 const BYTES_MAX = 32 * 2 ** 20;
 
 export class JsonApi {
   readonly #address: URL;
   readonly #options: RequestOptions;
 
-  /** Throws when the address is none, or a certificate cannot be read. */
+  /** Throws if the address is not a URL, or a certificate cannot be read. */
   constructor({ address, tls }: ApiPlace) {
     this.#address = new URL(address);
     const { serverName: servername, verify: rejectUnauthorized, ...files } = tls;
@@ -64,7 +64,7 @@ export class JsonApi {
     };
   }
 
-  /** `path` begins with `/` and is written as in a URL. An empty body is undefined to `shape`. Throws `ApiError`. */
+  /** `path` is URL-encoded and begins with `/`. `shape` receives undefined for an empty body. Throws `ApiError`. */
   async call<T>(method: string, path: string, shape: Shape<T>, call: ApiCall = {}): Promise<ApiAnswer<T>> {
     const limit = AbortSignal.timeout(call.timeoutMs ?? TIMEOUT_MS);
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
@@ -98,7 +98,7 @@ export class JsonApi {
   }
 }
 
-/** Vault lists what is wrong, Consul says it in plain text. */
+/** Extracts the message of an error response. Vault sends a JSON list of errors, and Consul sends plain text. */
 function messageIn(text: string): string {
   try {
     const { errors } = parseJson(text) as { readonly errors?: readonly unknown[] };
@@ -108,7 +108,7 @@ function messageIn(text: string): string {
   }
 }
 
-/** A path that a job names, as it stands in a URL. Throws for one that would lead out of what stands before it. */
+/** URL-encodes a path from a job. Throws on `.` and `..` segments, which could escape the endpoint's prefix. */
 export function urlPath(path: string): string {
   const parts = path.split("/");
   if (parts.some((part) => part === "." || part === "..")) throw new Error(`invalid path ${JSON.stringify(path)}`);

@@ -1,4 +1,4 @@
-// Mounts that a root agent makes on the host, and who sees them.
+// Creates mounts on the host, which needs root, and checks whether other processes can see them.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, lstatSync, readdirSync, realpathSync } from "node:fs";
@@ -10,10 +10,10 @@ import { SECRETS_MOUNT } from "@steppe/runtime/remove-tree";
 import type { Pinned } from "./inside-dir.ts";
 
 const ENGINES = ["dockerd", "containerd", "podman"];
-/** The file that `mountTool` was given. */
+/** In the arguments of `mountTool`, this path stands for the pinned file. */
 export const PINNED = "/proc/self/fd/3";
 
-/** Runs mount or umount. They would resolve `PINNED` to a path, which a task may have changed by the time it is used. */
+/** Runs mount or umount, without letting it resolve `PINNED` to a path that a task could swap before its use. */
 export async function mountTool(tool: "mount" | "umount", args: readonly string[], { fd }: Pinned): Promise<void> {
   // Busybox has no such options, and resolves nothing.
   const isBusybox = existsSync("/bin/mount") && basename(realpathSync("/bin/mount")) === "busybox";
@@ -23,7 +23,7 @@ export async function mountTool(tool: "mount" | "umount", args: readonly string[
   if (code !== 0) throw new Error(message.trim() || `${tool} exited with code ${code}`);
 }
 
-/** With the directory's own mode and owner. `unmountSecrets` finds it by its name. */
+/** Mounts a tmpfs with the directory's mode and owner. `unmountSecrets` finds it by its source, `SECRETS_MOUNT`. */
 export async function mountTmpfs(dir: Pinned, sizeMb: number): Promise<void> {
   const { mode, uid, gid } = dir.info;
   const options = `noexec,nosuid,nodev,size=${sizeMb}m,mode=${(mode & 0o777).toString(8)},uid=${uid},gid=${gid}`;
@@ -32,7 +32,7 @@ export async function mountTmpfs(dir: Pinned, sizeMb: number): Promise<void> {
   await mount(`${options},noswap`).catch(() => mount(options));
 }
 
-/** Which process is behind the engine's socket is unknown, so every engine that has the path must see the mount. */
+/** The process behind the engine's socket is unknown, so every engine process that has the path must see the mount. */
 export async function engineSeesMount(path: string): Promise<boolean> {
   const answers: (boolean | undefined)[] = [];
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {

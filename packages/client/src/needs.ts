@@ -1,5 +1,4 @@
-// What the node agent needs of others. The server package adapts the gRPC client to it; tests
-// hand in a server of their own.
+// The node agent's interface to a server. A gRPC client implements it in production, and a double in tests.
 import type {
   NodeAllocations,
   NodeAnswer,
@@ -21,25 +20,25 @@ import type {
 } from "@steppe/proto";
 
 /**
- * One server of the region. Calls reject when the signal aborts, when the server cannot be reached
- * and with `SteppeError` when it refuses; after a rejection a write may still take effect.
+ * One server of the region. A call rejects if its signal aborts or the server is unreachable, and with `SteppeError` if
+ * the server rejects it. A write may take effect even though its call has rejected.
  */
 export interface NodeAgentServer {
   register(request: NodeRegisterRequest, signal: AbortSignal): Promise<NodeRegisterResponse>;
   heartbeat(request: NodeHeartbeatRequest, signal: AbortSignal): Promise<NodeHeartbeatResponse>;
   updateAllocations(request: NodeUpdateAllocationsRequest, signal: AbortSignal): Promise<NodeUpdateAllocationsResponse>;
-  /** The same for many nodes that say the same of many allocations. */
+  /** A compact form of `updateAllocations`, for many nodes that report identical updates for many allocations. */
   reportAllocations(request: NodeReportAllocationsRequest, signal: AbortSignal): Promise<NodeUpdateAllocationsResponse>;
   signIdentity(request: NodeSignIdentityRequest, signal: AbortSignal): Promise<NodeSignIdentityResponse>;
-  /** Without it, no allocation of a singleton starts. */
+  /** If this method is absent, allocations of singleton jobs never start. */
   renewLease?(request: NodeLeaseRequest, signal: AbortSignal): Promise<NodeLeaseResponse>;
-  /** Requests to the node, until the signal aborts. Ends or throws when the connection does. */
+  /** Streams users' requests for the node until the signal aborts. Ends or throws when the connection closes. */
   takeRequests(request: TakeRequestsRequest, signal: AbortSignal): AsyncIterable<NodeRequest>;
-  /** Resolves when the piece was taken in. */
+  /** Sends one chunk of the response to a user's request. Resolves when the server has accepted the chunk. */
   answer(answer: NodeAnswer, timeoutMs: number, signal: AbortSignal): Promise<NodeAnswerResponse>;
-  /** First a `Full` message, then changes in the order they commit. Ends or throws when the connection does, and when the signal aborts. */
+  /** Yields a `Full` message, then changes in commit order. Ends or throws on a disconnect or an abort. */
   watchAllocations(request: WatchAllocationsRequest, signal: AbortSignal): AsyncIterable<NodeAllocations>;
 }
 
-/** Never fails: a server that cannot be reached shows in the calls. `address` is "host:port". */
+/** Never throws: if the server is unreachable, its calls reject instead. `address` is "host:port". */
 export type Connect = (address: string) => NodeAgentServer;

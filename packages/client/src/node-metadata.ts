@@ -3,7 +3,7 @@ import { readIfThere, writeAtomic } from "./durable-files.ts";
 
 type Changes = Readonly<Record<string, string | null>>;
 
-/** The node's metadata: what the configuration gives, and over it what users set while the agent ran, kept on disk. */
+/** The node's metadata. Dynamic keys, which users set at run time, are stored on disk and override configured keys. */
 export class NodeMetadata {
   readonly #file: string;
   readonly #static: Readonly<Record<string, string>>;
@@ -15,7 +15,7 @@ export class NodeMetadata {
     this.#dynamic = JSON.parse(readIfThere(this.#file) ?? "{}") as Changes;
   }
 
-  /** Null takes a key away. */
+  /** A null value removes the key. */
   change(changes: Changes): void {
     this.#dynamic = { ...this.#dynamic, ...changes };
     writeAtomic(this.#file, JSON.stringify(this.#dynamic), { sync: true });

@@ -74,7 +74,7 @@ function allocationGauges(node: Node, runners: readonly AllocRunner[], labels: L
   ];
 }
 
-/** Asks each running task's driver. */
+/** Queries the driver of each running task for its resource usage. */
 export async function taskGauges(runner: AllocRunner): Promise<NodeGauge[]> {
   const { job, assigned } = runner;
   const { Tasks } = await runner.requests.stats("");

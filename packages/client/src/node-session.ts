@@ -1,11 +1,11 @@
-// One or many nodes at the servers: registered, kept alive, and listening for their allocations.
+// Registers one or many nodes with the servers, sends their heartbeats, and watches their allocations.
 //
-// 1. Heartbeats begin after the first registration and never stop until closed.
-// 2. Messages are handed on in order. After a reconnection the first one is complete again.
-// 3. A complete list older than what was seen before is not handed on: it comes from a server that
-//    lags behind, and would stop allocations it has not heard of yet. Another try is made instead.
-// 4. A registration is a write, so it cannot lag. If its index is older too, the region has started afresh.
-//    Its messages are handed on, but marked until its index has caught up: a snapshot may yet be restored.
+// 1. Heartbeats begin after the first registration, and continue until the session is closed.
+// 2. Messages are delivered in order. The first one after a reconnection is a full list.
+// 3. A full list with an index below the highest one seen is dropped, and the stream is reopened. Such a list comes
+//    from a lagging server, and would stop allocations that the server does not know yet.
+// 4. A registration is a write, so it cannot lag. If its index is lower too, the region has lost its data. Messages are
+//    then marked `isAfterDataLoss` until the index has caught up, because a snapshot may yet be restored.
 import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@steppe/model";
 import {
   type Node,
@@ -20,23 +20,23 @@ import type { ServerPool } from "./server-pool.ts";
 export interface NodeSessionParts {
   readonly nodes: readonly Node[];
   readonly pool: ServerPool;
-  /** Throws to have the stream opened again. The next message waits until it resolves. */
+  /** Handles one message at a time. If it throws, the stream is reopened. */
   readonly received: (message: NodeAllocations, isAfterDataLoss: boolean) => void | Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** What introduces the nodes to servers that do not know them yet. */
+  /** Returns the introduction token, which authorizes a node's first registration. */
   readonly introduction?: () => Promise<string>;
-  /** Nodes in one registration. */
+  /** The most nodes in one registration request. */
   readonly registerMax?: number;
 }
 
 const RETRY = { baseMs: 250, maxMs: 15_000 };
-/** Streams are cheap to open again and everything waits for them. */
+/** A shorter backoff, because a stream is cheap to reopen and no allocation arrives without it. */
 const STREAM_RETRY = { baseMs: 100, maxMs: 5_000 };
-/** A server that tells no TTL. */
+/** The heartbeat TTL to assume until a server sends one. */
 const TTL_MS = 10_000;
-/** Ample for a server that is well. */
+/** Ample time for a healthy server to respond. */
 const HEARTBEAT_ROUND_TRIP_MS = 1_000;
 
 export class NodeSession {
@@ -50,10 +50,10 @@ export class NodeSession {
   #lostIndex = 0;
   #heartbeats = 0;
   #heardMs: number;
-  /** As of the last heartbeat. */
+  /** The IDs of the nodes that are ineligible for scheduling, as of the last heartbeat. */
   ineligible: readonly string[] = [];
 
-  /** `seenIndex`: the log index that an earlier life of the agent is known to have seen. */
+  /** `seenIndex` is the highest log index that a previous agent process is known to have seen. */
   constructor(parts: NodeSessionParts, seenIndex = 0) {
     this.#parts = parts;
     this.#identities = parts.nodes.map(({ ID, SecretID }) => ({ NodeID: ID, SecretID }));
@@ -61,7 +61,7 @@ export class NodeSession {
     this.#heardMs = parts.clock.monotonicMs();
   }
 
-  /** Since a server last answered. */
+  /** The time since a server last responded to a heartbeat or registration. */
   get silentMs(): number {
     return this.#parts.clock.monotonicMs() - this.#heardMs;
   }
@@ -79,14 +79,14 @@ export class NodeSession {
     return this.#heartbeats;
   }
 
-  /** Resolves once registered, or closed before. */
+  /** Resolves once the nodes are registered or the session is closed. */
   async start(): Promise<void> {
     await this.#register(this.#parts.nodes);
     if (this.#closing.signal.aborted) return;
     this.#loops.push(this.#keepAlive(), this.#watch());
   }
 
-  /** The nodes say something new of themselves. */
+  /** Registers the nodes again, to publish a change such as new attributes or metadata. */
   async refresh(): Promise<void> {
     await this.#register(this.#parts.nodes);
   }
@@ -133,7 +133,7 @@ export class NodeSession {
   async #keepAlive(): Promise<void> {
     const { pool, random } = this.#parts;
     while (!this.#closing.signal.aborted) {
-      // Half the TTL, up to a tenth of it early, leaves room for two failures and their retries.
+      // A heartbeat at 40 to 50 % of the TTL leaves time for two failures and their retries.
       await this.#wait(this.#ttlMs * (0.5 - random.fraction() * 0.1));
       const request = NodeHeartbeatRequest.create({ Nodes: [...this.#identities] });
       await this.#untilDone(
@@ -143,7 +143,7 @@ export class NodeSession {
           this.ineligible = response.IneligibleNodeIDs;
           this.#heard(response);
           await this.#registerAgain(response.UnknownNodeIDs);
-          // Where all servers fail, the first that is well again has to hear of the nodes before they are missed.
+          // The backoff below is capped, so that after an outage a recovered server gets a heartbeat within the TTL.
         },
         "heartbeat failed; trying another server",
         { ...RETRY, maxMs: this.#ttlMs / 4 },
@@ -184,7 +184,7 @@ export class NodeSession {
     }
   }
 
-  /** One stream, to its end. */
+  /** Reads one allocation stream until it ends. */
   async #follow(alive: () => void): Promise<void> {
     const { pool, received } = this.#parts;
     const signal = AbortSignal.any([this.#closing.signal, pool.moved]);
@@ -201,7 +201,7 @@ export class NodeSession {
       alive();
       if (this.#lostIndex > 0 && message.Index >= this.#lostIndex) {
         this.#lostIndex = 0;
-        // The next stream begins with a complete list, which now counts in full.
+        // The index has caught up. Reopen the stream to get a full list that is not marked `isAfterDataLoss`.
         return;
       }
     }

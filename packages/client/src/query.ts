@@ -1,14 +1,14 @@
-/** Something that a template reads. Those of one name are the same thing. */
+/** A data source of a template. Queries with the same name are interchangeable. */
 export interface Query<T = unknown> {
-  /** Shown to users while there is no answer. */
+  /** Shown to users while a template waits for the value. */
   readonly name: string;
-  /** Resolves when it has changed after `index`, or some time has passed; 0: at once. */
+  /** A blocking query: resolves after a change past `index`, or after a wait time. With index 0 it does not block. */
   fetch(index: number, signal: AbortSignal): Promise<{ readonly index: number; readonly value: T }>;
-  /** The value as of now, without any effect. Only the regions are asked like this. */
+  /** Reads the current value without side effects. Only queries to Steppe's own servers support this. */
   peek?(signal: AbortSignal): Promise<T>;
-  /** Whether Vault revokes the value with the token that read it. */
+  /** Whether Vault revokes the value when it revokes the token that read it. */
   endsWithToken?(value: T): boolean;
 }
 
-/** The service answered, and said no. Unlike an outage, that is not tried for ever before a task's start. */
+/** The service rejected a query. Before a task starts, outages are retried indefinitely, but rejections are not. */
 export class Refusal extends Error {}

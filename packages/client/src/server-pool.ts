@@ -1,9 +1,9 @@
-// The servers of the region, one of which is talked to until it fails.
+// Tracks the region's servers. The agent uses one server until it fails, and then switches to another.
 import type { Clock, Random } from "@steppe/model";
 import type { NodeLeaseRequest, NodeLeaseResponse } from "@steppe/proto";
 import type { Connect, NodeAgentServer } from "./needs.ts";
 
-/** A unary call that has no answer by then counts as failed. */
+/** The timeout of a unary call. */
 const CALL_TIMEOUT_MS = 10_000;
 
 export class ServerPool {
@@ -31,7 +31,7 @@ export class ServerPool {
     return this.#current;
   }
 
-  /** Aborts when another server is taken: streams from this one are to be given up. */
+  /** Aborts when the pool switches to another server, so that streams from the old server are closed. */
   get moved(): AbortSignal {
     return this.#moved.signal;
   }
@@ -45,7 +45,7 @@ export class ServerPool {
     return this.#connection(this.#current);
   }
 
-  /** Asks the server `n` places after the one in use, cyclically. The pool does not move on. */
+  /** Calls the server `n` positions after the current one, wrapping around. A failure does not switch servers. */
   async renewLease(request: NodeLeaseRequest, n: number, signal: AbortSignal): Promise<NodeLeaseResponse> {
     const addresses = [...new Set([this.#current, ...this.#addresses()])];
     const server = this.#connection(addresses[n % addresses.length] as string);
@@ -61,7 +61,7 @@ export class ServerPool {
     return made;
   }
 
-  /** The servers as one of them tells them. Those of the configuration stay as a last resort. */
+  /** Adopts the server list from a server's response. The configured addresses remain as a fallback. */
   learn(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#known = addresses;
     const kept = [this.#current, ...this.#addresses()];
@@ -74,7 +74,7 @@ export class ServerPool {
     return this.#addresses();
   }
 
-  /** These in place of the configured ones, and of what servers told. */
+  /** Replaces both the configured and the learned addresses. */
   replace(addresses: readonly string[]): void {
     if (addresses.length === 0) return;
     this.#configured = addresses;
@@ -82,7 +82,7 @@ export class ServerPool {
     if (!addresses.includes(this.#current)) this.moveOnFrom(this.#current);
   }
 
-  /** Takes another server, if there is one, unless somebody has moved on from `failed` already. */
+  /** Switches to another server, if there is one. Does nothing if `failed` is no longer the current server. */
   moveOnFrom(failed: string): void {
     if (failed !== this.#current) return;
     const others = this.#addresses().filter((address) => address !== failed);
@@ -92,7 +92,7 @@ export class ServerPool {
     this.#moved = new AbortController();
   }
 
-  /** One call of the server in use, bounded in time. When it fails without an answer, the pool moves on. */
+  /** Calls the current server with a timeout. Any failure, other than the caller's abort, switches servers. */
   async call<T>(signal: AbortSignal, make: (server: NodeAgentServer, signal: AbortSignal) => Promise<T>): Promise<T> {
     const address = this.#current;
     const done = new AbortController();
@@ -100,10 +100,10 @@ export class ServerPool {
     this.#clock.after(CALL_TIMEOUT_MS, done.signal).then(
       () => timeout.abort(new Error(`request to server ${address} timed out after ${CALL_TIMEOUT_MS} ms`)),
       () => {
-        // Answered in time.
+        // The call finished in time.
       },
     );
-    // Node keeps a combined signal that has a listener until it aborts.
+    // `done` prevents a leak: Node.js retains a combined signal that has a listener until the signal aborts.
     const either = AbortSignal.any([signal, timeout.signal, done.signal]);
     try {
       return await Promise.race([make(this.server(), either), rejection(either)]);

@@ -34,7 +34,7 @@ const anyObject: Shape<Readonly<Record<string, unknown>>> = check(
   (it) => typeof it === "object" && it !== null && !Array.isArray(it),
 );
 
-/** Missing or null: Go writes empty lists and maps as null. */
+/** Also accepts a missing value or null, because Go encodes nil slices and maps as null. */
 export function optional<T>(shape: Shape<T>): Shape<T | null | undefined> {
   return (value, field) => (value === undefined || value === null ? value : shape(value, field));
 }

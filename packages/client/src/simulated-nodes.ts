@@ -1,7 +1,7 @@
-// Many nodes from one process, which run nothing and say that they do.
+// Simulates many nodes in one process. They run no tasks, but report their allocations as if they did.
 //
-// Nothing is kept per allocation but the end of those that end by themselves: what a node says
-// follows from what the servers last told of the allocation.
+// The only state per allocation is a timer for one that ends by itself. Everything else that a node reports follows
+// from the allocation as the servers last sent it.
 import { type Clock, type Logger, packReports, type Random, type Report, SteppeError } from "@steppe/model";
 import type { AssignedAllocation, NodeAllocations } from "@steppe/proto";
 import { JobCache } from "./job-cache.ts";
@@ -25,7 +25,7 @@ export interface SimulateOptions {
   /** gRPC addresses; at least one. */
   readonly servers: readonly string[];
   readonly count: number;
-  /** MHz a node. */
+  /** MHz per node. */
   readonly cpu: number;
   readonly memoryMb: number;
   /** Default 100 GiB. */
@@ -38,9 +38,9 @@ export interface SimulateOptions {
   readonly meta?: Readonly<Record<string, string>>;
   /** Default "sim-". */
   readonly namePrefix?: string;
-  /** Default: those that jobs commonly name. */
+  /** Default: the commonly used drivers in `DRIVERS`. */
   readonly drivers?: readonly string[];
-  /** 16 bytes from which ids follow; the same seed makes the same nodes. Default: drawn. */
+  /** 16 bytes from which node IDs are derived, so the same seed gives the same nodes. Default: random. */
   readonly seed?: Uint8Array;
   /** Nodes on one stream; default 500. */
   readonly nodesPerStream?: number;
@@ -53,16 +53,16 @@ export interface SimulatedNodes {
   readonly nodeIds: readonly string[];
   /** Resolves once every node is registered. */
   start(): Promise<void>;
-  /** Falls silent; the servers will miss the heartbeats. */
+  /** Stops all traffic without deregistering, so the nodes miss their heartbeats. */
   stop(): Promise<void>;
   stats(): SimulatedStats;
 }
 
 export interface SimulatedStats {
   readonly nodes: number;
-  /** Told running, altogether. */
+  /** The total number of allocations reported as running. */
   readonly started: number;
-  /** Told complete or failed, altogether. */
+  /** The total number of allocations reported as complete or failed. */
   readonly ended: number;
   readonly unacknowledged: number;
   readonly acknowledged: number;
@@ -70,7 +70,7 @@ export interface SimulatedStats {
 
 const NODES_PER_STREAM = 500;
 const OUTBOX: OutboxLimits = { gatherMs: 50, sendAt: 1000, batchMax: 1000, parallel: 2 };
-/** Of the many allocations most have the same said of them. */
+/** Sends identical updates only once, since most simulated allocations report the same state. */
 const together: Deliver<Report> = (server, { updates, nodes, requestId }, signal) =>
   server.reportAllocations({ Reports: packReports(updates), Nodes: nodes, RequestID: requestId }, signal);
 const DRIVERS = ["mock_driver", "raw_exec", "exec", "docker", "java"];
@@ -122,7 +122,7 @@ interface Ending {
   readonly startedNs: number;
 }
 
-/** The nodes of one stream. */
+/** Runs a group of nodes that share one session and one allocation stream. */
 function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"], options: SimulateOptions): Batch {
   const { clock, random, logger } = options;
   const pool = new ServerPool(options.servers, options.connect, clock, random);
@@ -171,24 +171,24 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
       case "run": {
         const behaviour = behaviourOf(assigned);
         const isUnknown = assigned.ClientStatus === "unknown";
-        // Told before, and not yet heard by this server.
+        // The allocation was already reported as running, but this server has not seen the report yet.
         if ((wheel.has(assigned.ID) && !isUnknown) || outbox.has(assigned.ID)) return;
         if (!isUnknown) counts.started += 1;
         return tellRunning(assigned, behaviour);
       }
       case "tell": {
         const behaviour = behaviourOf(assigned);
-        // One whose end is on its way must not be told alive.
+        // The outbox may hold the allocation's terminal report, which a "running" report must not replace.
         if (outbox.has(assigned.ID) && behaviour.runForMs !== undefined) return;
         return tellRunning(assigned, behaviour);
       }
       case "resume":
-        // One whose end is on its way must not be started over.
+        // The outbox may hold the allocation's terminal report, in which case its timer must not start again.
         if (!outbox.has(assigned.ID)) watchEnd(assigned, behaviourOf(assigned));
         return;
       case "stop":
         wheel.cancel(assigned.ID);
-        // The job of a stopped allocation is not always carried; its tasks' names are then left out.
+        // The servers do not always send the job of a stopped allocation. The report then has no task states.
         return end(
           assigned.ID,
           assigned.NodeID,

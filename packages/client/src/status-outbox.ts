@@ -1,34 +1,34 @@
-// What the servers have yet to acknowledge about allocations.
+// Queues allocation updates, and sends them in batches until the servers acknowledge them.
 //
-// 1. Of several updates of one allocation the newest is kept; one that is being sent is never
-//    overtaken by a newer one of the same allocation, which waits for its acknowledgement.
-// 2. A batch whose outcome is unknown is sent again, the same, with the same request ID.
-// 3. An update leaves only when acknowledged, or when refused on its own as malformed.
+// 1. Only an allocation's newest update is kept. If an older one is in flight, the newer one waits for its
+//    acknowledgement, so updates are never reordered.
+// 2. A batch whose outcome is unknown is resent unchanged, with the same request ID.
+// 3. An update is retried until it is acknowledged, or is permanently rejected in a batch of its own.
 import { backoffMs, type Clock, type Logger, type Random, retry, SteppeError } from "@steppe/model";
 import { type AllocationUpdate, type NodeIdentity, NodeUpdateAllocationsRequest } from "@steppe/proto";
 import type { NodeAgentServer } from "./needs.ts";
 import type { ServerPool } from "./server-pool.ts";
 
 export interface OutboxLimits {
-  /** How long the first update of a batch waits for company. */
+  /** How long the first update of a batch waits for more updates. */
   readonly gatherMs: number;
-  /** Waiting updates that are enough to send at once. */
+  /** With this many updates queued, a batch is sent without waiting. */
   readonly sendAt: number;
   readonly batchMax: number;
-  /** Batches on their way at the same time. */
+  /** The most batches in flight at a time. */
   readonly parallel: number;
 }
 
 export const AGENT_OUTBOX: OutboxLimits = { gatherMs: 200, sendAt: 64, batchMax: 500, parallel: 1 };
 
-/** Takes a batch to a server. Rejects as the calls of `NodeAgentServer` do. */
+/** Sends a batch to a server. Rejects in the same cases as the calls of `NodeAgentServer`. */
 export type Deliver<T> = (
   server: NodeAgentServer,
   batch: { readonly updates: readonly T[]; readonly nodes: NodeIdentity[]; readonly requestId: string },
   signal: AbortSignal,
 ) => Promise<unknown>;
 
-/** Each update as it is. */
+/** Sends each update of the batch in full, without merging identical ones. */
 export const oneByOne: Deliver<AllocationUpdate> = (server, { updates, nodes, requestId }, signal) => {
   const fields = { Updates: [...updates], Nodes: nodes, RequestID: requestId };
   return server.updateAllocations(NodeUpdateAllocationsRequest.create(fields), signal);
@@ -36,11 +36,11 @@ export const oneByOne: Deliver<AllocationUpdate> = (server, { updates, nodes, re
 
 const RETRY = { baseMs: 250, maxMs: 10_000 };
 
-/** `T`: what is said of one allocation. */
+/** `T` is the type of one allocation's update. */
 export class StatusOutbox<T extends { readonly ID: string }> {
   readonly #pool: ServerPool;
   readonly #nodes: readonly NodeIdentity[];
-  /** By allocation not yet acknowledged, its node. Only of many nodes: one is named by itself. */
+  /** The node of each unacknowledged allocation. Stays empty in an outbox that serves a single node. */
   readonly #nodeOf = new Map<string, NodeIdentity>();
   readonly #deliverTo: Deliver<T>;
   readonly #limits: OutboxLimits;
@@ -48,17 +48,17 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #closing = new AbortController();
-  /** In the order they arrived. */
+  /** Unsent updates by allocation ID, in order of arrival. */
   readonly #waiting = new Map<string, T>();
   readonly #sending = new Set<string>();
-  /** Newer than what is being sent. */
+  /** Updates held back while an older update of the same allocation is in flight. */
   readonly #held = new Map<string, T>();
   #gathering = false;
   #senders = 0;
   #acknowledged = 0;
   #emptied: (() => void)[] = [];
 
-  /** `nodes`: those that the updates are about; servers take none of another node's allocations. */
+  /** `nodes` authenticate the updates: the servers reject an update for an allocation on any other node. */
   constructor(
     pool: ServerPool,
     nodes: readonly NodeIdentity[],
@@ -90,7 +90,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     return this.#acknowledged;
   }
 
-  /** `node`: the one the allocation is on, of those of this outbox; known by itself when there is one. */
+  /** `node` is the allocation's node. It can be omitted if the outbox serves a single node. */
   add(update: T, node?: NodeIdentity): void {
     if (node !== undefined) this.#nodeOf.set(update.ID, node);
     if (this.#sending.has(update.ID)) {
@@ -101,7 +101,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     this.#schedule();
   }
 
-  /** Forgets what was to be told of an allocation that the servers have forgotten. */
+  /** Discards the unsent updates of an allocation that the servers have removed. */
   drop(allocId: string): void {
     this.#waiting.delete(allocId);
     this.#held.delete(allocId);
@@ -132,7 +132,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
         this.#send();
       },
       () => {
-        // Closed; what is left is told again by the next life of the agent.
+        // The outbox was closed. The next agent process reports the remaining updates.
       },
     );
   }
@@ -171,19 +171,19 @@ export class StatusOutbox<T extends { readonly ID: string }> {
       this.#waiting.set(ID, newer);
     }
     if (this.size === 0) for (const resolve of this.#emptied.splice(0)) resolve();
-    // Full batches follow at once; a remainder gathers company, unless somebody waits for the end.
+    // Send a full batch at once. A partial batch waits for more updates, unless `flushed` is being awaited.
     if (this.#waiting.size >= this.#limits.sendAt || this.#emptied.length > 0) this.#send();
     else if (this.#waiting.size > 0) this.#schedule();
   }
 
-  /** Returns when acknowledged, refused for good, or closing. */
+  /** Resolves when the batch is acknowledged or permanently rejected, or when the outbox closes. */
   async #deliver(batch: readonly T[]): Promise<void> {
     const request = { updates: batch, nodes: this.#nodesOf(batch), requestId: this.#random.id() };
     const send = async () => {
       await this.#pool.call(this.#closing.signal, (server, signal) => this.#deliverTo(server, request, signal));
       this.#acknowledged += batch.length;
     };
-    // The servers believe what they know of a node that they hear, so a heartbeat ends the backoff.
+    // A successful heartbeat ends the backoff, since the servers trust a live node's statuses to be current.
     const after = (ms: number) => this.#clock.after(ms, AbortSignal.any([this.#closing.signal, this.#pool.heard]));
     await retry({ after }, this.#closing.signal, send, (err, failures) => {
       if (isRefusedForGood(err)) throw err;
@@ -192,7 +192,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     }).catch((refusal: unknown) => this.#divide(batch, refusal));
   }
 
-  /** Servers look at the secret of each: of a thousand nodes those are named that the batch is about. */
+  /** Lists only the nodes that the batch concerns, because the servers check the secret of every listed node. */
   #nodesOf(batch: readonly T[]): NodeIdentity[] {
     const nodes = new Set<NodeIdentity>();
     for (const { ID } of batch) {
@@ -203,7 +203,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     return [...nodes];
   }
 
-  /** Nothing of a refused batch took effect: its halves are new requests. */
+  /** Bisects a rejected batch to isolate the bad update. Nothing was applied, so each half gets a new request ID. */
   async #divide(batch: readonly T[], error: unknown): Promise<void> {
     if (batch.length === 1) {
       this.#logger.error({ err: error, alloc: batch[0]?.ID }, "the server rejected an allocation update; dropping it");

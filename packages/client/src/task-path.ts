@@ -1,4 +1,4 @@
-// Paths in job files, as the files of the host that they mean.
+// Resolves paths from job files to paths on the host.
 import { isAbsolute, join, normalize, sep } from "node:path";
 import type { TaskContext } from "./drivers/driver.ts";
 import { interpolate } from "./drivers/interpolate.ts";
@@ -6,15 +6,15 @@ import { isInside } from "./inside-dir.ts";
 
 export interface TaskPath {
   readonly path: string;
-  /** The directory that it may not leave: the task's own, or the one that the allocation's tasks share. */
+  /** The directory that `path` must not escape: the task's own, or the allocation's shared directory. */
   readonly root: string;
 }
 
 type Place = Pick<TaskContext, "taskDir" | "sharedDir" | "variables">;
 
 /**
- * `local/x`, `/local/x` and `${NOMAD_TASK_DIR}/x` are the same file, whatever the task sees of the machine. Any other
- * absolute path is one below the task's directory. Throws for a path that leaves both directories.
+ * `local/x`, `/local/x` and `${NOMAD_TASK_DIR}/x` name the same file under every kind of file system isolation. Other
+ * absolute paths are also relative to the task's directory. Throws for a path outside the task and shared directories.
  */
 export function taskPath(written: string, { taskDir, sharedDir, variables }: Place): TaskPath {
   const directories = {
@@ -25,7 +25,7 @@ export function taskPath(written: string, { taskDir, sharedDir, variables }: Pla
   const meant = normalize(interpolate(written, { ...variables, ...directories }));
   const isThere = isAbsolute(meant) && [taskDir, sharedDir].some((root) => isInside(root, meant));
   const path = isThere ? meant : join(taskDir, meant);
-  // The shared directory is also `alloc` within the task's own.
+  // `<taskDir>/alloc` is an alias for the shared directory.
   const inTask = path.slice(taskDir.length + 1).split(sep);
   const shared = isInside(taskDir, path) && inTask[0] === "alloc";
   const full = shared ? join(sharedDir, ...inTask.slice(1)) : path;

@@ -6,18 +6,18 @@ export interface User {
 }
 
 export interface Account extends User {
-  /** The primary one too. */
+  /** All group IDs, including the primary group. */
   readonly groups: readonly number[];
-  /** What a login would set. */
+  /** The environment variables that a login would set. */
   readonly env: { readonly USER: string; readonly LOGNAME: string; readonly HOME: string };
 }
 
-/** A user of this machine by name or number. Throws when there is none. */
+/** Looks up a host user by name or UID. Throws if there is no such user. */
 export function userNamed(name: string): User {
   return { uid: Number(ask("id", "-u", name)), gid: Number(ask("id", "-g", name)) };
 }
 
-/** The same with all that a process of the user needs. Linux only. */
+/** Like `userNamed`, but adds the groups and environment needed to run a process as the user. Linux only. */
 export function accountOf(name: string): Account {
   const [USER = "", , uid, gid, , HOME = ""] = ask("getent", "passwd", name).split(":");
   const groups = ask("id", "-G", name).split(" ").map(Number);

@@ -4,8 +4,8 @@ import { FORMER_SUPERVISOR } from "../drivers/driver.ts";
 import { EscapeError, type Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
 
 /**
- * The file that a path means inside an allocation's directory; undefined if there is none. Nothing outside is reached,
- * neither by `..` nor through a link, nor is what the tasks keep secret. Throws in the API's words.
+ * Pins the file at `path` in an allocation's directory, or returns undefined if it does not exist. Throws an API error
+ * if the path escapes the directory, by `..` or a symlink, or leads to a task's secrets.
  */
 export function resolveInside(root: string, path: string): Pinned | undefined {
   const inside = normalize(`./${path}`);
@@ -34,7 +34,7 @@ function prohibited(asked: string): SteppeError {
   return new SteppeError("invalid", `Reading secret file prohibited: ${asked}`);
 }
 
-/** `<task>/secrets` and `<task>/private`, and what an earlier release kept for itself. */
+/** True for `<task>/secrets`, `<task>/private` and the supervisor directory of earlier releases. */
 function isSecret(inside: string): boolean {
   const [first = "", second = ""] = inside.split(sep);
   return ((second === "secrets" || second === "private") && first !== "alloc") || first === FORMER_SUPERVISOR;

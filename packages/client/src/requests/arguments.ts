@@ -2,7 +2,7 @@ import { own, SteppeError } from "@steppe/model";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Arguments of a call as they came: servers check them, and this node does once more. */
+/** Parses a call's JSON arguments. The servers validate them, and the accessors below check their types again. */
 export function argumentsOf(json: string): Fields {
   if (json === "") return {};
   const value: unknown = JSON.parse(json);
@@ -18,7 +18,7 @@ export function flagOf(fields: Fields, name: string): boolean {
   return own(fields, name) === true;
 }
 
-/** A whole number from 0 on; 0 where there is none. */
+/** Reads a non-negative integer, which defaults to 0. */
 export function numberOf(fields: Fields, name: string): number {
   const value = own(fields, name) ?? 0;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;

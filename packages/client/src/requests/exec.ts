@@ -1,4 +1,4 @@
-// A command beside a running task: its input from the caller, its output to them, as the API's JSON messages.
+// Relays the input and output of `alloc exec` between the caller and the command, as the API's JSON messages.
 import type { ExecProcess } from "../drivers/driver.ts";
 import type { CallContext } from "./request-server.ts";
 
@@ -7,14 +7,14 @@ interface InputMessage {
   readonly tty_size?: { readonly height?: number; readonly width?: number };
 }
 
-/** Of output that the caller has not taken yet. Beyond it, the command waits. */
+/** The limit on output that the caller has not read yet. Beyond it, the command blocks. */
 const OUTPUT_BYTES_MAX = 2 ** 20;
-/** Of input that the command has not read yet. Beyond it the command is ended: agents of earlier releases do not wait for it. */
+/** The limit on unread input, beyond which the command is killed. Agents of earlier releases have no flow control. */
 const INPUT_MIB_MAX = 256;
 /** How much input is read between two acknowledgements. */
 const ACKNOWLEDGE_BYTES = 256 * 1024;
 
-/** `acknowledges`: the output also has messages `{"read":N}`, the bytes of input messages that the command has taken. */
+/** With `acknowledges`, the output includes `{"read":N}`: the total bytes of input messages consumed by the command. */
 export async function* execInTask(
   process: ExecProcess,
   { signal, input }: CallContext,
@@ -22,7 +22,7 @@ export async function* execInTask(
 ): AsyncGenerator<Uint8Array, void> {
   const queue: (Uint8Array | undefined)[] = [];
   let wake: () => void = () => undefined;
-  /** Queued since the queue was last empty. */
+  /** The bytes queued since the queue was last empty. */
   let bytes = 0;
   let room: PromiseWithResolvers<void> | undefined;
   let isStopped = false;
@@ -51,12 +51,12 @@ export async function* execInTask(
     push({ exited: true, result: { exit_code: exitCode } });
     push(undefined);
   });
-  // Input that cannot be read is the caller's fault: the command ends, and they see that.
+  // Malformed or excessive input is the caller's fault. Report the error on stderr and kill the command.
   feed(process, input, (read) => acknowledges && push({ read })).catch((error: Error) => {
     push({ stderr: { data: base64(Buffer.from(`${error.message}\n`)) } });
     process.kill();
   });
-  // The command has begun: its input may come.
+  // An empty chunk signals that the command has started, so the caller may send input.
   yield new Uint8Array(0);
   try {
     for (;;) {

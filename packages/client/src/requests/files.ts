@@ -1,4 +1,4 @@
-// Files of an allocation: listed, described, read and followed.
+// Lists, stats, reads and streams the files of an allocation.
 
 import { closeSync, read, type Stats } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
@@ -10,9 +10,8 @@ import type { Pinned } from "../inside-dir.ts";
 import { resolveInside } from "./alloc-paths.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 
-/** Bytes read in one go. */
 const CHUNK_BYTES = 64 * 1024;
-/** How often a file that is followed is looked at. */
+/** How often a followed file is checked for new data. */
 const POLL_MS = 200;
 
 export async function listFiles(root: string, path: string): Promise<object[]> {
@@ -24,7 +23,7 @@ export async function listFiles(root: string, path: string): Promise<object[]> {
   const files: object[] = [];
   for (const name of names.sort()) {
     if (name === FORMER_SUPERVISOR && folder.path === resolve(root)) continue;
-    // A file may go while the folder is read.
+    // A file may be deleted while the directory is being listed.
     const info = await lstat(folder.entry(name)).catch(() => undefined);
     if (info !== undefined) files.push(fileInfo(name, info));
   }
@@ -59,7 +58,7 @@ async function contentType(file: Pinned): Promise<string> {
   return "text/plain; charset=utf-8";
 }
 
-/** `limit` 0: to the end. */
+/** A `limit` of 0 reads to the end of the file. */
 export async function* readFile(
   root: string,
   path: string,
@@ -72,14 +71,14 @@ export async function* readFile(
   yield* chunks(file, offset, end, signal);
 }
 
-/** Undefined if there is none. */
+/** Returns undefined if the file does not exist. Throws unless it is a regular file that is safe to read. */
 function pinFile(root: string, path: string): Pinned | undefined {
   const file = resolveInside(root, path);
   if (file === undefined || file.isReadable) return file;
   file[Symbol.dispose]();
   const shown = JSON.stringify(path);
   if (file.info.isDirectory()) throw new SteppeError("invalid", `file ${shown} is a directory`);
-  // A task may make a device of the host's disk, which the agent could read.
+  // A task could create a device node for the host's disk, and have the agent read it.
   if (!file.info.isFile()) throw new SteppeError("invalid", `${shown} is not a regular file`);
   throw new SteppeError("invalid", `${shown} has other hard links, and is not readable by all users`);
 }
@@ -112,11 +111,11 @@ export interface StreamOptions {
   readonly offset: number;
   readonly fromEnd: boolean;
   readonly follow: boolean;
-  /** The bytes as they are, without frames around them. */
+  /** Sends raw bytes instead of JSON frames. */
   readonly plain: boolean;
 }
 
-/** A file from a place on, and what is added to it, until it is deleted or nobody reads any more. */
+/** Streams a file from an offset. With `follow`, continues until the file is deleted or the signal aborts. */
 export async function* streamFile(
   root: string,
   path: string,
@@ -139,7 +138,7 @@ async function* follow(
 ): AsyncGenerator<Frame, void> {
   let at = from;
   while (!signal.aborted) {
-    // Checked at each poll: a task may have put something else in its place.
+    // Pin and check the file at each poll, because a task may have replaced it.
     using file = pinFile(root, name);
     if (file === undefined) {
       yield { File: name, Offset: at, Data: NONE, FileEvent: "file deleted" };
@@ -165,7 +164,7 @@ function sizeOf(root: string, path: string): number {
   return file.info.size;
 }
 
-/** In the system's own words, about the path as it was asked for. */
+/** Throws the usual ENOENT message, naming the requested path rather than the host path. */
 function missing(action: string, path: string, code: "refused" | "invalid" | "not-found"): never {
   throw new SteppeError(code, `${action} ${path}: no such file or directory`);
 }

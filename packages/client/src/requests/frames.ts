@@ -1,20 +1,20 @@
 import type { Clock } from "@steppe/model";
 
-/** Part of a file as it is streamed. Also one without data, which tells of an event. */
+/** A chunk of a streamed file, or an event without data, such as "file deleted". */
 export interface Frame {
   readonly File: string;
-  /** Of the data in the file. */
+  /** The position of `Data` in the file. */
   readonly Offset: number;
   readonly Data: Uint8Array;
   readonly FileEvent: string;
 }
 
-/** A reader that hears nothing for longer takes the connection for lost. */
+/** The interval of heartbeat frames, without which a reader would consider an idle connection lost. */
 const HEARTBEAT_MS = 1_000;
 const HEARTBEAT = Buffer.from("{}");
 const NOTHING_YET = new Uint8Array(0);
 
-/** Writes frames as the API does: JSON objects one after the other, an empty one each second that brings none. */
+/** Encodes frames as the API's stream of JSON objects, with `{}` as a heartbeat after each idle second. */
 export class FrameWriter {
   readonly #clock: Clock;
   readonly #plain: boolean;
@@ -25,7 +25,7 @@ export class FrameWriter {
   }
 
   async *write(frames: AsyncGenerator<Frame, void>, signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
-    // The reader is to know at once that there is something to wait for.
+    // An empty chunk lets the reader know at once that the stream is open.
     yield NOTHING_YET;
     let next = frames.next();
     try {
@@ -60,7 +60,7 @@ export class FrameWriter {
   }
 }
 
-/** What is empty is left out. */
+/** Omits empty fields. */
 function encode({ File, Offset, Data, FileEvent }: Frame): Uint8Array {
   const fields = {
     ...(Offset > 0 && { Offset }),

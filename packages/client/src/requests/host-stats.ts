@@ -1,11 +1,11 @@
-// What the machine does right now.
+// Measures the host's current CPU, memory and disk usage.
 import { realpathSync, statfsSync } from "node:fs";
 import os from "node:os";
 import type { Clock } from "@steppe/model";
 import { readIfThere } from "../durable-files.ts";
 import { isInside } from "../inside-dir.ts";
 
-/** CPU shares are of the time since the last reading, if that is between these; else a new span is waited for. */
+/** Bounds on the CPU sampling window. It begins at the last reading, unless that reading is older than `most`. */
 const SPAN_MS = { least: 250, most: 60_000 };
 
 /** Per cent of one core. */

@@ -1,4 +1,4 @@
-// The output of a task as one text, over all the files that it was rotated into.
+// Streams a task's stdout or stderr across its rotated log files.
 import { closeSync } from "node:fs";
 import { type Clock, pause } from "@steppe/model";
 import { type LogName, logNumbers, pinLog } from "../drivers/output/log-files.ts";
@@ -29,7 +29,7 @@ async function* follow(
   let file: number | undefined;
   try {
     while (!signal.aborted) {
-      // Asked before the files are read: what is written after that is read, too.
+      // Check for the task's end before reading, so that the final pass cannot miss its last output.
       const ended = source.ended();
       for (const n of [number, ...logNumbers(log).filter((it) => it > number)]) {
         if (n > number) {
@@ -50,7 +50,7 @@ async function* follow(
   }
 }
 
-/** Prefers the file that has the name now, since copy-and-truncate rotation puts a copy there. */
+/** Prefers the file now at the path to the descriptor `held`, since copy-and-truncate rotation puts a copy there. */
 function reopen(log: LogName, number: number, held: number | undefined): number | undefined {
   using file = pinLog(log, number);
   const named = file?.open();
@@ -58,10 +58,10 @@ function reopen(log: LogName, number: number, held: number | undefined): number 
   return named ?? held;
 }
 
-/** Where to begin: the file and the place in it. */
+/** Converts an offset in the whole log to a file number and a position in that file. */
 function placeOf(log: LogName, offset: number, fromEnd: boolean): { number: number; at: number } {
   const numbers = logNumbers(log);
-  // As in Nomad, whose `alloc logs -f` asks so: the newest file, whole.
+  // As in Nomad, offset 0 from the end means the whole newest file. Nomad's `alloc logs -f` requests this.
   if (fromEnd && offset === 0) return { number: numbers.at(-1) ?? 0, at: 0 };
   const sizes = numbers.map((n) => {
     using file = pinLog(log, n);

@@ -1,4 +1,4 @@
-// What users may ask of a node, by the name that servers pass on.
+// The node API's methods, keyed by the names under which servers forward users' requests.
 import { type Clock, fromJson, own, quote, SteppeError } from "@steppe/model";
 import type { HostVolume, NodeCall } from "@steppe/proto";
 import type { AllocRunner } from "../runner/alloc-runner.ts";
@@ -14,15 +14,15 @@ import type { Answerer, CallContext } from "./request-server.ts";
 export interface NodeAccess {
   readonly clock: Clock;
   find(allocId: string): AllocRunner | undefined;
-  /** Removes the files of allocations that have ended: of one, or of all. */
+  /** Garbage-collects the given terminal allocation, or all terminal allocations. */
   collect(allocId?: string): Promise<void>;
-  /** What is asked of the agent's process rather than of the node. `args`: JSON. */
+  /** Handles the `agent.*` methods, which concern the process rather than the node. `args` is JSON. */
   agent?(method: string, args: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
   hostStats(): Promise<object>;
-  /** Resolves when the servers know. */
+  /** Resolves once the change is registered with the servers. */
   changeVolume(action: VolumeAction, volume: HostVolume): Promise<void>;
   metadata(): object;
-  /** Null takes a key away. Resolves when the servers know. */
+  /** A null value removes the key. Resolves once the change is registered with the servers. */
   setMetadata(changes: Readonly<Record<string, string | null>>): Promise<object>;
 }
 
@@ -86,7 +86,7 @@ function volumeMethod(action: VolumeAction): Method {
   return (access, args) => once(() => access.changeVolume(action, fromJson("HostVolume", args)));
 }
 
-/** The answerer over an agent. */
+/** Returns a handler that dispatches each call to its method. */
 export function createAnswerer(access: NodeAccess): Answerer {
   return async function* ({ Method, AllocID, Arguments }: NodeCall, context: CallContext) {
     if (Method.startsWith("agent.") && access.agent !== undefined) {
@@ -99,7 +99,7 @@ export function createAnswerer(access: NodeAccess): Answerer {
   };
 }
 
-/** One JSON value; nothing where there is none. */
+/** Yields the result as one JSON chunk, or nothing if the result is undefined. */
 async function* once(make: () => Promise<unknown>): AsyncGenerator<Uint8Array, void> {
   const value = await make();
   if (value !== undefined) yield Buffer.from(JSON.stringify(value));
@@ -111,7 +111,7 @@ function runnerOf(access: NodeAccess, allocId: string): AllocRunner {
   return runner;
 }
 
-/** Once nobody writes to it any more. */
+/** Streams the allocation's ephemeral disk, after waiting for its tasks to end so that the files no longer change. */
 async function* diskOf(runner: AllocRunner): AsyncGenerator<Uint8Array, void> {
   await runner.ended;
   const group = runner.job.TaskGroups.find(({ Name }) => Name === runner.assigned.TaskGroup);

@@ -1,14 +1,14 @@
-// Users' requests to this node: taken from a server by a stream, answered piece by piece.
+// Receives users' requests for this node on a stream from a server, and sends the responses back in chunks.
 //
-// 1. A request is answered by the server that it came from: another one has no caller for it.
-// 2. The next piece is sent when the last one was taken in, so that a slow reader holds the file, not memory.
-// 3. A request that nobody waits for any more is aborted.
+// 1. A response goes to the server that sent the request, because the caller waits on that server.
+// 2. A chunk is sent only after the previous one was accepted, so a slow reader causes no buffering.
+// 3. A request is aborted when its caller has gone.
 import { backoffMs, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import type { NodeCall, NodeIdentity, NodeRequest } from "@steppe/proto";
 import type { NodeAgentServer } from "../needs.ts";
 import type { ServerPool } from "../server-pool.ts";
 
-/** What comes for a call while it is open, in order. */
+/** A queue of the input messages that the caller sends during a call. */
 class CallInput {
   readonly #waiting: Uint8Array[] = [];
   #closed = false;
@@ -38,20 +38,20 @@ class CallInput {
         }
       }
     } finally {
-      // Nobody would take what still comes.
+      // The consumer has stopped reading, so drop any further input.
       this.#closed = true;
     }
   }
 }
 
 export interface CallContext {
-  /** Aborts when nobody waits for the answer. */
+  /** Aborts when the caller no longer waits for the response. */
   readonly signal: AbortSignal;
   /** What the caller sends while the call is open. */
   readonly input: CallInput;
 }
 
-/** The pieces of the answer. Throws `SteppeError` to refuse. */
+/** Yields the chunks of a call's response. Throws `SteppeError` to reject the call. */
 export type Answerer = (call: NodeCall, context: CallContext) => AsyncIterable<Uint8Array>;
 
 export interface RequestServerParts {
@@ -64,7 +64,7 @@ export interface RequestServerParts {
 }
 
 const RETRY = { baseMs: 100, maxMs: 5_000 };
-/** A piece is taken in when the reader has room for it, which may be long after. */
+/** Long, because the server accepts a chunk only when the reader has room for it. */
 const ANSWER_TIMEOUT_MS = 300_000;
 const EMPTY = new Uint8Array(0);
 
@@ -92,7 +92,7 @@ export class RequestServer {
         });
       } catch (error) {
         if (this.#closing.signal.aborted) return;
-        // The allocation stream, which is to the same server, moves on where that is called for.
+        // Do not switch servers here. The allocation stream uses the same server, and switches if that fails.
         logger.debug({ err: error, server: pool.current }, "request stream failed; reconnecting");
       }
       await pause(clock, backoffMs(RETRY, failures, random), this.#closing.signal);
@@ -142,7 +142,7 @@ export class RequestServer {
     }
   }
 
-  /** What the answer was refused with, if it was. */
+  /** Sends the response's chunks. Resolves with the handler's error, if it threw one. */
   async #pump(
     pieces: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
@@ -154,7 +154,7 @@ export class RequestServer {
         const next = await this.#next(iterator, signal);
         if ("refusal" in next) return next.refusal;
         if (next.done || signal.aborted) return undefined;
-        // Also an empty one: it tells that the answer has begun.
+        // An empty chunk is sent too: it signals that the response has begun.
         for (let at = 0; at === 0 || at < next.piece.length; at += PIECE_MAX) {
           const { Gone } = await send({ Data: next.piece.subarray(at, at + PIECE_MAX) });
           if (Gone) return undefined;
@@ -179,5 +179,5 @@ export class RequestServer {
   }
 }
 
-/** Bytes in one message. */
+/** The most response bytes in one message. */
 const PIECE_MAX = 256 * 1024;

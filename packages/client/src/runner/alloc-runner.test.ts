@@ -28,9 +28,9 @@ let clock: StepClock;
 let dir: string;
 let reported: AllocationUpdate[];
 let runners: AllocRunner[];
-/** What every check is answered. */
+/** The result that every probe returns. */
 let answer: Answer;
-/** The place that was asked last. */
+/** The target of the last probe. */
 let asked: string;
 
 beforeEach(() => {
@@ -342,7 +342,7 @@ test("checks: failing as often as check_restart allows after its grace, restart 
   expect(texts()).toContain('healthcheck: check "up" unhealthy');
   await clock.advance(3000);
   expect(task()).toMatchObject({ State: "running", Restarts: 1 });
-  // The policy allows one restart: the second round of failures is the end.
+  // The policy allows one restart, so the second round of failures fails the task.
   await clock.advance(8000);
   expect(statuses().at(-1)).toBe("failed");
 });

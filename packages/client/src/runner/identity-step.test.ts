@@ -11,9 +11,9 @@ import { identityStep, shownIdentities } from "./identity-step.ts";
 let dir: string;
 let clock: StepClock;
 let step: PrestartStep;
-/** What was done to the task. */
+/** The restarts and signals that the task received. */
 let told: string[];
-/** Fails so often first. */
+/** How many signing requests fail before one succeeds. */
 let failures: number;
 
 beforeEach(() => {

@@ -1,4 +1,4 @@
-// Tasks that use a Consul and a Vault, which are small servers here.
+// Tasks that use Consul and Vault, tested against doubles of both.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -129,7 +129,7 @@ test("Consul: services are there with their checks while the task runs", async (
     Port: 8080,
     Checks: [{ HTTP: "http://10.0.0.1:8080/health", Interval: "10000ms" }, { TTL: "32000ms" }],
   });
-  // The driver has no commands beside a task, so the script fails, and Consul hears it.
+  // The driver does not support exec, so the script check fails, and the failure is reported to Consul.
   await until(() => expect(consul.checks.get(service?.Checks[1]?.CheckID ?? "")).toBe("critical"));
   await runner.stop();
   await until(() => expect(consul.services.size).toBe(0));
@@ -155,7 +155,7 @@ test("Vault: the task has a token with its policies, which is kept alive, and it
   expect([file(), file("secrets/vault_token"), env.VAULT_TOKEN]).toEqual(["one db", "task-1", "task-1"]);
   expect(vault.tokens.get("task-1")).toMatchObject({ path: "/v1/auth/token/create", policies: ["db"] });
   await until(() => expect(vault.renewed.length).toBeGreaterThan(1));
-  // One that Vault no longer knows is replaced.
+  // A token that Vault no longer knows is replaced.
   vault.tokens.delete("task-1");
   await until(() => expect(file("secrets/vault_token")).toBe("task-2"));
 });

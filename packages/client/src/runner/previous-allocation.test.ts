@@ -5,7 +5,7 @@ import { jobOf } from "../testing/fixtures.ts";
 import { createStepClock } from "../testing/step-clock.ts";
 import { awaitRemoteEnd } from "./previous-allocation.ts";
 
-/** Whether the wait is over just before `ms`, and at `ms`. `error`: of every read. */
+/** Whether the wait is over just before `ms`, and at `ms`. If `error` is given, every read fails with it. */
 async function isOverAround(ms: number, error?: Error): Promise<boolean[]> {
   const [clock, { signal }] = [createStepClock(), new AbortController()];
   const Job = jobOf([{ KillTimeout: 20e9, ShutdownDelay: 2e9 }], {}, { Name: "g", ShutdownDelay: 3e9 });

@@ -35,7 +35,7 @@ test("task API: a socket that any user of the task may write to, also where its 
   const taskDir = join(dir, "t".repeat(150));
   mkdirSync(join(taskDir, "secrets"), { recursive: true });
   expect(await runStep(step, taskDir)).toEqual({ env: { NOMAD_UNIX_ADDR: "unix:///secrets/api.sock" } });
-  // Its second start.
+  // The task's second start.
   await runStep(step, taskDir);
   expect(statSync(join(taskDir, "secrets/api.sock")).mode & 0o777).toBe(0o777);
   symlinkSync(join(taskDir, "secrets"), join(dir, "s"));
@@ -46,7 +46,7 @@ test("task API: closing it removes its own socket, and no file of another direct
   await runStep(step, dir);
   mkdirSync(join(dir, "other"));
   writeFileSync(join(dir, "other/api.sock"), "");
-  // They take whichever descriptors are free by now.
+  // These files reuse any descriptor numbers that the step has freed.
   const others = Array.from({ length: 20 }, () => openSync(join(dir, "other"), "r"));
   step.close();
   for (const fd of others) closeSync(fd);

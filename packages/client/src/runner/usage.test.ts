@@ -10,7 +10,7 @@ test("usage: first since the task's start, then since the last reading, as parts
     meter.read("t", it, startedS * SECOND, nowS * SECOND).ResourceUsage.CpuStats;
   expect(read(used(1, 1), 100, 110)).toMatchObject({ UserMode: 10, SystemMode: 10, Percent: 20, TotalTicks: 400 });
   expect(read(used(4, 1), 100, 112)).toMatchObject({ UserMode: 150, SystemMode: 0, Percent: 150, TotalTicks: 3000 });
-  // Started again, it begins again.
+  // After a task restart, the measurement starts over.
   expect(read(used(1), 113, 115)).toMatchObject({ Percent: 50 });
 });
 

@@ -1,25 +1,25 @@
-// What a simulated node says of an allocation. Pure.
+// Decides what a simulated node reports about an allocation. Pure.
 import { setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, TaskGroup, type TaskState } from "@steppe/proto";
 import { clientStatus, isTerminal } from "../runner/client-status.ts";
 import { healthRules } from "../runner/health.ts";
 import { becomesHealthy, type Phase, playThrough } from "./playthrough.ts";
 
-/** A report without its times. */
+/** A status report without its timestamps. */
 export interface Standing {
   readonly states: ReadonlyMap<string, TaskState>;
   readonly healthy: boolean | undefined;
-  /** The same for standings that make the same report. */
+  /** A cache key, equal for values that produce the same report. */
   readonly key: string;
 }
 
 /**
- * How the allocations of one group of one job version behave. To stay cheap, a node reports each only twice: at once as
- * it is for most of its life, with the health that it would reach, and at its end.
+ * How the allocations of one task group and job version behave. To stay cheap, a node reports each allocation only
+ * twice: at the start, with its longest running phase and its eventual health, and at the end.
  */
 export interface GroupBehaviour {
   readonly running: Standing;
-  /** Undefined: until stopped. */
+  /** Undefined if the allocation runs until it is stopped. */
   readonly runForMs: number | undefined;
   readonly ended: Standing;
   readonly stopped: Standing;
@@ -51,8 +51,8 @@ function standing(states: Standing["states"], healthy?: boolean): Standing {
 export type Move = "run" | "stop" | "resume" | "tell" | "none";
 
 /**
- * `resume`: it runs already as far as the servers know; only its end is to be watched. `tell`: the
- * same, but a deployment waits to hear how it fares.
+ * If the servers already list the allocation as running, it is reported again only when a deployment waits for its
+ * health. Otherwise the move is `resume`, which only schedules the allocation's end.
  */
 export function decideMove(assigned: AssignedAllocation): Move {
   const { DesiredStatus, ClientStatus, DeploymentID, DeploymentStatus } = assigned;

@@ -1,4 +1,4 @@
-// A node that does not exist, as it registers. Pure: the same seed and number make the same node.
+// Builds the registration of a simulated node. Pure: the same seed and number give the same node.
 import { deriveId } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { DriverInfo, Node, NodeReservedResources, NodeResources, Resources } from "@steppe/proto";
@@ -8,9 +8,9 @@ export interface SimulatedShape {
   readonly cpu: number;
   readonly memoryMb: number;
   readonly diskMb: number;
-  /** Nodes take them in turn; at least one. */
+  /** Assigned to nodes round-robin; at least one. */
   readonly datacenters: readonly string[];
-  /** Nodes take them in turn; none = no class. */
+  /** Assigned to nodes round-robin. If the list is empty, nodes have no class. */
   readonly classes: readonly string[];
   readonly nodePool: string;
   readonly attributes: Readonly<Record<string, string>>;
@@ -19,7 +19,7 @@ export interface SimulatedShape {
   readonly drivers: readonly string[];
 }
 
-/** `seed`: 16 bytes. Its ids are distinct for distinct n. */
+/** `seed` has 16 bytes. Each `n` gives a different node ID and secret. */
 export function simulatedNode(shape: SimulatedShape, seed: Uint8Array, n: number): Node {
   const name = `${shape.namePrefix}${n}`;
   const cores = Math.max(1, Math.round(shape.cpu / 2000));
@@ -63,7 +63,7 @@ export function simulatedNode(shape: SimulatedShape, seed: Uint8Array, n: number
   });
 }
 
-/** Distinct for the first 16 million. */
+/** Unique for the first 16 million nodes. */
 function address(n: number): string {
   return `10.${(n >> 16) & 255}.${(n >> 8) & 255}.${n & 255}`;
 }

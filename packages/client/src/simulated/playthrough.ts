@@ -1,4 +1,4 @@
-// The life of one allocation, played in virtual time by the node agent's own rules. Pure.
+// Simulates one allocation's lifecycle in virtual time, using the node agent's own rules. Pure.
 import { parseDuration } from "@steppe/model";
 import { type Task, type TaskGroup, TaskState } from "@steppe/proto";
 import { decideHealth, type HealthRules, isLasting } from "../runner/health.ts";
@@ -21,7 +21,7 @@ interface PlayedTask {
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** Never 0, which as a task's start time means that it has not started. */
+/** Never returns 0, because a `StartedAt` of 0 means that a task has not started. */
 const wallNs = (ms: number): number => 1 + ms * 1e6;
 
 /** Tasks follow `run_for` and `exit_code` whatever their driver, and are not restarted. */

@@ -1,8 +1,8 @@
-// What many nodes say at one moment, made once for all that say the same.
+// Caches status reports, so that allocations that report the same state at the same time share one object.
 import type { AllocationUpdate } from "@steppe/proto";
 import { type Standing, updateOf } from "./behaviour.ts";
 
-/** How coarse the moments are: what is told within one is told as of its beginning. */
+/** The resolution of report timestamps. All reports within one such window carry the time at which it began. */
 const MOMENT_NS = 10e6;
 
 export class Sayings {

@@ -1,4 +1,4 @@
-// Many ends of tasks, one timer: due times are rounded up to ticks, and a tick is one list.
+// Serves many timeouts with one timer. Due times are rounded up to ticks, and each tick's items fire together.
 import type { Clock } from "@steppe/model";
 
 const TICK_MS = 100;
@@ -8,7 +8,7 @@ export class TimerWheel<T> {
   readonly #due: (items: readonly T[]) => void;
   readonly #closing = new AbortController();
   readonly #ticks = new Map<number, Map<string, T>>();
-  /** Tick by key. */
+  /** The tick at which each key is due. */
   readonly #tickOf = new Map<string, number>();
   #turning = false;
   #lastTick: number;

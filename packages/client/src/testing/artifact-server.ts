@@ -1,4 +1,4 @@
-// Files and git repositories of a folder over HTTP on 127.0.0.1, as the tests made them.
+// Serves the files and git repositories of a test directory over HTTP on 127.0.0.1.
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -7,12 +7,12 @@ import { join } from "node:path";
 
 export interface ArtifactServer {
   readonly url: string;
-  /** Of every request: what was asked for. */
+  /** The requests received so far. */
   readonly requests: { readonly path: string; readonly headers: IncomingMessage["headers"] }[];
   close(): Promise<void>;
 }
 
-/** `/git/<repository>` is answered by git itself; `/moved/<file>` sends on to the file. */
+/** `/git/<repository>` is served by `git http-backend`, and `/moved/<file>` redirects to the file. */
 export async function serveArtifacts(folder: string): Promise<ArtifactServer> {
   const requests: ArtifactServer["requests"] = [];
   const server = createServer((request, response) => {
@@ -52,7 +52,7 @@ function answerGit(
       PATH: process.env.PATH,
       GIT_PROJECT_ROOT: folder,
       GIT_HTTP_EXPORT_ALL: "1",
-      // The repositories belong to whoever runs the tests.
+      // Disable git's ownership check: the repositories belong to whichever user runs the tests.
       GIT_CONFIG_COUNT: "1",
       GIT_CONFIG_KEY_0: "safe.directory",
       GIT_CONFIG_VALUE_0: "*",

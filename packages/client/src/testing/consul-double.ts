@@ -1,4 +1,4 @@
-// A stand-in for Consul, held to the real one by test/integrations/consul-contract.ts.
+// A test double of Consul. test/integrations/consul-contract.ts checks it against the real Consul.
 import { type JsonBody, type JsonReply, type JsonRequest, type JsonServer, startJsonServer } from "./json-server.ts";
 
 export interface Registered extends JsonBody {
@@ -11,7 +11,7 @@ export interface ConsulDouble extends JsonServer {
   setKey(key: string, value: string): void;
   /** Bodies of registrations, by ID. */
   readonly services: Map<string, Registered>;
-  /** Statuses of checks as they were told, by ID. */
+  /** The reported status of each check, by ID. */
   readonly checks: Map<string, string>;
 }
 

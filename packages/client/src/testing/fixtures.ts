@@ -1,11 +1,11 @@
-// One place where tests make jobs, allocations and a silent logger.
+// Shared test fixtures: jobs, allocations and a silent logger.
 import { deriveId, type Random, silentLogger } from "@steppe/model";
 import { AssignedAllocation, Job, Task, TaskGroup } from "@steppe/proto";
 import type { StartRequest, TaskContext } from "../drivers/driver.ts";
 
 export const silent = silentLogger;
 
-/** For runners of allocations that are no singletons. */
+/** Lease dependencies for runners whose job is not a singleton. */
 export const noLeases = { renewLease: () => Promise.reject(new Error("no servers")), uptimeMs: () => 0, startedMs: 0 };
 
 /** Task "t" of allocation "a", all of whose directories are `dir`. */
@@ -33,13 +33,13 @@ export function contextOf(dir: string, fields: Partial<TaskContext>): TaskContex
   };
 }
 
-/** Of a task that nobody kills meanwhile. */
+/** A start request that is never aborted. */
 export const startRequest = (note: StartRequest["note"] = () => undefined): StartRequest => ({
   signal: new AbortController().signal,
   note,
 });
 
-/** Counts ids up; chance is always the same. */
+/** Deterministic: IDs are derived from a counter, and `fraction` is constant. */
 export function seededRandom(fraction = 0, seed = 1): Random {
   const bytes = new Uint8Array(16).fill(seed);
   let n = 0;

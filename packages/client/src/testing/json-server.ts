@@ -1,4 +1,4 @@
-// A small server of JSON on loopback, for what speaks as Consul and Vault do.
+// A small JSON server on loopback, on which the Consul and Vault doubles are built.
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { ApiPlace } from "../json-api.ts";
@@ -10,7 +10,7 @@ export interface JsonRequest {
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage["headers"];
-  /** Empty without one. */
+  /** An empty object if the request has no body. */
   readonly body: JsonBody;
 }
 

@@ -1,16 +1,16 @@
-// A region's variables and services, written by hand. Answers as a server does: at once, or when something has changed.
+// A test double of a region's variables and services. Like a real server, it supports blocking queries.
 import { AnsweringRegions, QueryMeta, type QueryOptions, ServiceRegistration, Variable } from "@steppe/proto";
 import type { RegionReads } from "../template/queries.ts";
 
 export interface RegionData {
   readonly reads: RegionReads;
-  /** Undefined takes it away. */
+  /** Passing undefined deletes the variable. */
   setVariable(path: string, items: Readonly<Record<string, string>> | undefined): void;
-  /** `regions`: as a lookup of all regions reports them. */
+  /** `regions` is the metadata that an all-region lookup returns. */
   setServices(registrations: readonly Partial<ServiceRegistration>[], regions?: Partial<AnsweringRegions>): void;
-  /** Of every query from now on; undefined: none. */
+  /** While this is set, every new query rejects with it. */
   failure: Error | undefined;
-  /** Queries that wait for a change. */
+  /** The number of blocked queries. */
   waiting(): number;
 }
 

@@ -1,5 +1,5 @@
-// A region of one server without a log or a scheduler, for tests in virtual time. Tests say what is assigned; the
-// messages follow from that. api/src/node-agents/node-agent-contract.test.ts holds it to the real server.
+// A test double of a one-server region, without a log or a scheduler, for tests in virtual time. Tests assign the
+// allocations. api/src/node-agents/node-agent-contract.test.ts checks the double against the real server.
 import { reportedIds, SteppeError } from "@steppe/model";
 import {
   AllocationUpdate,
@@ -39,17 +39,17 @@ export function createServerDouble(): ServerDouble {
 export class ServerDouble {
   readonly registered: Node[] = [];
   readonly heartbeats: string[][] = [];
-  /** Every request, also those that were failed. */
+  /** Every `updateAllocations` request, including those that `intercept` failed. */
   readonly requests: NodeUpdateAllocationsRequest[] = [];
-  /** By report of many allocations: how many. */
+  /** The number of allocations in each `reportAllocations` call. */
   readonly reported: number[] = [];
   /** The newest acknowledged update by allocation. */
   readonly updates: Map<string, AllocationUpdate> = new Map();
-  /** The secrets of the nodes that it knows, by node ID. */
+  /** The secrets of the registered nodes, by node ID. */
   readonly nodes: Map<string, string> = new Map();
-  /** Of the last write. Set it back for a server that lags behind. */
+  /** The index of the last write. Lower it to simulate a lagging server. */
   index = 0;
-  /** Called before each call is answered; throws to have it fail. */
+  /** Called before each call is handled. Throw to make the call fail. */
   intercept: (method: keyof NodeAgentServer, address: string) => void = () => {};
   /** The response to each `RenewLease`. */
   lease: (request: NodeLeaseRequest) => Partial<NodeLeaseResponse> = () => ({
@@ -59,12 +59,12 @@ export class ServerDouble {
   readonly #streams: Stream[] = [];
   readonly #placed: Map<string, Placed> = new Map();
 
-  /** All that were ever opened. */
+  /** All streams opened so far, including closed ones. */
   get streams(): readonly AgentDouble[] {
     return this.#streams;
   }
 
-  /** Places or changes allocations, as a plan does. Those that name no node go to the first. */
+  /** Places or updates allocations, as a plan does. The default node is the first one registered. */
   assign(job: Job, allocations: readonly AssignedAllocation[]): void {
     const AllocModifyIndex = ++this.index;
     const placed = allocations.map((given): Placed => {
@@ -80,7 +80,7 @@ export class ServerDouble {
     }
   }
 
-  /** As a purge or garbage collection does. */
+  /** Removes an allocation, as a purge or garbage collection does. */
   remove(id: string): void {
     const nodeId = this.#placed.get(id)?.assigned.NodeID ?? "";
     const message = { Index: ++this.index, RemovedIDs: [id] };

@@ -26,10 +26,10 @@ process.once("message", async ({ config, job, allocId: ID, ttlMs }: AgentSetup) 
     isCutOff ? { Status: "waiting", Reason: "no majority" } : { Status: "granted", Epoch: 41, TTL: ttlMs * 1e6 };
   server.intercept = (method) => {
     if (method === "updateAllocations") process.send?.(server.requests.at(-1)?.Updates.at(-1) ?? {});
-    // Before the stream opens, or its first list would lack the allocation.
+    // Assign the allocation before the stream opens, so that the first full list includes it.
     if (method === "watchAllocations") server.assign(job, [assignedTo(job, 0, { ID, Singleton: true })]);
   };
-  // Ahead of what an earlier life of the agent has seen.
+  // Start above any index that a previous agent process has seen.
   server.index = Date.now();
   const parts = { reads: createRegionData().reads, clock: createClock(), random: createRandom(), logger: silent };
   await createAgent({ config, connect: server.connect, ...parts }).start();

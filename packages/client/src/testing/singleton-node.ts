@@ -14,7 +14,7 @@ import { readIfThere } from "../durable-files.ts";
 import { jobOf } from "./fixtures.ts";
 import type { AgentSetup } from "./singleton-agent-process.ts";
 
-/** For `/bin/sh -c`. It leaves a daemon, which has neither its process group nor its parent. */
+/** A script for `/bin/sh -c`. It also starts a daemon that leaves the task's process group and process tree. */
 export const STUBBORN_SCRIPT = `log=$NOMAD_TASK_DIR/log
 trap 'echo TERM >>$log' TERM
 (setsid sleep 600 >/dev/null 2>&1 &)
@@ -23,14 +23,14 @@ while :; do sleep 0.1; done`;
 
 export class SingletonNode {
   readonly dir: string = mkdtempSync(join(tmpdir(), "steppe-fence-"));
-  /** The agent's last. */
+  /** The last update that the agent sent. */
   update: AllocationUpdate | undefined;
   readonly #setup: AgentSetup;
   readonly allocId: string = randomUUID();
   #agent: ChildProcess | undefined;
 
   constructor(task: Partial<Task>, ttlMs: number, config: Partial<ClientConfig> = {}) {
-    // The variable tells this node's processes from those of other tests.
+    // TEST_NODE distinguishes this node's processes from those of other tests.
     const job = jobOf([{ KillSignal: "SIGTERM", KillTimeout: 600e9, Env: { TEST_NODE: this.dir }, ...task }]);
     const base = { servers: ["a"], dataDir: this.dir, hostEnv: { PATH: process.env.PATH ?? "" } };
     this.#setup = { config: { ...base, ...config }, job, allocId: this.allocId, ttlMs };

@@ -1,5 +1,5 @@
-// A stand-in for Vault, held to the real one by test/integrations/vault-contract.ts. It has a versioned `kv/`, a policy `db`
-// that may read it, and at `auth/jwt-nomad` a role `web` with that policy.
+// A test double of Vault. test/integrations/vault-contract.ts checks it against the real Vault. It has a KV v2 engine
+// at `kv/`, a policy `db` that may read that engine, and a role `web` with that policy at `auth/jwt-nomad`.
 import { type JsonBody, type JsonReply, type JsonRequest, type JsonServer, startJsonServer } from "./json-server.ts";
 
 export interface VaultDouble extends JsonServer {
@@ -8,7 +8,7 @@ export interface VaultDouble extends JsonServer {
   /** Bodies of the requests that made a token, by token. */
   readonly tokens: Map<string, JsonBody>;
   readonly renewed: string[];
-  /** Of new tokens. */
+  /** The lease duration of new and renewed tokens. */
   leaseSeconds: number;
 }
 
@@ -19,7 +19,7 @@ const found = (data: object): JsonReply => ({
 const DENIED = refusal(403, "permission denied");
 const STATUS = { sealed: false, version: "2.0.1", cluster_id: "v", cluster_name: "vault" };
 
-/** `token` may create others; `jwt` may log in. */
+/** `token` may create child tokens, and `jwt` may log in. */
 export async function startVaultDouble(token: string, jwt: string): Promise<VaultDouble> {
   const secrets = new Map<string, { readonly data: JsonBody; readonly metadata: { readonly version: number } }>();
   const tokens: VaultDouble["tokens"] = new Map();

@@ -22,7 +22,7 @@ import { assignedTo, jobOf, noLeases, seededRandom, silent } from "./fixtures.ts
 import { createRegionData } from "./region-data.ts";
 import { createStepClock, type StepClock } from "./step-clock.ts";
 
-/** Of another allocation of the region, which is on another node. */
+/** Simulates a failed download of a previous allocation's disk from another node. */
 async function* noDisk(): AsyncGenerator<Uint8Array, void> {
   yield* [];
   throw new Error("no path to node");
@@ -32,7 +32,7 @@ export class VolumeNode {
   readonly clock: StepClock = createStepClock();
   /** The last report of any allocation. */
   update: AllocationUpdate = AllocationUpdate.create();
-  /** Of the last task that the driver `docker` started. */
+  /** The context of the last task that the `docker` driver started. */
   context: TaskContext | undefined;
   readonly #dir = mkdtempSync(join(tmpdir(), "steppe-volumes-"));
   readonly #runners: AllocRunner[] = [];
@@ -115,7 +115,7 @@ export function jobWithDisk(disk: Partial<EphemeralDisk>): Job {
   return jobOf([{ Config: { run_for: "1h" } }], {}, { EphemeralDisk: EphemeralDisk.create(disk) });
 }
 
-/** The allocation has the disk that `VolumeNode.ended` wrote. */
+/** Asserts that the allocation has the disk that `VolumeNode.ended` wrote. */
 export function expectDisk({ root }: AllocRunner): void {
   expect(readFileSync(join(root, "alloc/data/db"), "utf8")).toBe("rows");
   expect(readFileSync(join(root, "main/local/cache"), "utf8")).toBe("warm");
