@@ -1,5 +1,5 @@
-// For an agent that itself runs in a container of the engine. Its tasks' containers are then siblings of its own, and the
-// engine knows neither the agent's paths nor its address. Each request to create a container is translated here.
+// Supports an agent that itself runs in a Docker container. Task containers are then siblings of the agent's container,
+// and the engine knows neither the agent's paths nor its address, so each create request is translated here.
 import { join, relative } from "node:path";
 import { formatMovedPorts, type MovedPorts } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
@@ -11,18 +11,18 @@ import type { PortBindings } from "./published-ports.ts";
 
 export interface AgentContainer {
   readonly image: string;
-  /** The one that it was created on. */
+  /** The network that the agent's container was created on. */
   readonly network: string;
-  /** The one that has the node's address, if that is another. Tasks join both. */
+  /** The network of the node's advertised address, if it differs from `network`. Tasks join both. */
   readonly advertisedNetwork: string | undefined;
   readonly mounts: readonly { readonly Source: string; readonly Destination: string }[];
-  /** For its tasks' containers, so that they can be found when the agent is gone. */
+  /** Labels to add to task containers, so that they can be found after the agent is gone. */
   readonly labels: Readonly<Record<string, string>>;
-  /** On the engine's host. */
+  /** The address of the engine's host on which ports are published. */
   readonly publishAddress: string;
 }
 
-/** The fields that are translated. */
+/** The fields of a container create request that need translating. */
 export interface CreateRequest {
   readonly Labels?: Readonly<Record<string, string>>;
   readonly HostConfig?: {
@@ -42,9 +42,9 @@ const INSPECTED = is.object({
   Mounts: is.array(is.object({ Source: is.string, Destination: is.string })),
 });
 
-/** Undefined for an agent that is in no container. */
+/** Undefined if the agent does not run in a container. */
 export function ownContainerId(): string | undefined {
-  // The host name may be any, but the engine mounts its file from a directory that is named after the container.
+  // The hostname need not be the container's ID, but /etc/hostname is mounted from a directory named after the ID.
   return /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(readIfThere("/proc/self/mountinfo") ?? "")?.[1];
 }
 
@@ -94,7 +94,7 @@ export function asSibling(request: CreateRequest, agent: AgentContainer, moved: 
   return { ...request, Labels, HostConfig };
 }
 
-/** A path outside the agent's mounts is taken to be the host's already. */
+/** Translates a path in the agent's container to the engine's host. A path outside all mounts is left unchanged. */
 function enginePath(path: string, { mounts }: AgentContainer): string {
   const above = mounts.filter(({ Source, Destination }) => Source !== "" && isInside(Destination, path));
   const [mount] = above.sort((a, b) => b.Destination.length - a.Destination.length);

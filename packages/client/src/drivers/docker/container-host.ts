@@ -1,4 +1,4 @@
-// What the containers of tasks and of group networks have in common: where the agent stands to the engine.
+// Creates containers for tasks and group networks, whether the agent runs on the engine's host or in a container.
 import { type Logger, type MovedPorts, own } from "@steppe/model";
 import { type AgentContainer, asSibling, inspectAgentContainer } from "./agent-container.ts";
 import type { Engine } from "./engine.ts";
@@ -46,12 +46,15 @@ export class ContainerHost {
     return this.#agent;
   }
 
-  /** `start` creates and starts a container. A port that this node's previous allocation still holds is waited for. */
+  /**
+   * Calls `start`, which creates and starts a container, and remaps host ports that are in use. A port that this node's
+   * previous allocation still holds is not remapped: the start fails, to be retried later.
+   */
   withFreePorts<T>(start: (moved: MovedPorts) => Promise<T>): Promise<T> {
     return withFreePorts(start, (port) => this.relays !== undefined && this.relays.targetOf(port) === undefined);
   }
 
-  /** Where other tasks reach the container directly. Empty for one without a network of its own. */
+  /** The IP address at which other tasks reach the container directly. Empty if it has no network of its own. */
   addressOf({ NetworkSettings }: ContainerFacts, isIpv6 = false): string {
     const networks = NetworkSettings.Networks ?? {};
     const all = [own(networks, this.#agent?.advertisedNetwork ?? ""), ...Object.values(networks)];
@@ -69,7 +72,7 @@ export class ContainerHost {
     return Id;
   }
 
-  /** For a container that an earlier agent started, perhaps before the node had its second network. Never rejects. */
+  /** Connects a recovered container to the node's advertised network, which may be newer than it. Never rejects. */
   async adopt(container: string): Promise<void> {
     await this.#joinAdvertisedNetwork(container).catch((err: unknown) =>
       this.#parts.logger.warn({ err, container }, "cannot connect the container to the node's network"),

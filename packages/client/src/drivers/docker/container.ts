@@ -1,4 +1,4 @@
-// What the engine is asked to run for a task: its options, held against what the agent allows.
+// Builds the request that creates a task's container, and checks the task's options against the agent's restrictions.
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { quote } from "@steppe/model";
@@ -12,7 +12,7 @@ import { bindsOf, mountsOf } from "./volumes.ts";
 
 export const LABELS = {
   allocation: "com.hashicorp.nomad.alloc_id",
-  /** Whose container it is, where several agents share an engine. */
+  /** Identifies the container's node, because several agents may share an engine. */
   node: "steppe.node_id",
 } as const;
 
@@ -30,7 +30,7 @@ const EXTRA_LABELS: Readonly<Record<string, (context: TaskContext) => string | u
 const MIB = 2 ** 20;
 const CPU_SHARES_MIN = 2;
 const CPU_SHARES_MAX = 262_144;
-/** Microseconds in which a hard limit is counted. */
+/** The default CFS period for `cpu_hard_limit`, in microseconds. */
 const CPU_PERIOD = 100_000;
 
 export interface ContainerPlace {
@@ -66,7 +66,7 @@ export function containerOf(context: TaskContext, task: ContainerTask, place: Co
   };
 }
 
-/** The network is another container's, or the group's. */
+/** Whether the container joins an existing network namespace: another container's, or the task group's. */
 function isJoined(networkMode: string): boolean {
   return /^(container|ns):/.test(networkMode);
 }
@@ -127,7 +127,7 @@ function commandOf({ command, args }: DockerTask): readonly string[] | undefined
   return [command, ...(args ?? [])];
 }
 
-/** The older form of mapping tells the task its own port. */
+/** With the legacy `port_map` option, `NOMAD_PORT_<label>` is the port inside the container. */
 function mappedPorts({ port_map: map = {} }: DockerTask): Record<string, string> {
   const ports = Object.entries(map).map(([label, port]) => [`NOMAD_PORT_${label}`, port]);
   return cleanNames([withAliases(Object.fromEntries(ports))]);
@@ -153,7 +153,7 @@ function matches(pattern: string, name: string): boolean {
   return new RegExp(`^${source.join(".*")}$`).test(name);
 }
 
-/** Without swap, so that the limit is one. */
+/** `MemorySwap` equals `Memory`, which disables swap, so that the task cannot exceed its limit by swapping. */
 function memoryOf({ resources }: TaskContext, task: DockerTask): object {
   const { memoryMb, memoryMaxMb } = resources;
   if (memoryMaxMb === -1) return { Memory: 0, MemoryReservation: memoryMb * MIB };
@@ -181,7 +181,7 @@ function cpuOf({ resources }: TaskContext, task: DockerTask, place: ContainerPla
   };
 }
 
-/** All that the agent's own list leaves out is dropped. */
+/** Besides `cap_drop`, drops each of Docker's default capabilities that the agent's `allow_caps` omits. */
 function capabilitiesOf(task: DockerTask, { allowCaps }: DockerOptions): object {
   const isAllowed = (name: string) => allowCaps.includes("ALL") || allowCaps.includes(name);
   const added = (task.cap_add ?? []).map(capability);
@@ -233,7 +233,7 @@ function loggingOf({ logging }: DockerTask, options: DockerOptions): object {
   return { Type: type ?? "", Config: logging?.config ?? {} };
 }
 
-/** "1024" or "1024:2048": soft and hard. */
+/** `limits` is "soft:hard", or a single number for both. */
 function ulimit(name: string, limits: string): object {
   const [soft, hard = soft] = limits.split(":").map(Number);
   if (!Number.isInteger(soft) || !Number.isInteger(hard)) {
@@ -242,7 +242,7 @@ function ulimit(name: string, limits: string): object {
   return { Name: name, Soft: soft, Hard: hard };
 }
 
-/** The engine wants a profile's text where users name its file. */
+/** A job names a seccomp profile by its path, but the engine expects the profile's content. */
 function securityOption({ taskDir }: TaskContext, option: string): string {
   const path = /^seccomp[=:](.+)$/.exec(option)?.[1];
   if (path === undefined || path === "unconfined") return option;

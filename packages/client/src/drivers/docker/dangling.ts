@@ -1,4 +1,4 @@
-// Containers that an agent has made and no longer knows: it was killed between making and noting one.
+// Removes dangling containers, which are left when an agent is killed between creating a container and recording it.
 import type { Clock, Logger } from "@steppe/model";
 import { LABELS } from "./container.ts";
 import type { Engine } from "./engine.ts";
@@ -16,13 +16,13 @@ export interface DanglingParts {
   readonly engine: Engine;
   readonly options: DockerOptions["gc"]["dangling"];
   readonly nodeId: string;
-  /** Whether the allocation still has something to do here. */
+  /** Whether the allocation still has a task or a network in this driver. */
   readonly isKnown: (allocId: string) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Looks every period until the signal aborts. Those of other agents on the same engine stay. */
+/** Sweeps periodically until the signal aborts. Ignores the containers of other agents on the same engine. */
 export async function removeDangling(parts: DanglingParts, signal: AbortSignal): Promise<void> {
   const { options, clock, logger } = parts;
   while (options.enabled) {

@@ -1,8 +1,8 @@
-// Runs a task as a container of a Docker engine.
+// Runs a task as a Docker container.
 //
-// 1. A container is named after its task and allocation; one of that name that is there already is replaced.
-// 2. The engine ends and outlives the agent on its own terms: whoever waits for a container waits through its absence.
-// 3. A container is removed once its task's end is on record, so that an agent that is killed learns of it all the same.
+// 1. A container is named after its task and allocation. An existing container of that name is replaced.
+// 2. The engine stops and restarts independently of the agent, so waiting for a container survives an engine outage.
+// 3. A container is removed only after its task's exit is recorded, so that an agent crash cannot lose the exit status.
 import { type Clock, formatMovedPorts, type Logger, type MovedPorts, pause, retry } from "@steppe/model";
 import { readIfThere } from "../../durable-files.ts";
 import {
@@ -39,12 +39,12 @@ import { type ContainerTask, TASK_OPTIONS } from "./task-options.ts";
 export interface DockerParts {
   readonly options: DockerOptions;
   readonly nodeId: string;
-  /** Tells an agent in a container on which of its networks it is advertised. */
+  /** An agent in a container uses this address to find which of its networks is the advertised one. */
   readonly nodeAddress?: string;
   readonly machine: { readonly cpuTotalMhz: number; readonly coreCount: number };
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Where the record of pulled images is kept; without it the record ends with the process. */
+  /** The directory that stores the list of pulled images. Without it, the list is kept only in memory. */
   readonly stateDir?: string;
 }
 
@@ -53,7 +53,7 @@ interface ExitFacts {
 }
 
 const RETRY_MS = 1000;
-/** A wait that the engine never answers is sent again after this. */
+/** The timeout of a container `wait` request. The request is then sent again. */
 const WAIT_MS = 300_000;
 
 export class DockerDriver implements Driver {
@@ -64,7 +64,7 @@ export class DockerDriver implements Driver {
   readonly engine: Engine;
   readonly #host: ContainerHost;
   readonly #images: Images;
-  /** By allocation, how many of its tasks are here. */
+  /** The number of task handles, by allocation ID. */
   readonly #allocations = new Map<string, number>();
   readonly #removals = new Set<Promise<void>>();
 
@@ -83,7 +83,7 @@ export class DockerDriver implements Driver {
     return this.run(context, task, request);
   }
 
-  /** Starts a task whose options have been read. */
+  /** Starts a task from parsed options. The Podman driver calls this too. */
   async run(context: TaskContext, task: ContainerTask, request: StartRequest): Promise<TaskHandle> {
     const image = await this.#images.provide(context, task, request);
     const user = containerName(context);
@@ -93,7 +93,7 @@ export class DockerDriver implements Driver {
       const { options, machine, logger } = this.#parts;
       const mounts = [...nameMounts(context, task), ...context.mounts];
       const body = containerOf({ ...context, mounts }, task, { options, ...machine });
-      // Podman would resolve a short name in another way than its pull did.
+      // Podman gets the image ID, because it would resolve a short name differently here than it did for the pull.
       const wanted: object = task.podman ? { ...body, Image: image } : body;
       const parts = { volumesEnabled: options.volumes.enabled, logger };
       const container = await withPinnedSources(context, wanted, parts, (pinned) =>
@@ -124,21 +124,21 @@ export class DockerDriver implements Driver {
       await this.engine.get(`/containers/${id}/json`);
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return undefined;
-      // Rule 2.
+      // The container may still be running although the engine is unreachable (rule 2).
     }
     await this.#host.adopt(id);
     await this.#host.relays?.open(id);
     return this.#handle(context, state);
   }
 
-  /** Not where containers outlive the watchdog: on another machine, or beside a container that the agent is in. */
+  /** False if containers could outlive the watchdog: on a remote engine, or as siblings of the agent's container. */
   async canFence(): Promise<boolean> {
     const { publishAddress, isInLocalCluster } = this.#parts.options;
     if (!this.engine.isLocal) return false;
     if (publishAddress !== undefined) return isInLocalCluster;
     const own = ownContainerId();
     if (own === undefined) return true;
-    // An engine that does not know the agent's container runs inside it.
+    // If the engine does not know the agent's container, the engine itself runs inside that container.
     return this.engine.get(`/containers/${own}/json`).then(
       () => false,
       (error) => error instanceof EngineError && error.status === 404,
@@ -173,7 +173,7 @@ export class DockerDriver implements Driver {
     this.removeDangling(signal);
   }
 
-  /** Until the signal aborts. */
+  /** Removes dangling containers periodically, until the signal aborts. */
   removeDangling(signal: AbortSignal): void {
     const { options, nodeId, clock, logger } = this.#parts;
     const isKnown = (allocId: string) => this.#allocations.has(allocId) || this.networks.holds(allocId);
@@ -183,7 +183,7 @@ export class DockerDriver implements Driver {
 
   /** As in Nomad, services have the container's address by default unless it is on Docker's own bridge. */
   async #place(container: string, task: ContainerTask): Promise<HandleState> {
-    // The container runs, and must get its handle whatever the engine says now.
+    // The container is already running, so a failed inspection must not fail the start.
     const facts = await this.engine.get<ContainerFacts>(`/containers/${container}/json`).catch(() => undefined);
     const address = facts === undefined ? "" : this.#host.addressOf(facts, task.advertise_ipv6_address);
     const isOnBridge = task.podman === undefined && ["bridge", "default"].includes(task.network_mode || "bridge");
@@ -226,7 +226,7 @@ export class DockerDriver implements Driver {
     if (guard === undefined) return;
     try {
       const { Pid } = (await this.engine.get<ContainerFacts>(`/containers/${container}/json`)).State;
-      // Where the engine has a virtual machine or PID namespace of its own, the number is another process's here.
+      // If the engine runs in a VM or another PID namespace, this PID belongs to an unrelated process here.
       if (readIfThere(`/proc/${Pid}/cgroup`)?.includes(container)) await guard({ ...target, init: identityOf(Pid) });
     } catch {
       // The container runs, and the watchdog can still end it through the engine.
@@ -257,7 +257,7 @@ export class DockerDriver implements Driver {
     const exited = this.#untilEnd(container, left.signal).then(async (result) => {
       this.#host.relays?.close(container);
       await output?.drained();
-      // The next agent copies the rest, so the end must not go on record yet.
+      // The agent has detached. The next agent process copies the remaining output, so do not report the exit yet.
       if (left.signal.aborted) return new Promise<never>(() => {});
       return result;
     });
@@ -287,7 +287,7 @@ export class DockerDriver implements Driver {
     };
   }
 
-  /** Never resolves once the agent leaves the task. */
+  /** Waits for the container to exit. Never resolves once the agent has detached from the task. */
   async #untilEnd(container: string, left: AbortSignal): Promise<ExitResult> {
     for (;;) {
       try {
@@ -304,7 +304,7 @@ export class DockerDriver implements Driver {
     }
   }
 
-  /** Asks until the engine has heard it. An image may name the signal that stops it. */
+  /** Retries until the engine accepts the request. An empty `signal` selects the image's stop signal. */
   async #stop(container: string, signal: string, timeoutMs: number, exited: Promise<ExitResult>): Promise<void> {
     const { clock, logger } = this.#parts;
     const done = new AbortController();
@@ -331,7 +331,7 @@ export class DockerDriver implements Driver {
     try {
       await this.engine.post(`/containers/${container}/kill`, { query: { signal } });
     } catch (error) {
-      // 409: it has ended meanwhile.
+      // 409: the container has already exited.
       if (error instanceof EngineError && error.status === 409) return;
       throw failure(`Failed to signal container ${container}`, error);
     }
@@ -351,13 +351,13 @@ export class DockerDriver implements Driver {
         systemSeconds: system / 1e9,
       };
     } catch {
-      // It has ended, or the engine is away: nothing is known.
+      // The container has exited, or the engine is unreachable.
       return undefined;
     }
   }
 }
 
-/** Not those that the task's own options set, or mount something on. */
+/** Mounts for /etc/resolv.conf and /etc/hosts, unless the task's own options or mounts already provide the file. */
 function nameMounts(context: TaskContext, task: ContainerTask): Mount[] {
   const hasOwnDns = [task.dns_servers, task.dns_search_domains, task.dns_options].some((it) => it !== undefined);
   const joined = !task.network_mode || task.podman ? context.network : undefined;
@@ -392,7 +392,7 @@ function exitOf({ ExitCode, OOMKilled }: ExitFacts["State"]): ExitResult {
   return { exitCode: ExitCode, signal: 0, message };
 }
 
-/** Another try may help where the engine was away, busy or took too long, and not where it refuses. */
+/** The error is recoverable if the engine was unreachable, busy or slow, but not if it rejected the request. */
 function failure(what: string, error: unknown): DriverError {
   const { message } = error as Error;
   const isRefused = error instanceof EngineError && error.status >= 400 && error.status < 500;

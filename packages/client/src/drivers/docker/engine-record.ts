@@ -1,10 +1,10 @@
-// Where a node's containers are, for `steppe cluster`, which has to find them when the agent is dead.
+// Records which engine runs a node's containers, so that `steppe cluster` can find them after the agent has died.
 import { join } from "node:path";
 import { readIfThere, writeAtomic } from "../../durable-files.ts";
 import { LABELS } from "./container.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 
-/** Call it before creating a container: a node without the record has none, and its engine is not asked. */
+/** Call before creating a container: a node without this record is assumed to have no containers. */
 export function recordEngine(stateDir: string, nodeId: string, { endpoint, tls }: DockerOptions): void {
   const files = Object.entries(tls).map(([name, path]) => `--tls${name === "ca" ? "cacert" : name}=${path}`);
   const isTls = endpoint.startsWith("https:") || files.length > 0;

@@ -23,11 +23,11 @@ export interface EngineCall {
   readonly body?: object;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
-  /** For the whole answer; default: that of a short call. */
+  /** The timeout for the whole response. Default: `CALL_TIMEOUT_MS`. */
   readonly timeoutMs?: number;
 }
 
-/** What most calls take is milliseconds; creating a container on a busy disk takes longest. */
+/** Most calls take milliseconds. The slowest is creating a container on a busy disk. */
 const CALL_TIMEOUT_MS = 60_000;
 /** An image archive may have many gigabytes. */
 const UPLOAD_TIMEOUT_MS = 30 * 60_000;
@@ -35,17 +35,17 @@ const UPLOAD_TIMEOUT_MS = 30 * 60_000;
 const REPLY_BYTES_MAX = 16 * 2 ** 20;
 /** The engine's reply to starting a running container, or stopping a stopped one. */
 const NOT_MODIFIED = 304;
-/** The driver is written to this version of the API. Of an engine that does not have it, the nearest is taken. */
+/** The driver targets API version 1.44. If the engine does not support it, the nearest supported version is used. */
 const API_MINOR_VERSION = 44;
 
 export class Engine {
   readonly endpoint: string;
   readonly #options: RequestOptions;
   readonly #isTls: boolean;
-  /** As in `/v1.44`. Unknown again after a call that failed, as the engine may have been replaced. */
+  /** The negotiated path prefix, such as `/v1.44`. Reset after a failure, as the engine may have been replaced. */
   #prefix: string | undefined;
 
-  /** Throws when the endpoint is none, or a certificate cannot be read. */
+  /** Throws if the endpoint is invalid or a certificate cannot be read. */
   constructor(endpoint: string, tls: { readonly cert?: string; readonly key?: string; readonly ca?: string }) {
     this.endpoint = endpoint;
     const files = Object.entries(tls).map(([name, path]) => [name, readFileSync(path)] as const);
@@ -63,7 +63,7 @@ export class Engine {
     this.#options = { host: url.hostname, port: Number(url.port), ...Object.fromEntries(files) };
   }
 
-  /** On this machine: its processes have the numbers that it tells. */
+  /** Whether the engine is reached by a Unix socket, and so is taken to run on this machine. */
   get isLocal(): boolean {
     return this.#options.socketPath !== undefined;
   }
@@ -85,7 +85,7 @@ export class Engine {
     await this.#json("DELETE", path, call);
   }
 
-  /** Sends a file, and waits for the answer. */
+  /** Uploads a tar archive and resolves with the response body. */
   async upload(path: string, content: Readable): Promise<string> {
     const headers = { "Content-Type": "application/x-tar" };
     const request = await this.#request("POST", path, { headers }, AbortSignal.timeout(UPLOAD_TIMEOUT_MS));
@@ -93,23 +93,23 @@ export class Engine {
     return textOf(answer, this.endpoint);
   }
 
-  /** An answer that comes bit by bit, for as long as the signal lets it. */
+  /** Resolves with a streaming response. It has no timeout: cancel it with `call.signal`. */
   async stream(method: string, path: string, call: EngineCall = {}): Promise<IncomingMessage> {
     const request = await this.#request(method, path, call, call.signal);
     return answerTo(request, call.body ?? null, this.endpoint);
   }
 
-  /** Turns the connection into the input and output of a command. */
+  /** Upgrades the connection to a raw stream for the input and output of a container or command. */
   async attach(path: string, body: object): Promise<Duplex> {
     const headers = { Connection: "Upgrade", Upgrade: "tcp" };
     const request = await this.#request("POST", path, { body, headers }, undefined);
-    // Not the request's own signal: the deadline is for connecting, and the command may run for as long as it likes.
+    // The timeout covers only connecting. Passed as the request's signal, it would also cut off a long command.
     const limit = AbortSignal.timeout(CALL_TIMEOUT_MS);
     const giveUp = (): void => void request.destroy(limit.reason);
     limit.addEventListener("abort", giveUp);
     return new Promise<Duplex>((resolve, reject) => {
       request.once("upgrade", (_, socket, head) => {
-        // Node has removed its own listener, and a reset before the caller reads must not end the agent.
+        // Node has removed its error listener, so a reset before the caller reads would crash the agent.
         socket.on("error", () => undefined);
         if (head.length > 0) socket.unshift(head);
         resolve(socket);
@@ -150,7 +150,7 @@ export class Engine {
       method,
       path: query.length === 0 ? path : `${path}?${new URLSearchParams(query)}`,
       headers: {
-        // Node checks a certificate against this header.
+        // Set only for a Unix socket: over TLS, Node verifies the server's certificate against this header.
         ...(this.isLocal && { Host: "docker" }),
         ...(call.body !== undefined && { "Content-Type": "application/json" }),
         ...call.headers,
@@ -167,7 +167,10 @@ export class Engine {
   }
 }
 
-/** The answer's head, once there. `body` null: none; undefined: somebody else writes it. Throws `EngineError` for a refusal. */
+/**
+ * Sends the request and resolves when the response headers arrive. `body` is null if there is none, and undefined if
+ * the caller writes it. Throws `EngineError` for a failed connection or an error status.
+ */
 async function answerTo(
   request: ClientRequest,
   body: object | null | undefined,

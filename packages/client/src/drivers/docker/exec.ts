@@ -1,4 +1,4 @@
-// A command beside a task, in its container.
+// Runs a command in a task's container, as `docker exec` does.
 import { readFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import { setTimeout } from "node:timers/promises";
@@ -8,7 +8,7 @@ import { FrameReader } from "./frames.ts";
 
 /** The exit code of shells for a command that cannot be run. */
 const NOT_RUN = 126;
-/** A second in all: after that the command has ended. */
+/** Retries for one second in total. After that, the command is assumed to have exited. */
 const RESIZE_ATTEMPTS = 20;
 const RESIZE_PAUSE_MS = 50;
 
@@ -26,7 +26,7 @@ export function execInContainer(
   const connected = created.then(({ Id }) => engine.attach(`/exec/${Id}/start`, { Detach: false, Tty: tty }));
   const follow = async (): Promise<{ exitCode: number }> => {
     try {
-      // Together: when the first rejects so does the second, and an unhandled rejection ends the agent.
+      // Awaited together: if `created` rejects, so does `connected`, and an unhandled rejection crashes the agent.
       const [{ Id }, socket] = await Promise.all([created, connected]);
       await relay(socket, tty, (stream, data) => tell(stream, data));
       const { ExitCode } = await engine.get<{ readonly ExitCode: number | null }>(`/exec/${Id}/json`);
@@ -40,7 +40,7 @@ export function execInContainer(
     }
   };
   const withInput = (use: (socket: Duplex) => void) => {
-    // One that could not be connected to has ended, and says so by itself.
+    // `follow` reports a failure to connect.
     connected.then(use, () => undefined);
   };
   return {
@@ -61,7 +61,7 @@ export function execInContainer(
   };
 }
 
-/** The command may not have begun when its connection is there: the engine then knows no terminal yet. */
+/** Retries, because the connection can open before the command has started and has a terminal. */
 async function setSize(engine: Engine, id: string, rows: number, columns: number): Promise<void> {
   for (let attempt = 0; attempt < RESIZE_ATTEMPTS; attempt += 1) {
     try {
@@ -80,7 +80,7 @@ async function relay(socket: Duplex, tty: boolean, tell: Parameters<ExecProcess[
   }
 }
 
-/** The engine ends no command by itself. Only where its process is one of this machine, and still in that container. */
+/** The engine cannot kill an exec command, so the agent kills its PID, if that is local and still in the container. */
 async function killCommand(engine: Engine, container: string, id: string): Promise<void> {
   if (!engine.isLocal) return;
   const { Running, Pid, ContainerID } = await engine.get<{

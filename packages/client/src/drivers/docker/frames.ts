@@ -1,4 +1,4 @@
-// Output of a container without a terminal: each piece has a head of eight bytes, which names the stream and the length.
+// Demultiplexes the output of a container without a TTY. Each frame has an 8-byte header with its stream and length.
 
 export interface Frame {
   readonly stream: "stdout" | "stderr";
@@ -14,7 +14,7 @@ const FRAME_BYTES_MAX = 16 * 2 ** 20;
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** The frames that are whole with this piece. Throws for bytes that are not frames. */
+  /** Returns the frames that this chunk completes. Throws for a malformed header. */
   read(piece: Buffer): Frame[] {
     const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
     const frames: Frame[] = [];

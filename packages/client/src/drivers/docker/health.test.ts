@@ -23,7 +23,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-/** Says of itself what an engine would. */
+/** Starts a fake engine that responds to the fingerprint requests. */
 async function startEngine(path: string): Promise<void> {
   const answers = new Map<string | undefined, object>([
     ["/version", { Version: "28.1" }],

@@ -1,4 +1,4 @@
-// Whether there is an engine, and what it says of itself.
+// Fingerprints the Docker engine periodically, and reports changes in its health and attributes.
 import { type Clock, pause } from "@steppe/model";
 import { excerpt } from "../../http-reply.ts";
 import type { DriverStanding } from "../driver.ts";
@@ -6,7 +6,7 @@ import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 
 const EVERY_MS = 3000;
-/** An engine that starts many containers at once may be slow to answer, and is not ill. */
+/** Generous, because a healthy engine may respond slowly while it starts many containers. */
 const PATIENCE_MS = 10_000;
 
 export async function watchEngine(
@@ -62,7 +62,7 @@ interface BridgeFacts {
   readonly IPAM?: { readonly Config?: readonly { readonly Gateway?: string }[] };
 }
 
-/** Some engines are set up without that network. */
+/** Ignores a 404: some engines have no default bridge network. */
 function unlessMissing(error: unknown): undefined {
   if (!(error instanceof EngineError && error.status === 404)) throw error;
 }

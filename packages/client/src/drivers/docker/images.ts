@@ -1,8 +1,8 @@
-// The images of an engine: pulled for the tasks that want them, and removed some time after their last use.
+// Pulls images for tasks, and garbage-collects them after their last use.
 //
-// 1. Tasks that want the same image at the same time wait for one pull.
-// 2. An image is removed only when no task has used it for the delay, and only under the names that this agent
-//    brought to the engine: what someone built or tagged on the machine could not be had again.
+// 1. Tasks that need the same image at the same time share one pull.
+// 2. An image is removed only after it has been unused for `gc.image_delay`, and only under the names that this agent
+//    pulled. An image that was built or tagged locally could not be pulled again.
 import { createReadStream } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Clock, type Logger, quote } from "@steppe/model";
@@ -21,11 +21,11 @@ interface ImageFacts {
 }
 
 export interface ImageName {
-  /** With the digest, where one is given. */
+  /** Includes the digest, if the name has one. */
   readonly repository: string;
-  /** Empty with a digest. */
+  /** Empty if the name has a digest. */
   readonly tag: string;
-  /** What Podman is asked beside it. */
+  /** Extra query parameters for a pull by Podman. Undefined for Docker. */
   readonly podman?: Readonly<Record<string, string | boolean>> | undefined;
 }
 
@@ -38,7 +38,7 @@ export class Images {
   readonly #logger: Logger;
   readonly #pulled: PulledImages;
   readonly #pulls = new Map<string, Pull>();
-  /** By image, the tasks that use it. */
+  /** The names of the containers that use each image, by image ID. */
   readonly #users = new Map<string, Set<string>>();
   readonly #closing = new AbortController();
 
@@ -50,7 +50,7 @@ export class Images {
     this.#logger = logger;
   }
 
-  /** The image's ID, once it is there. Throws `DriverError`. */
+  /** Pulls or loads the task's image if necessary, and resolves with its ID. Throws `DriverError`. */
   async provide(context: Pick<TaskContext, "taskDir">, task: ContainerTask, request: StartRequest): Promise<string> {
     const name = (task.image ?? "").replace(/^https:\/\//, "");
     if (task.podman !== undefined && task.load !== undefined) return this.#load(context, task.load);
@@ -64,7 +64,8 @@ export class Images {
       await this.#pull(name, { repository, tag, podman: task.podman?.pull }, task, request);
     } catch (error) {
       if (here === undefined || !(error instanceof EngineError)) throw pullFailure(name, error);
-      // A registry that cannot be reached says nothing against the image that is here. Nor does any in a local cluster.
+      // Falls back to the local image if the registry is unreachable. In a local cluster, whose images are built
+      // locally, the fallback also applies when the registry rejects the pull.
       const isFromBuild = this.#options.isInLocalCluster && task.force_pull !== true;
       if (isRefusal(error) && !isFromBuild) throw pullFailure(name, error, task.force_pull ? "" : GIVE_A_TAG);
       request.note(`Failed to check for a newer image, using the local one: ${error.message}`);
@@ -100,7 +101,7 @@ export class Images {
       this.#users.delete(image);
       await this.#remove(image);
     } catch (error) {
-      // Others on this machine may use it.
+      // Another user of the engine may still need the image.
       if (!this.#closing.signal.aborted) this.#logger.debug({ err: error, image }, "failed to remove an unused image");
     }
   }
@@ -112,7 +113,7 @@ export class Images {
       // The tag may have moved to a local build, or to a newer pull.
       if ((await this.#find(name))?.Id === image) await this.#delete(name);
     }
-    // An image goes with its last tag. This one had none, unless someone else gave it one.
+    // The engine deletes an image with its last tag. If the image remains, it is untagged or someone else tagged it.
     const left = await this.#find(image);
     if (left !== undefined && !left.RepoTags?.some(isTag)) await this.#delete(image);
     this.#pulled.delete(image);
@@ -132,7 +133,7 @@ export class Images {
     }
   }
 
-  /** Without a name: whichever image the archive holds. */
+  /** Loads an image archive. Resolves with the ID of the image `name`, or by default of the archive's first image. */
   async #load({ taskDir }: Pick<TaskContext, "taskDir">, archive: string, name?: string): Promise<string> {
     const path = join(taskDir, "local", archive);
     let reply: string;
@@ -166,7 +167,7 @@ export class Images {
       await Promise.race([underway.done, gone]);
     } finally {
       underway.listeners.delete(request.note);
-      // Nobody waits for it any more.
+      // Cancel the pull once no task waits for it.
       if (underway.listeners.size === 0) underway.stop.abort();
     }
   }
@@ -200,7 +201,7 @@ interface Pull {
   readonly stop: AbortController;
 }
 
-/** Throws `DriverError` for a name that no registry can have. */
+/** Throws `DriverError` for an invalid image reference. */
 export function parseImageName(name: string): ImageName {
   const parts = /^([a-zA-Z0-9][\w.\-/:]*?)(?::([\w][\w.-]{0,127}))?(@[a-z0-9+._-]+:[0-9a-fA-F]{32,})?$/.exec(name);
   if (parts === null) throw new DriverError(`unable to create local docker image ${quote(name)}: no image name`, false);
@@ -208,7 +209,7 @@ export function parseImageName(name: string): ImageName {
   return digest === undefined ? { repository, tag: tag ?? "latest" } : { repository: repository + digest, tag: "" };
 }
 
-/** The registry has answered: it does not have the image, or not for these credentials. */
+/** Whether the registry responded that the image does not exist or that access is denied. */
 function isRefusal({ status, message }: EngineError): boolean {
   return status === 404 || /denied|unauthorized|not found|manifest unknown|no basic auth|forbidden/i.test(message);
 }

@@ -1,18 +1,18 @@
-// Node agents in containers each have all ports to give out, but share those of the engine's host. A port that is taken
-// there, usually by the same job in another region, is published under another number.
+// Each node agent in a container allocates from the full port range, but all publish on the same Docker host. A port
+// that is in use there, usually by the same job in another region, is published under another number.
 import { randomInt } from "node:crypto";
 import type { MovedPorts } from "@steppe/model";
 
-/** A container's label, from which a restarted agent learns them again. */
+/** The container label from which a restarted agent restores the moved ports. */
 export const MOVED_PORTS_LABEL = "steppe.moved_ports";
-/** Above the nodes' dynamic ports. The engine could choose, but not the same port for TCP and UDP. */
+/** Above the nodes' dynamic port range. If the engine chose the ports, TCP and UDP would get different numbers. */
 const SPARE_PORTS = [32_768, 61_000] as const;
-/** The engine names one taken port at each attempt. */
+/** The engine reports only one port conflict per attempt. */
 const ATTEMPTS_MAX = 32;
 /** The engine has no code for this error. */
 const TAKEN = /(?:\d+\.\d+\.\d+\.\d+|\]):(\d+)\b.*(?:port is already allocated|address already in use)/;
 
-/** Calls `start` again each time that the engine finds a port taken. */
+/** Retries `start` after each port conflict, with the conflicting port moved to a random spare one. */
 export async function withFreePorts<T>(
   start: (moved: MovedPorts) => Promise<T>,
   mayMove: (port: number) => boolean,

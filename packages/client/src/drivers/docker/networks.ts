@@ -1,6 +1,6 @@
-// A group's network as the engine has it: a container that does nothing holds it, and the tasks join that.
+// A task group's network in Docker: an idle infra container holds the network namespace, and the tasks join it.
 //
-// Its image has no content unless the agent names one: the host's own `sleep` runs in it, so that nothing is pulled.
+// Unless `infra_image` is set, the container runs the host's `sleep` in an empty image, so that nothing is pulled.
 import { existsSync } from "node:fs";
 import { Readable } from "node:stream";
 import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkMaker } from "../driver.ts";
@@ -12,10 +12,13 @@ import type { DockerOptions } from "./plugin-options.ts";
 import { bindingsOf } from "./published-ports.ts";
 
 const EMPTY_IMAGE = { repo: "steppe/network", tag: "1" };
-/** The end of an archive that has no files. */
+/** An empty tar archive consists of two zero blocks. */
 const EMPTY_ARCHIVE = Buffer.alloc(1024);
 const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
-/** An agent in a container cannot see the host's programs. Not every busybox knows `infinity`. */
+/**
+ * An agent in a container cannot see the host's programs, so it uses its own image. The duration is a number because
+ * not every busybox supports `sleep infinity`.
+ */
 const SLEEP_IN_AGENT_IMAGE = { Entrypoint: ["sleep", String(2 ** 31 - 1)], Healthcheck: { Test: ["NONE"] } };
 
 export class DockerNetworks implements NetworkMaker {
@@ -76,7 +79,7 @@ export class DockerNetworks implements NetworkMaker {
     return made;
   }
 
-  /** What the holder runs, and the host's directories that this needs. */
+  /** The infra container's image and entrypoint, and the host directories to mount for them. */
   async #program(): Promise<readonly [program: object, hostPaths: readonly string[]]> {
     const { infraImage: image, infraPullTimeout } = this.#options;
     if (image !== undefined) {
@@ -91,7 +94,7 @@ export class DockerNetworks implements NetworkMaker {
     return [{ Image: await this.#emptyImage(), Entrypoint: ["/usr/bin/sleep", "infinity"] }, hostPrograms()];
   }
 
-  /** The same image serves to run the host's `chown` as root, on a folder without what is mounted in it. */
+  /** Gives the agent's user the files below `path`, except nested mounts, by running `chown` in a root container. */
   async reclaim(path: string): Promise<void> {
     const folder = { Type: "bind", Source: path, Target: "/files", BindOptions: { NonRecursive: true } };
     const body = {

@@ -15,7 +15,7 @@ export interface SpoolCursor {
 
 export interface EngineCursor {
   readonly kind: "engine";
-  /** Of the last record that was copied: nanoseconds since 1970, in decimal. */
+  /** The timestamp of the last copied record, in Unix nanoseconds, as a decimal string. */
   readonly timeNs: string;
   /** How many records with that time were copied. */
   readonly count: number;
@@ -29,14 +29,14 @@ interface Checkpoint {
   readonly size: number;
 }
 
-/** Padded to one length, so that a single write replaces it. */
+/** Checkpoints are padded to a fixed length, so that a single write replaces the previous one. */
 const CHECKPOINT_BYTES = 160;
 
 export class CheckpointedLog {
   readonly #log: LogAppender;
   readonly #fd: number;
   #skipBytes = 0;
-  /** Where the source goes on. */
+  /** The position in the source at which copying resumes. */
   cursor: Cursor;
 
   constructor(files: LogFiles, path: string, initial: Cursor) {
@@ -54,7 +54,7 @@ export class CheckpointedLog {
     this.#skipBytes = Math.max(0, beyond);
   }
 
-  /** `cursor` is the position behind the pieces. After a failure, close this log and open it again. */
+  /** `cursor` is the position in the source after these chunks. After a failure, close this log and reopen it. */
   append(pieces: readonly Buffer[], cursor: Cursor): void {
     const data = Buffer.concat(pieces);
     this.#log.append(data.subarray(this.#skipBytes));
@@ -71,8 +71,8 @@ export class CheckpointedLog {
 }
 
 /**
- * The sizes of the files from `first` up to, but not including, `end`. One that is gone counts with the least that it
- * can have held, so that the rest of its last line is repeated rather than anything lost.
+ * The total size of the files from `first` up to, but not including, `end`. A deleted file counts with the minimum size
+ * of a complete file, which may duplicate the end of its last line but loses no output.
  */
 function bytesBetween(files: LogFiles, first: number, end: number): number {
   const oldestKept = Math.max(first, end - files.filesMax);
@@ -88,7 +88,7 @@ function readCheckpoint(path: string): Checkpoint | undefined {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as Checkpoint;
   } catch (error) {
-    // Never written, or lost with the machine's power.
+    // The checkpoint was never written, or was lost in a power failure.
     if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
   }

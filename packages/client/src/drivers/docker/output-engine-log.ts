@@ -1,7 +1,7 @@
-// Copies one stream from the log that the engine keeps, for a container that nothing is attached to.
+// Copies one stream from the engine's own log. This is the fallback for a container that has no attached log writer.
 //
-// Times do not identify records: the pieces of a long line share one, Podman gives whole seconds, and clocks step
-// back. So a position is a time and a count, and records are only skipped at the start of a reply.
+// Timestamps do not identify records: the chunks of a long line share one, Podman gives whole seconds, and clocks step
+// back. So a cursor is a timestamp and a count, and records are skipped only at the start of a response.
 import type { LogStream } from "../output/log-files.ts";
 import { FrameReader } from "./frames.ts";
 import type { OutputSource } from "./output.ts";
@@ -14,7 +14,7 @@ const RECORD_BYTES_MAX = 2 ** 20;
 export interface EngineLogRequest {
   readonly stream: LogStream;
   readonly follow: boolean;
-  /** Whether a record behind the cursor is in the log all the same. */
+  /** Whether a record is already in the log files, although it comes after the cursor. */
   readonly isRepeat: (timeNs: bigint, data: Buffer) => boolean;
 }
 
@@ -47,7 +47,7 @@ export async function copyEngineLog(
   }
 }
 
-/** The RFC 3339 time that a record begins with; `length` includes the space behind it. */
+/** Parses the RFC 3339 timestamp at the start of a record. `length` includes the space after it. */
 export function readStamp(record: Buffer): { timeNs: bigint; length: number } | undefined {
   const [stamp, seconds, fraction = "", zone] = STAMP.exec(record.toString("latin1", 0, STAMP_BYTES_MAX)) ?? [];
   const ms = Date.parse(`${seconds}${zone}`);
@@ -75,7 +75,7 @@ async function* terminalRecords(reply: AsyncIterable<Buffer>): AsyncGenerator<Bu
   if (rest.length > 0) yield [rest];
 }
 
-/** At the end of the line, or where the next piece of a long line repeats the time. 0: the record is incomplete. */
+/** A record ends at a newline, or where the next chunk of a long line repeats the timestamp. 0 if it is incomplete. */
 function recordEnd(bytes: Buffer): number {
   const lineEnd = bytes.indexOf("\n") + 1;
   const stamp = bytes.subarray(0, readStamp(bytes)?.length ?? 0);

@@ -1,5 +1,5 @@
-// One attached stream of a container, as the engine sent it. A log writer fills the spool whether or not an agent
-// runs; the agent strips the frame headers, which a shell cannot do, and deletes what it has copied.
+// A spool holds one attached stream of a container, exactly as the engine sent it. A log writer fills the spool even
+// while no agent runs. The agent strips the frame headers, which a shell cannot do, and deletes the copied segments.
 import { type FSWatcher, watch } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { pause } from "@steppe/model";
@@ -12,12 +12,12 @@ import type { CheckpointedLog, SpoolCursor } from "./output-checkpoint.ts";
 const SEGMENT_BYTES = 2 ** 20;
 /** Engines send at most 32 KiB in a frame. */
 const FRAME_BYTES_MAX = 2 ** 20;
-/** For what the file system does not report, such as the death of the writer. */
+/** Polling catches events that the file watcher misses, such as the death of the writer. */
 const POLL_MS = 500;
-/** Lets a busy container's lines gather, so that they cost the agent one copy together. */
+/** A delay that batches a busy container's lines into one copy. */
 const BATCH_MS = 20;
 
-/** Twice what the log retains: that covers the headers of frames of eight bytes or more. */
+/** The spool retains twice as much as the log, which leaves room for the headers if payloads have 8 bytes or more. */
 export function spoolFiles(writer: LogWriter, log: LogFiles): LogFiles {
   const filesMax = Math.ceil((2 * log.filesMax * log.fileBytesMax) / SEGMENT_BYTES) + 1;
   return { dir: writer.dir, name: "spool", filesMax, fileBytesMax: SEGMENT_BYTES };
@@ -37,7 +37,7 @@ export async function copySpool(
   try {
     while (!signal.aborted) {
       changed = new AbortController();
-      // Asked first: a writer that has ended adds nothing behind the last read.
+      // Checked before reading: if the writer has already exited, the reads below see all its output.
       const isLast = !writer.isWriting;
       while (!signal.aborted && copyNext(source, spool, log)) await setImmediate();
       if (isLast) return;
@@ -50,7 +50,7 @@ export async function copySpool(
   }
 }
 
-/** Returns whether there was anything. */
+/** Copies up to one segment to the log. Returns whether the cursor advanced. */
 function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log: CheckpointedLog): boolean {
   const { offset, frameLeft } = log.cursor as SpoolCursor;
   const number = Math.floor(offset / SEGMENT_BYTES);
@@ -71,7 +71,7 @@ function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log
   return true;
 }
 
-/** An incomplete header is not used. Behind a gap in the spool, bytes are skipped up to the next header. */
+/** Strips frame headers. Leaves an incomplete header unconsumed, and skips to the next header after a spool gap. */
 function unframe(bytes: Buffer, frameLeft: number): { pieces: Buffer[]; used: number; left: number } {
   const pieces: Buffer[] = [];
   let [used, left] = [0, frameLeft];
@@ -95,7 +95,7 @@ function tryToWatch(dir: string, changed: () => void): FSWatcher | undefined {
   try {
     return watch(dir, { persistent: false }, changed).on("error", changed);
   } catch {
-    // The system has no watches left: polling is slower, but loses nothing.
+    // The system has run out of file watches. Polling is slower, but loses nothing.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-// What a real engine cannot be made to do on demand: other time formats, replies cut anywhere, a crash between writes.
+// Cases that a real engine cannot produce on demand: other time formats, split responses, a crash between writes.
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +23,7 @@ function frame(text: string): Buffer {
   return Buffer.concat([head, Buffer.from(text)]);
 }
 
-/** One life of an agent, with an engine whose log has these records. Returns the task's stdout. */
+/** Simulates one run of the agent, against an engine whose log has these records. Returns the task's stdout. */
 async function copy(records: readonly string[], tty = false): Promise<string> {
   const reply = Buffer.concat(records.map((record) => (tty ? Buffer.from(record) : frame(record))));
   const engine = {

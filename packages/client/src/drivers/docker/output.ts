@@ -1,12 +1,12 @@
-// Brings a container's output into the allocation's log files, where all tasks have theirs.
+// Copies a container's output into the allocation's log files.
 //
-// The engine's own log is not exact: it replaces bytes that are not UTF-8, holds a line back until it ends, and
-// rotates away under a burst. So each stream is attached before the container starts, and the connection is handed to
-// a log writer that outlives the agent:
+// The engine's own log is lossy: it replaces bytes that are not UTF-8, buffers a line until it ends, and drops output
+// by rotation during a burst. So each stream is attached before the container starts, and the connection is handed to a
+// log writer that outlives the agent:
 //
 //   engine -> log writer -> spool -> agent -> log files
 //
-// The engine's log is the fallback where there is no such connection, or it has broken.
+// The engine's log is the fallback if attaching is impossible or the connection breaks.
 import { mkdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
@@ -29,9 +29,9 @@ import { copyEngineLog, readStamp } from "./output-engine-log.ts";
 import { copySpool, spoolFiles } from "./output-spool.ts";
 
 const RETRY_MS = 1000;
-/** The container is gone, or its logging driver cannot be read. */
+/** HTTP statuses that are not retried: the container is gone, or its logging driver cannot be read. */
 const REFUSALS = [400, 403, 404, 409, 501];
-/** How long the output of a container that has ended may make no progress before the rest is given up. */
+/** After the container exits, its remaining output is abandoned if copying makes no progress for this long. */
 const STALL_MS = 10_000;
 /** How far the engine's time for an event may be from the time at which the writer saw it. */
 const SKEW_MS = 250;
@@ -75,11 +75,12 @@ export class ContainerOutput {
     });
   }
 
-  /** Before the container starts. */
+  /** Attaches a log writer to each stream. Call before the container starts. */
   async attach(): Promise<void> {
     const { engine, container, logger } = this.#source;
     this.discard();
-    // A TLS session cannot be handed to another process, and a remote engine's clock is not the spool's.
+    // A TLS session cannot be handed to another process, and a remote engine's timestamps cannot be compared with the
+    // spool's file times.
     if (!engine.isLocal) return;
     try {
       for (const { stream, writer, spool } of this.#channels.filter((it) => this.#isUsed(it))) {
@@ -99,7 +100,7 @@ export class ContainerOutput {
     void Promise.all(this.#channels.map((it) => this.#keepCopying(it, signal))).then(() => this.#copied.abort());
   }
 
-  /** After the container has ended: resolves when `follow` is done, however long a backlog takes, or has stalled. */
+  /** Call after the container exits. Resolves when `follow` has copied the whole backlog, or has stalled. */
   async drained(): Promise<void> {
     const { clock, logger, container } = this.#source;
     const progress = () => JSON.stringify(LOG_STREAMS.map((stream) => this.#logs[stream]?.cursor));
@@ -129,7 +130,7 @@ export class ContainerOutput {
     const { container, clock, logger } = this.#source;
     const copy = () => this.#copy(channel, signal);
     await retry(clock, signal, copy, (err) => {
-      // An engine that restarts, or a full disk, may pass. A refusal does not.
+      // An engine restart or a full disk may be transient, but a rejected request is permanent.
       if (err instanceof EngineError && REFUSALS.includes(err.status)) throw err;
       logger.warn({ err, container }, "container output interrupted; retrying");
       return RETRY_MS;
@@ -145,7 +146,7 @@ export class ContainerOutput {
     this.#logs[stream] = log;
     try {
       if (!this.#isUsed(channel)) return;
-      // The first output needs a checkpoint before it, too.
+      // Write a checkpoint before any output, so that a crash during the first append duplicates nothing.
       log.append([], log.cursor);
       if (log.cursor.kind === "spool") {
         await copySpool(this.#source, channel, log, signal);

@@ -1,8 +1,8 @@
-// The engine resolves the source of a bind mount when the container starts, long after the agent has checked it. By then
-// another task of the allocation may have swapped it for a link to any path of the host.
+// The engine resolves the source of a bind mount when the container starts, long after the agent has checked it. By
+// then another task of the allocation may have replaced the source with a symlink to any host path.
 //
-// So the agent mounts what it has checked where no task can write, and names that to the engine. These mounts last only
-// until the container has its own.
+// So the agent bind-mounts each checked source in a staging directory that no task can write to, and gives the engine
+// the staged path. The staged mounts are removed once the container has started.
 import { mkdirSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Logger } from "@steppe/model";
@@ -15,12 +15,12 @@ import type { CreateRequest } from "./agent-container.ts";
 import { pinSource } from "./volumes.ts";
 
 export interface PinParts {
-  /** Jobs may mount any path of the host, so their own sources are left as they are. */
+  /** If true, jobs may mount any host path anyway, so only the task's standard directories are pinned. */
   readonly volumesEnabled: boolean;
   readonly logger: Logger;
 }
 
-/** `start` creates and starts the container of the request that it is given. */
+/** Calls `start`, which creates and starts the container, with the request's bind sources replaced by staged paths. */
 export async function withPinnedSources(
   context: TaskContext,
   request: CreateRequest,
@@ -42,12 +42,12 @@ export async function withPinnedSources(
     }
     return await start({ ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } });
   } finally {
-    // A container that runs must get its handle.
+    // The container may already be running, so a failed cleanup must not fail the start.
     await stage.close().catch((err: unknown) => parts.logger.warn({ err }, "failed to unmount a container's sources"));
   }
 }
 
-/** A tmpfs with a mount for each source. If the agent is killed, it goes like that of a task's secrets. */
+/** A tmpfs with a bind mount for each source. After an agent crash, it is cleaned up like a task's secrets tmpfs. */
 class SourceStage {
   readonly #context: TaskContext;
   readonly #parts: PinParts;
@@ -60,7 +60,7 @@ class SourceStage {
     this.#dir = join(context.supervisorDir, `${context.taskName}.mounts`);
   }
 
-  /** False where the agent cannot mount for the engine. No task has a say in that. */
+  /** False if the agent cannot create mounts that the engine sees. A task cannot cause that outcome. */
   async open(): Promise<boolean> {
     await this.#unmount();
     await removeTree(this.#dir);
@@ -92,7 +92,7 @@ class SourceStage {
     return staged;
   }
 
-  /** Leaves links, because `docker cp` and `docker restart` look for the sources again. */
+  /** Replaces the mounts with symlinks, because `docker cp` and `docker restart` resolve the sources again. */
   async close(): Promise<void> {
     await this.#unmount();
     for (const [n, path] of this.#sources.entries()) symlinkSync(path, join(this.#dir, String(n)));
@@ -101,7 +101,7 @@ class SourceStage {
   async #unmount(): Promise<void> {
     for (const name of unlessMissing(() => readdirSync(this.#dir)) ?? []) {
       using staged = new Pinned(join(this.#dir, name));
-      // Or the unmount would propagate to the mounts below the source, such as the task's secrets.
+      // Otherwise the unmount would propagate to the mounts below the source, such as the task's secrets.
       if (!staged.info.isSymbolicLink()) await mountTool("mount", ["--make-rprivate", PINNED], staged).catch(() => {});
     }
     await unmountSecrets(this.#dir);

@@ -1,4 +1,4 @@
-// What the agent's configuration says of Docker: `plugin "docker" { config { … } }`.
+// The agent's Docker options: `plugin "docker" { config { … } }`.
 import { existsSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
@@ -45,7 +45,7 @@ export interface DockerOptions {
   readonly endpoint: string;
   /** Set for an agent in a container: the address of the engine's host at which its tasks' ports are published. */
   readonly publishAddress: string | undefined;
-  /** Images are built on this engine, and a singleton's containers are stopped with the agent's own. */
+  /** In a local cluster, images are built on this engine, and a singleton's containers stop with the agent's. */
   readonly isInLocalCluster: boolean;
   /** Paths of PEM files. */
   readonly tls: { readonly cert?: string; readonly key?: string; readonly ca?: string };
@@ -54,7 +54,7 @@ export interface DockerOptions {
   readonly logging: { readonly type: string; readonly config: Readonly<Record<string, string>> };
   readonly gc: {
     readonly images: boolean;
-    /** After the last use. */
+    /** How long an image is kept after its last use. */
     readonly imageDelayMs: number;
     readonly containers: boolean;
     readonly dangling: { readonly enabled: boolean; readonly periodMs: number; readonly dryRun: boolean };
@@ -64,7 +64,7 @@ export interface DockerOptions {
   /** Names without `CAP_`, in capitals. */
   readonly allowCaps: readonly string[];
   readonly allowRuntimes: readonly string[];
-  /** Undefined: an image of no content, in which the host's own `sleep` holds a group's network. */
+  /** The image of the container that holds a group's network. Default: an empty image with the host's `sleep`. */
   readonly infraImage: string | undefined;
   readonly infraPullTimeout: string;
   readonly pull: { readonly timeoutMs: number; readonly silentMs: number };
@@ -76,10 +76,10 @@ export interface DockerOptions {
   readonly allowedModes: Readonly<Record<"pid" | "ipc" | "userns" | "uts", readonly string[]>>;
 }
 
-/** Docker's own default without NET_RAW, with which a container could pose as another. */
+/** Docker's default capabilities without NET_RAW, which would let a container spoof another's traffic. */
 export const DEFAULT_CAPS: readonly string[] = DEFAULT_CAPABILITIES.map(capability);
 
-/** `environment`: DOCKER_HOST names the engine where the options do not. Throws `DriverError`. */
+/** The endpoint defaults to DOCKER_HOST from `environment`. Throws `DriverError` for an invalid option. */
 export function compileDockerOptions(
   given: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>> = {},
@@ -131,7 +131,7 @@ export function compileDockerOptions(
   };
 }
 
-/** As Docker's command finds them. */
+/** Finds the TLS files under the names that the Docker CLI uses. */
 function certificatesIn(folder = ""): DockerOptions["tls"] {
   const files = ["ca", "cert", "key"].map((name) => [name, join(folder, `${name}.pem`)] as const);
   return Object.fromEntries(files.filter(([, path]) => folder !== "" && existsSync(path)));

@@ -26,9 +26,12 @@ const INSPECTED = is.object({
 export class PortRelays {
   readonly #engine: Engine;
   readonly #logger: Logger;
-  /** By the node's port. */
+  /** Keyed by the port on the node's address. */
   readonly #relays = new Map<number, Relay>();
-  /** An entry outlasts its container: a group's service stays registered while its task restarts. */
+  /**
+   * Maps node ports to the Docker host's ports, where they differ. An entry outlives its container, because a group's
+   * service stays registered while its task restarts.
+   */
   readonly #moved = new Map<number, number>();
   /** Called whenever `moved` changes. */
   onMoved: () => void = () => {};
@@ -46,7 +49,7 @@ export class PortRelays {
     return this.#relays.get(port)?.target;
   }
 
-  /** Relays the ports that a running container publishes. Never rejects: the task runs, and its checks will tell. */
+  /** Relays a running container's published ports. Never rejects: the task's health checks reveal a failure. */
   async open(container: string): Promise<void> {
     try {
       const { Config, HostConfig, NetworkSettings } = INSPECTED(
@@ -56,7 +59,7 @@ export class PortRelays {
       const host = Object.values(NetworkSettings.Networks ?? {})[0]?.IPAddress;
       if (!host) return;
       for (const [inside, bindings] of Object.entries(HostConfig.PortBindings ?? {})) {
-        // Each port is published for both protocols.
+        // Each port is published for both TCP and UDP, and `#listen` relays both.
         if (!inside.endsWith("/tcp")) continue;
         const target = { host, port: Number.parseInt(inside, 10) };
         for (const { HostPort } of bindings) {

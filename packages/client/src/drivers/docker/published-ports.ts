@@ -1,4 +1,4 @@
-// Which ports of the host lead into a container.
+// Maps host ports to container ports.
 import type { GivenPort } from "@steppe/model";
 import { own, quote, setOwn } from "@steppe/model";
 import { DriverError, type TaskContext } from "../driver.ts";
@@ -6,7 +6,10 @@ import type { DockerTask } from "./task-options.ts";
 
 export type PortBindings = Record<string, readonly { readonly HostIp: string; readonly HostPort: string }[]>;
 
-/** Those that `ports` names, or where it is absent all of the task's own network. Throws `DriverError` for unknown ones. */
+/**
+ * Publishes the ports that the `ports` option lists, or by default all ports of the task-level network. Throws
+ * `DriverError` for an unknown label.
+ */
 export function publishedPorts({ ports }: TaskContext, task: DockerTask): PortBindings {
   const map = task.port_map ?? {};
   if (task.ports !== undefined && task.ports.length > 0) {
@@ -25,7 +28,10 @@ function named(label: string, ports: readonly GivenPort[]): GivenPort {
   return port;
 }
 
-/** Each with the port inside that is asked for, 0: as the network says. By TCP and by UDP: a job does not tell which it means. */
+/**
+ * Each pair is an allocated port and its container port, where 0 defers to the `network` block. Binds both TCP and UDP,
+ * because a job does not specify the protocol.
+ */
 export function bindingsOf(ports: readonly (readonly [GivenPort, number])[]): PortBindings {
   const bindings: PortBindings = {};
   for (const [port, asked] of ports) {

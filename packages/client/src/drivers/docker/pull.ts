@@ -1,4 +1,4 @@
-// One pull of an image, with its progress.
+// Pulls one image and reports its progress.
 import { type Clock, pause } from "@steppe/model";
 import { excerpt, parseJson } from "../../http-reply.ts";
 import * as is from "../../shape.ts";
@@ -7,28 +7,28 @@ import type { ImageName } from "./images.ts";
 
 export interface PullLimits {
   readonly timeoutMs: number;
-  /** Without a sign of progress. Not for Podman, which is silent for as long as a layer takes. */
+  /** The inactivity timeout. Ignored for Podman, which sends nothing while it downloads a layer. */
   readonly silentMs: number;
 }
 
-/** One line of what the engine tells. */
+/** One line of the engine's progress stream. */
 const STEP = is.object({
   id: is.optional(is.string),
   status: is.optional(is.string),
   progressDetail: is.optional(is.object({ current: is.optional(is.number), total: is.optional(is.number) })),
   error: is.optional(is.string),
-  /** Podman reports only what its command would print. */
+  /** Podman reports only the text that its CLI would print. */
   stream: is.optional(is.string),
 });
 const LINE_CHARS_MAX = 2 ** 20;
-/** Storage drivers allow an image about 128. */
+/** Far above any real image: storage drivers allow about 128 layers. */
 const LAYERS_MAX = 10_000;
 
-/** A task keeps its last ten events: those of a pull must not push out the others. */
+/** Progress is reported rarely, because a task keeps only its last ten events. */
 const TELL_EVERY_MS = 60_000;
 const FIRST_AFTER_MS = 10_000;
 
-/** Throws `EngineError`. `tell` is called now and then while it takes long. */
+/** Calls `tell` periodically with the progress of a slow pull. Throws `EngineError`. */
 export async function pullImage(
   engine: Engine,
   image: ImageName,
@@ -129,7 +129,7 @@ class DockerProgress {
   }
 }
 
-/** Padded: engines pass over credentials that are not. */
+/** Adds the padding that Node omits, because engines ignore unpadded credentials. */
 function base64url(value: object): string {
   const text = Buffer.from(JSON.stringify(value)).toString("base64url");
   return text.padEnd(Math.ceil(text.length / 4) * 4, "=");

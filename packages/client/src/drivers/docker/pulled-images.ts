@@ -1,14 +1,14 @@
-// The images that this agent brought to the engine. The engine cannot tell: with the containerd image store, a local
+// Records which images this agent pulled. The engine cannot provide that: with the containerd image store, a local
 // build has a repository digest just like a pulled image.
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
 import { readIfThere, writeAtomic } from "../../durable-files.ts";
 
-/** A record that is lost or cannot be written only means that images stay, so neither fails a task. */
+/** Failing to read or write the record never fails a task. It only keeps images from being garbage-collected. */
 export class PulledImages {
   readonly #file: string | undefined;
   readonly #logger: Logger;
-  /** By image ID, the names that it was pulled under. */
+  /** The names under which each image was pulled, by image ID. */
   readonly #names: Map<string, readonly string[]> = new Map();
 
   constructor(stateDir: string | undefined, logger: Logger) {

@@ -1,4 +1,4 @@
-// Credentials for an image's registry: the task's, else those of Docker's configuration file, else a helper program's.
+// Looks up registry credentials: in the task, then in Docker's configuration file, then from a credential helper.
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
@@ -10,7 +10,7 @@ export interface Credentials {
   readonly username: string;
   readonly password: string;
   readonly serveraddress?: string;
-  /** In place of a password, with registries that log in by OAuth. */
+  /** Replaces the password for registries that use OAuth. */
   readonly identitytoken?: string;
 }
 
@@ -20,10 +20,10 @@ interface DockerConfigFile {
   readonly credsStore?: string;
 }
 
-/** The name under which Docker keeps those of its own registry. */
+/** The key under which Docker stores the credentials for Docker Hub. */
 const DOCKER_HUB = "https://index.docker.io/v1/";
 
-/** Undefined where there are none. Throws `DriverError` when they cannot be had. */
+/** Undefined if the registry has no configured credentials. Throws `DriverError` if the lookup fails. */
 export async function credentialsFor(
   repository: string,
   task: DockerTask,
@@ -67,7 +67,7 @@ async function fromFile(path: string, registry: string): Promise<Credentials | u
 
 const hostOf = (address: string): string => address.replace(/^https?:\/\//, "").replace(/\/.*$/, "");
 
-/** `docker-credential-<name> get`, which is told the registry and answers with JSON. */
+/** Runs `docker-credential-<name> get`, which reads the registry from stdin and prints JSON. */
 async function fromHelper(name: string, registry: string): Promise<Credentials | undefined> {
   const run = promisify(execFile)(`docker-credential-${name}`, ["get"], { timeout: 30_000 });
   run.child.stdin?.end(registry);

@@ -40,7 +40,7 @@ const SHAPES: readonly (readonly [call: RegExp, shape: is.Shape<unknown>])[] = [
   [/^POST \/containers\/(create|.+\/exec)$/, is.object({ Id: is.id })],
 ];
 
-/** Anything, for a call whose reply the driver does not read. */
+/** A call that is not listed accepts any reply, because the driver does not read it. */
 export function replyShape(method: string, path: string): is.Shape<unknown> {
   return SHAPES.find(([call]) => call.test(`${method} ${path}`))?.[1] ?? is.anything;
 }

@@ -77,9 +77,9 @@ export const TASK_OPTIONS = {
 export type DockerTask = Options<typeof TASK_OPTIONS>;
 export type DockerMount = Options<typeof MOUNT>;
 
-/** What is run, by either driver. */
+/** The options of a container, for both the `docker` and the `podman` driver. */
 export type ContainerTask = DockerTask & {
-  /** Where the engine is Podman: what its pulls are asked, and what Docker's options cannot say. */
+  /** Set only for Podman: query parameters for pulls, and `HostConfig` fields that have no Docker task option. */
   readonly podman?: {
     readonly pull: Readonly<Record<string, string | boolean>>;
     readonly hostConfig: object;

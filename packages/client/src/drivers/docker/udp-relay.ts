@@ -1,10 +1,10 @@
-// Relays datagrams as a NAT does: each sender gets a socket of its own towards the target, so that replies find their way back.
+// Relays datagrams like a NAT: each sender gets its own socket to the target, so that replies can be routed back.
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import type { Endpoint } from "../driver.ts";
 
 /** UDP has no close, so a session ends after this much silence in both directions. Docker's own proxy waits as long. */
 export const IDLE_MS = 90_000;
-/** A resolver sends each query from a new port, and must not use up the agent's file descriptors. */
+/** A DNS resolver sends each query from a new port, which could exhaust the agent's file descriptors. */
 const SESSIONS_MAX = 1024;
 
 interface Session {
@@ -15,13 +15,13 @@ interface Session {
 /** Returns the listening socket. Closing it ends all sessions, and its `error` event reports their errors too. */
 export function relayUdp(own: Endpoint, target: Endpoint, sessionsMax = SESSIONS_MAX): Socket {
   const listener = createSocket("udp4");
-  /** By sender, the least recently active first. */
+  /** Keyed by the sender's address and port, least recently active first. */
   const sessions = new Map<string, Session>();
 
   function open(key: string, sender: RemoteInfo): Session {
     const [oldest = ""] = sessions.keys();
     if (sessions.size >= sessionsMax) end(oldest);
-    // `send` would bind the socket to all addresses.
+    // Bound explicitly, because `send` would bind the socket to all addresses.
     const socket = createSocket("udp4").bind(0, own.host).unref();
     const session = { socket, idle: setTimeout(end, IDLE_MS, key).unref() };
     socket.on("message", (reply, { address }) => {

@@ -1,4 +1,4 @@
-// What of the host a container sees: its own directories, and what the task and the agent agree on.
+// A container's mounts: the task's standard directories, and the volumes that the task requests and the agent allows.
 import { isAbsolute, join, normalize, resolve } from "node:path";
 import { own, quote } from "@steppe/model";
 import { EscapeError, type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
@@ -8,9 +8,9 @@ import type { DockerOptions } from "./plugin-options.ts";
 import type { DockerMount, DockerTask } from "./task-options.ts";
 
 interface SourceOptions {
-  /** In the error. */
+  /** The path to show in an error message. */
   readonly shown?: string;
-  /** A missing source becomes a directory, as the engine would make it. */
+  /** Creates a missing source as a directory, as the engine would. */
   readonly create?: boolean;
 }
 
@@ -20,7 +20,7 @@ const PROPAGATION: Readonly<Record<string, string>> = {
   bidirectional: "rshared",
 };
 
-/** `host:inside[:options]`, as the engine takes them. */
+/** Returns binds in the engine's format, `source:destination[:options]`. */
 export function bindsOf(context: TaskContext, task: DockerTask, options: DockerOptions): string[] {
   const { sharedDir, taskDir, logsDir } = context;
   const { enabled, selinuxLabel } = options.volumes;
@@ -85,7 +85,10 @@ function mountOf(context: TaskContext, mount: DockerMount, { volumes }: DockerOp
   }
 }
 
-/** Relative ones begin in the task's directory. Those outside the allocation's, also by a link that a task made, need the agent's leave. */
+/**
+ * Resolves a mount source against the task directory. Unless `anywhere` is set, throws if the source is outside the
+ * allocation directory, directly or through a symlink.
+ */
 function hostPath(context: TaskContext, path: string, anywhere: boolean, shown: string): string {
   const full = normalize(isAbsolute(path) ? path : join(context.taskDir, path));
   if (anywhere) return full;
@@ -93,7 +96,10 @@ function hostPath(context: TaskContext, path: string, anywhere: boolean, shown: 
   return full;
 }
 
-/** Only a job that names the allocation's directory gets it. A link to it would hide that from former-supervisor.ts. */
+/**
+ * Opens a mount source inside the allocation directory. That directory itself must be named directly, not through a
+ * symlink, so that former-supervisor.ts can see from the job whether a container mounts it.
+ */
 export function pinSource(
   { taskDir }: TaskContext,
   path: string,

@@ -55,7 +55,7 @@ export class PodmanDriver implements Driver {
     this.#plugin = plugin;
     this.#clock = parts.clock;
     const { auth, extra_labels, disable_log_collection } = plugin;
-    // Nomad's driver has no guards but the one for volumes, and leaves images alone.
+    // Nomad's Podman driver restricts nothing but volumes, and does not garbage-collect images.
     const options = {
       auth,
       extra_labels,
@@ -140,7 +140,7 @@ interface PodmanInfo {
   readonly version: { readonly Version: string };
 }
 
-/** Podman runs several programs to describe itself, so it is asked for that once after each outage. */
+/** `/libpod/info` makes Podman run several programs, so its result is cached until the next outage. */
 async function attributesOf({ driver, attributes }: Socket): Promise<Attributes> {
   const engine: Engine = driver.engine;
   await engine.ping();

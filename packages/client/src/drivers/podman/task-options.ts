@@ -1,4 +1,4 @@
-// A `podman` task's `config`, and the same in the words of the `docker` driver. Pure.
+// The options of a `podman` task, and their translation into those of the `docker` driver. Pure.
 import { basename } from "node:path";
 import { quote } from "@steppe/model";
 import { containerName } from "../docker/container.ts";
@@ -60,7 +60,7 @@ export const TASK_OPTIONS = {
 
 type PodmanTask = Options<typeof TASK_OPTIONS>;
 
-/** What the agent's `plugin` block and the engine add to a task. */
+/** Task defaults that come from the agent's `plugin` block and from the engine. */
 export interface PodmanDefaults {
   readonly logging: PodmanTask["logging"];
   readonly dnsServers: readonly string[] | undefined;
@@ -107,14 +107,14 @@ export function containerTaskOf(context: TaskContext, task: PodmanTask, defaults
           MemorySwappiness: task.memory_swappiness,
         }),
         Tmpfs: Object.fromEntries((task.tmpfs ?? []).map((it) => [it.split(":")[0], it.split(":")[1] ?? ""])),
-        // Users are seldom delegated the CPU controller.
+        // The cgroup CPU controller is seldom delegated to unprivileged users.
         ...(defaults.isRootless && { CpuShares: 0 }),
       },
     },
   });
 }
 
-/** An archive is a file in the task's `local/`, as an artifact puts it there. */
+/** An image archive is looked up in the task's `local/` directory, where artifacts are downloaded. */
 function imageOf(image: string): Pick<ContainerTask, "image" | "load"> {
   const archive = /^(?:oci|docker)-archive:([^:]+)/.exec(image)?.[1];
   if (archive === undefined) return { image: image.replace(/^docker:\/\//, "") };
