@@ -1,13 +1,16 @@
 // The Linux capabilities of a task, from its `cap_add` and `cap_drop` and the driver's `allow_caps`. Pure.
 import { DriverError } from "./driver.ts";
 
-/** Docker's without `net_raw`, as in Nomad. */
+/** Docker's default capabilities without `net_raw`, as in Nomad. */
 export const DEFAULT_CAPABILITIES: readonly string[] =
   "audit_write chown dac_override fowner fsetid kill mknod net_bind_service setfcap setgid setpcap setuid sys_chroot".split(
     " ",
   );
 
-/** In lower case, without `cap_`; `all` if that is added and allowed. Throws `DriverError` for one that is not allowed. */
+/**
+ * Returns lower-case names without the `cap_` prefix, including `all` if the task adds it and the driver allows it.
+ * Throws `DriverError` if the task adds a capability that is not allowed.
+ */
 export function capabilitiesOf(
   added: readonly string[] = [],
   dropped: readonly string[] = [],

@@ -1,4 +1,4 @@
-// Folders that look like the kernel's stand in for it: what is written where, in each version.
+// Plain directories stand in for /sys/fs/cgroup, to check which files are written under cgroups v1 and v2.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

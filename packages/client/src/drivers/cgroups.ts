@@ -1,4 +1,4 @@
-// Control groups of either version: they limit a task's memory and CPU, and hold all of its processes.
+// Cgroups, v1 or v2: they limit a task's memory and CPU, and track all of its processes.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { Clock } from "@steppe/model";
@@ -10,30 +10,30 @@ import { signalProcess } from "./process-table.ts";
 const ROOT = "/sys/fs/cgroup";
 export const CGROUP_PARENT = "steppe";
 const MIB = 2 ** 20;
-/** A process may fork while it is killed, and one that waits for a device may never end. */
+/** Killing is repeated because a process may fork meanwhile, and bounded because one stuck in I/O may never exit. */
 const KILL_ROUNDS = 100;
 const KILL_PAUSE_MS = 10;
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
 
-/** Arguments: the files, `--`, and the rest of the line. */
+/** Joins cgroups, then runs a command. Arguments: the `cgroup.procs` files, `--`, and the command line. */
 const JOIN = 'while [ "$1" != -- ]; do echo $$ >"$1" || exit; shift; done; shift; exec "$@"';
 
 type GroupOwner = Pick<TaskContext, "allocId" | "taskName">;
 
 export interface TaskGroups {
-  /** Files that a process writes its number to, to be held to the limits. */
+  /** The `cgroup.procs` files. A process joins the cgroups by writing its PID to each. */
   readonly joinFiles: readonly string[];
-  /** Lists the processes of the task, and no others. Undefined for shared groups. */
+  /** A file that lists exactly the task's processes. Undefined if the cgroups may be shared with other tasks. */
   readonly procsFile?: string | undefined;
-  /** Whether the kernel has ended a process that wanted more memory. */
+  /** Whether the OOM killer has killed a process in the cgroups. */
   ranOutOfMemory(): boolean;
-  /** Those that end with the task. */
+  /** The PIDs to kill when the task exits. Empty for shared cgroups. */
   processes(): number[];
-  /** Once all its processes have ended. */
+  /** Call after all the task's processes have exited. */
   remove(): void;
 }
 
-/** Throws `DriverError` when the agent may not make them. `root`: where the kernel shows them. */
+/** Creates cgroups with the task's resource limits, below the mount point `root`. Throws `DriverError`. */
 export function taskGroups(context: TaskContext, root = ROOT): TaskGroups {
   const { resources } = context;
   const highest = resources.memoryMaxMb === -1 ? 0 : Math.max(resources.memoryMb, resources.memoryMaxMb);
@@ -45,7 +45,7 @@ export function taskGroups(context: TaskContext, root = ROOT): TaskGroups {
   }
 }
 
-/** One without limits; undefined where the agent may not make it. */
+/** Creates a cgroup that only tracks processes and sets no limits. Undefined if the agent cannot create cgroups. */
 export function trackingGroup(context: GroupOwner): TaskGroups | undefined {
   const tree = isUnified() ? ROOT : join(ROOT, "freezer");
   if (process.getuid?.() !== 0 || !existsSync(join(tree, "cgroup.procs"))) return undefined;
@@ -58,7 +58,7 @@ export function trackingGroup(context: GroupOwner): TaskGroups | undefined {
   }
 }
 
-/** Groups that the operator made, and others may share: by controller for version 1, or one for version 2. */
+/** The operator's existing cgroups, which tasks may share: a path per controller for v1, or a single path for v2. */
 export function namedGroups(v1: Readonly<Record<string, string>> = {}, v2 = ""): TaskGroups | undefined {
   const separate = Object.entries(v1).map(([controller, path]) => resolve(ROOT, controller, path));
   const paths = isUnified() ? (v2 === "" ? [] : [resolve(ROOT, v2)]) : separate;
@@ -70,7 +70,7 @@ export function inGroups(groups: TaskGroups | undefined, line: readonly string[]
   return groups === undefined ? line : ["/bin/sh", "-c", JOIN, "sh", ...groups.joinFiles, "--", ...line];
 }
 
-/** The task has ended once its groups are empty: what it leaves behind is killed, daemons too. */
+/** Wraps a handle so that all processes left in the cgroups, daemons included, are killed before `exited` resolves. */
 export function heldBy(groups: TaskGroups | undefined, handle: TaskHandle, clock: Clock): TaskHandle {
   if (groups === undefined) return handle;
   const exited = handle.exited.then(async (result) => {
@@ -95,7 +95,10 @@ export function heldBy(groups: TaskGroups | undefined, handle: TaskHandle, clock
   };
 }
 
-/** Those of agents whose data was removed while they did not run. The kernel refuses to remove a group in use. */
+/**
+ * Removes old cgroups, which are left behind when a stopped agent's data directory is deleted. This is safe because the
+ * kernel refuses to remove a cgroup that is in use.
+ */
 export function removeAbandonedGroups(nowMs: number): void {
   for (const tree of ["", "freezer", "memory", "cpu", "cpuset"]) {
     const parent = join(ROOT, tree, CGROUP_PARENT);
@@ -110,7 +113,7 @@ const isUnified = (root = ROOT): boolean => existsSync(join(root, "cgroup.contro
 
 const nameOf = ({ allocId, taskName }: GroupOwner): string => `${allocId}.${taskName.replaceAll("/", "_")}`;
 
-/** Version 2: one tree, in which each level hands its controllers down. */
+/** Cgroups v2 has a single hierarchy, in which each level must enable the controllers for its children. */
 function unified(root: string, name: string, memoryMb: number, { cpuMhz, cores }: TaskResources): TaskGroups {
   const parent = join(root, CGROUP_PARENT);
   const own = join(parent, name);
@@ -122,13 +125,13 @@ function unified(root: string, name: string, memoryMb: number, { cpuMhz, cores }
     writeFileSync(join(own, "memory.max"), String(memoryMb * MIB));
     set(join(own, "memory.swap.max"), "0");
   }
-  // As runc does it: shares of 2 to 262144 are weights of 1 to 10000.
+  // As in runc, CPU shares of 2 to 262144 map to weights of 1 to 10000.
   const shares = Math.min(262_144, Math.max(2, cpuMhz));
   writeFileSync(join(own, "cpu.weight"), String(1 + Math.floor(((shares - 2) * 9999) / 262_142)));
   return groups([own], join(own, "memory.events"));
 }
 
-/** Version 1: a tree a controller. */
+/** Cgroups v1 has a separate hierarchy for each controller. */
 function separate(root: string, name: string, memoryMb: number, { cpuMhz, cores }: TaskResources): TaskGroups {
   const memory = join(root, "memory", CGROUP_PARENT, name);
   const cpu = join(root, "cpu", CGROUP_PARENT, name);
@@ -142,7 +145,7 @@ function separate(root: string, name: string, memoryMb: number, { cpuMhz, cores 
   return groups([memory, cpu, ...pinned], join(memory, "memory.oom_control"));
 }
 
-/** A group of this controller takes no process before it has cores and memory nodes, its parent's first. */
+/** A v1 cpuset accepts no process until its CPUs and memory nodes are set, and its parent's must be set first. */
 function pin(parent: string, name: string, cores: readonly number[]): string {
   const own = join(parent, name);
   mkdirSync(own, { recursive: true });
@@ -153,7 +156,7 @@ function pin(parent: string, name: string, cores: readonly number[]): string {
   return own;
 }
 
-/** Kernels without an account of swap do not have the file. */
+/** Kernels without swap accounting lack the files for swap limits. */
 function set(path: string, value: string): void {
   if (existsSync(path)) writeFileSync(path, value);
 }
@@ -174,6 +177,6 @@ function removeGroup(path: string): void {
   try {
     rmdirSync(path);
   } catch {
-    // A process is still ending: the next start of the task takes the group as it is.
+    // A process is still exiting. The task's next start reuses the cgroup.
   }
 }

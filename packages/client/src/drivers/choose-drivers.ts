@@ -1,4 +1,4 @@
-// Which drivers an agent offers, by its `plugin` blocks and by the older `options` of its `client` block. Pure.
+// Chooses an agent's drivers from its `plugin` blocks and the legacy `options` of its `client` block. Pure.
 
 import { own, quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
@@ -15,14 +15,14 @@ export type PluginBlocks = Readonly<Record<string, Readonly<Record<string, unkno
 export interface DriverChoice {
   readonly drivers: readonly DriverName[];
   readonly driverOptions: PluginBlocks;
-  /** What is on though nobody asked for it, and what is named and does not exist. */
+  /** Warnings about unknown drivers, ignored options, and unsafe drivers that are enabled by default. */
   readonly warnings: readonly string[];
 }
 
-/** Drivers that let whoever may register a job act as the agent's own user, or that are for tests. */
+/** Drivers that are unsafe to enable silently: they run jobs as the agent's user, or are meant for tests. */
 const SAID_ALOUD: readonly DriverName[] = ["raw_exec", "mock_driver"];
 
-/** What the blocks of drivers other than Docker's may say. */
+/** The options of each driver's `plugin` block. Docker's are in docker/plugin-options.ts. */
 const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
   podman: PODMAN_PLUGIN,
   exec: ISOLATED_PLUGIN,
@@ -32,13 +32,13 @@ const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
 };
 
 export interface AgentKind {
-  /** Everything is on, and host paths may be mounted, without a word. */
+  /** In dev mode, all drivers and mounts of host paths are enabled by default, without warnings. */
   readonly dev: boolean;
-  /** With access control, what acts as the agent's user is off until it is asked for. */
+  /** With ACLs, `raw_exec` and `mock_driver` are disabled by default, except in dev mode. */
   readonly hasAccessControl: boolean;
 }
 
-/** Throws `SteppeError` `invalid`. */
+/** Throws a `SteppeError` with code `invalid` for a bad plugin option. */
 export function chooseDrivers(
   blocks: PluginBlocks,
   options: Readonly<Record<string, string>>,
@@ -59,7 +59,7 @@ export function chooseDrivers(
     if (name === "docker") return true;
     const { enabled = options[`driver.${name}.enable`], no_pivot_root } = blockOf(name, plugins);
     if (no_pivot_root) warnings.push(`plugin ${name}: no_pivot_root has no effect`);
-    // It runs privileged containers for anyone, so it needs its block, as it does in Nomad.
+    // Podman runs privileged containers for any job, so it requires a `plugin` block, as in Nomad.
     if (name === "podman") return dev || plugins.podman !== undefined;
     if (!SAID_ALOUD.includes(name)) return true;
     if (enabled !== undefined) return /^(1|true)$/i.test(String(enabled));
@@ -85,7 +85,7 @@ function unasked(name: DriverName): string {
   return `driver ${name} is enabled by default, and ${what}; disable it with plugin "${name}" { config { enabled = false } }, or set enabled = true to silence this warning`;
 }
 
-/** Throws for options that the driver would not take. */
+/** Merges Docker's `plugin` block over the legacy options. Throws if the result is invalid. */
 function dockerOptions(
   block: PluginBlocks[string] | undefined,
   options: Readonly<Record<string, string>>,

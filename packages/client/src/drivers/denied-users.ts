@@ -8,7 +8,7 @@ export const DENIED_USERS = { denied_host_uids: "string", denied_host_gids: "str
 
 type Ids = Pick<Account, "uid" | "groups">;
 
-/** Throws `DriverError` for a list that cannot be read; so does the result for a user that is denied. */
+/** Returns a check that throws `DriverError` for a denied user. Throws at once if a list of IDs is malformed. */
 export function userCheck(options: Options<typeof DENIED_USERS>): (user: Ids) => void {
   const [isDeniedUid, isDeniedGid] = [idSet(options, "denied_host_uids"), idSet(options, "denied_host_gids")];
   return ({ uid, groups }) => {

@@ -1,19 +1,19 @@
-// What a task driver promises to the task runner.
+// The interface between task drivers and the task runner.
 import type { GivenPort } from "@steppe/model";
 import type { Task } from "@steppe/proto";
 
 export interface GroupNetwork {
-  /** A file that names the network's namespace; empty where only containers can join it. */
+  /** The path of the network namespace. Empty if only containers can join the network. */
   readonly namespace: string;
-  /** The container that holds it, where the engine does. */
+  /** The ID of the infra container that holds the namespace. Empty unless Docker created the network. */
   readonly container: string;
-  /** Inside; empty for `none`. */
+  /** The IP address inside the namespace. Empty in mode `none`. */
   readonly address: string;
-  /** That has the address. Default eth0. */
+  /** The interface that has `address`. Default: eth0. */
   readonly device?: string;
-  /** What its containers call themselves. */
+  /** The hostname of the containers in this network. */
   readonly hostname?: string;
-  /** As a CNI plugin says. */
+  /** The DNS settings that a CNI plugin returned. */
   readonly dns?: DnsSettings | undefined;
 }
 
@@ -23,10 +23,10 @@ export interface DnsSettings {
   readonly options: readonly string[];
 }
 
-/** Where a task is in a network of its driver's, for `address_mode = "driver"`. */
+/** A task's address in a network that its driver manages, for `address_mode = "driver"`. */
 export interface DriverNetwork {
   readonly address: string;
-  /** Services have this address unless they say otherwise. */
+  /** Whether services advertise this address by default. */
   readonly isAdvertised: boolean;
 }
 
@@ -36,19 +36,19 @@ export interface GroupNetworkRequest {
   /** bridge, none or cni/NAME. */
   readonly mode: string;
   readonly ports: readonly GivenPort[];
-  /** For CNI plugins. */
+  /** Passed to CNI plugins as `CNI_ARGS`. */
   readonly args: Readonly<Record<string, string>>;
   readonly hostname: string;
   readonly dns: DnsSettings;
 }
 
-/** Who makes networks. Both may be called again for the same allocation. */
+/** Creates and destroys the networks of allocations. Both methods are idempotent. */
 export interface NetworkMaker {
   open(request: GroupNetworkRequest): Promise<GroupNetwork>;
   close(allocId: string): Promise<void>;
 }
 
-/** A folder or file of the host that a task sees at a path of its own. */
+/** A bind mount of a host file or directory into a task. */
 export interface Mount {
   readonly hostPath: string;
   readonly taskPath: string;
@@ -57,7 +57,7 @@ export interface Mount {
   readonly propagation: string;
 }
 
-/** In an allocation's directory: where earlier releases had `supervisorDir`. */
+/** The subdirectory of an allocation directory that earlier releases used as `supervisorDir`. */
 export const FORMER_SUPERVISOR = ".supervisor";
 
 export interface TaskContext {
@@ -70,32 +70,35 @@ export interface TaskContext {
   /** `<alloc dir>/<alloc id>/alloc`. */
   readonly sharedDir: string;
   readonly logsDir: string;
-  /** The agent's own files about the task, where no task can write. The three above are used through inside-dir.ts. */
+  /**
+   * Holds the agent's own files about the task. No task can write here. Tasks can write to the three directories above,
+   * so access those only through inside-dir.ts.
+   */
   readonly supervisorDir: string;
-  /** Other tasks may change the allocation's directories while this one starts. */
+  /** Whether other tasks may change the allocation's directories while this task starts. */
   readonly hasSiblings: boolean;
   readonly env: Readonly<Record<string, string>>;
-  /** The environment and the node's facts, for `${…}`. */
+  /** The values for `${…}` interpolation, including the environment and the node's attributes. */
   readonly variables: Readonly<Record<string, string>>;
   readonly mounts: readonly Mount[];
   /** The task's `Config`, interpolated. */
   readonly config: Readonly<Record<string, unknown>>;
   readonly logs: LogLimits;
-  /** Empty: the driver's own choice. */
+  /** Empty for the driver's default user. */
   readonly user: string;
   readonly resources: TaskResources;
-  /** Of the group's network, and of the task's own. */
+  /** The ports of the group's network and of the task-level network. */
   readonly ports: readonly GivenPort[];
   readonly node: { readonly id: string; readonly name: string };
-  /** What the tasks of the group share; undefined: the host's. */
+  /** The network namespace that the group's tasks share. Undefined for host networking. */
   readonly network: GroupNetwork | undefined;
-  /** Of the group's network; undefined: the driver's own choice. */
+  /** The DNS settings of the group's network. Undefined for the driver's default. */
   readonly dns?: DnsSettings | undefined;
-  /** Set when a singleton's task starts. The driver lets none of the task's code run before this has resolved. */
+  /** Registers a singleton's task with the watchdog. The driver must run none of the task's code until it resolves. */
   readonly guard?: ((target: FenceTarget) => Promise<void>) | undefined;
 }
 
-/** Enough for another process to end a task. Stored as JSON. */
+/** Identifies a task so that another process can kill it. Stored as JSON. */
 export type FenceTarget = ProcessTarget | ContainerTarget;
 
 export interface ProcessTarget {
@@ -104,22 +107,22 @@ export interface ProcessTarget {
   readonly leader: HandleState;
   /** The file that lists the processes of the task's own control group, if it has one. */
   readonly cgroupProcs: string | undefined;
-  /** `NAME=value` in the environment of this task alone. It gives away a daemon that no control group holds. */
+  /** A `NAME=value` that is unique to this task's environment. It identifies the task's daemons without a cgroup. */
   readonly variable: string;
 }
 
 export interface ContainerTarget {
   readonly kind: "container";
-  /** A Unix socket. */
+  /** The URL of the engine's Unix socket. */
   readonly endpoint: string;
   readonly id: string;
-  /** Its first process, once it runs and if this machine shows it. */
+  /** The container's init process, once it runs and if it is visible in the agent's /proc. */
   readonly init?: HandleState;
 }
 
 export interface TaskResources {
   readonly cpuMhz: number;
-  /** Numbers of the cores that are the task's alone; empty: none are. */
+  /** The IDs of the cores that are reserved for the task, if any. */
   readonly cores: readonly number[];
   readonly memoryMb: number;
   /** 0: no more than `memoryMb`; -1: no limit. */
@@ -134,15 +137,15 @@ export interface LogLimits {
 
 export interface ExitResult {
   readonly exitCode: number;
-  /** Number of the signal that ended it, 0 when none did. */
+  /** The number of the signal that killed the task, or 0. */
   readonly signal: number;
-  /** Why, where the driver knows more than a number; empty otherwise. */
+  /** The reason for the exit, if the driver knows one; otherwise empty. */
   readonly message: string;
-  /** It wanted more memory than it may have. */
+  /** Whether the task was killed for exceeding its memory limit. */
   readonly oomKilled?: boolean;
 }
 
-/** Enough to find a task again after the agent restarted. Stored as JSON. */
+/** The data that a driver needs to recover a task after an agent restart. Stored as JSON. */
 export type HandleState = Readonly<Record<string, string | number>>;
 
 export interface TaskHandle {
@@ -150,64 +153,68 @@ export interface TaskHandle {
   readonly network?: DriverNetwork | undefined;
   /** Never rejects. */
   readonly exited: Promise<ExitResult>;
-  /** Asks the task to end, and forces it after `timeoutMs`. Resolves when it has ended. */
+  /** Sends `signal`, and kills the task after `timeoutMs`. Resolves when the task has exited. */
   stop(signal: string, timeoutMs: number): Promise<void>;
-  /** Sends a signal, by its name. Throws `DriverError` for one that does not exist. */
+  /** Sends a signal by name. Throws `DriverError` for an unknown signal. */
   signal(name: string): void | Promise<void>;
-  /** Undefined where nothing is known. */
+  /** Undefined if no statistics are available. */
   usage(): Promise<TaskUsed | undefined>;
-  /** Lets go of a task that goes on running without the agent. */
+  /** Stops monitoring the task, and leaves it running. */
   detach(): void;
-  /** Its end is on record: what the driver kept to tell of it may go. */
+  /** Releases the driver's remaining state, such as a stopped container. Call once the task's exit is recorded. */
   discard?(): void;
 }
 
-/** What a task takes. */
+/** A task's resource usage. */
 export interface TaskUsed {
   readonly memoryBytes: number;
-  /** Of all its processes since they began. */
+  /** Cumulative CPU time, summed over the task's processes. */
   readonly userSeconds: number;
   readonly systemSeconds: number;
 }
 
-/** A command that runs beside a task, as the task does. */
+/** An additional command that runs with a task's environment and isolation, as for `alloc exec`. */
 export interface ExecProcess {
   /** Never rejects. */
   readonly exited: Promise<{ readonly exitCode: number }>;
   /**
-   * Called with each piece of output, and with undefined at the end of each stream. A promise that the listener returns
-   * holds the stream back until it resolves.
+   * The listener receives each chunk of output, and undefined at the end of each stream. For backpressure it may return
+   * a promise, which pauses the stream until it resolves.
    */
   output(listener: (stream: "stdout" | "stderr", data: Uint8Array | undefined) => unknown): void;
   /** `taken` is called when the data has left the agent's memory. */
   write(data: Uint8Array, taken?: () => void): void;
   closeInput(): void;
-  /** Of its terminal, in characters; without one nothing happens. */
+  /** Sets the size of the command's terminal, in characters. Does nothing without a terminal. */
   resize(rows: number, columns: number): void;
   kill(): void;
 }
 
 /**
- * What a task sees of the machine. `host`: everything, at the same paths. `chroot`: a root of its own, with the host's
- * programs and the agent's environment. `image`: nothing of either. In the last two its directories are `/alloc`,
- * `/local` and `/secrets`.
+ * A driver's file system isolation.
+ *
+ * - `host`: none. The task sees the host's files at their usual paths.
+ * - `chroot`: the task has its own root, with the host's programs and the agent's environment.
+ * - `image`: the task has its own root, with neither.
+ *
+ * With `chroot` and `image`, the task's directories are `/alloc`, `/local` and `/secrets`.
  */
 export type Filesystem = "host" | "chroot" | "image";
 
 export interface StartRequest {
-  /** The task is killed, or the agent leaves it, before it has started. */
+  /** Aborts if the task is killed, or the agent detaches from it, before it has started. */
   readonly signal: AbortSignal;
-  /** Tells the user what takes its time. */
+  /** Emits a task event about a slow step, such as an image pull. */
   readonly note: (message: string) => void;
 }
 
-/** Whether tasks can use a driver now, and what constraints may ask of it. */
+/** A driver's fingerprint: its health, and the attributes that constraints can match. */
 export interface DriverStanding {
-  /** What it needs is, or was, on this machine. */
+  /** Whether the driver's runtime has been found on this machine, now or earlier. */
   readonly detected: boolean;
   readonly healthy: boolean;
   readonly description: string;
-  /** Without the `driver.<name>.` before each. */
+  /** The keys omit the `driver.<name>.` prefix. */
   readonly attributes: Readonly<Record<string, string>>;
 }
 
@@ -219,23 +226,23 @@ export interface Endpoint {
 export interface Driver {
   readonly name: string;
   readonly filesystem: Filesystem;
-  /** Its tasks can only join networks that it has made itself. */
+  /** Set if the driver's tasks can join only networks that the driver itself has created. */
   readonly networks?: NetworkMaker;
   /** Throws `DriverError`. */
   start(context: TaskContext, request: StartRequest): Promise<TaskHandle>;
-  /** The task of an earlier life of the agent, running or ended; undefined when nothing is known of it. */
+  /** Reattaches to a running or exited task of a previous agent process. Undefined if the task cannot be found. */
   recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined>;
-  /** Tells how the driver stands, soon and at each change, until the signal aborts. Absent: it is always well. */
+  /** Reports the first fingerprint and every change, until the signal aborts. If absent, the driver is healthy. */
   watch?(tell: (standing: DriverStanding) => void, signal: AbortSignal): void;
-  /** Whether its tasks end at a lease's deadline even if the agent has died. Absent: they do not. Never rejects. */
+  /** Whether tasks can be killed at a lease's deadline even if the agent has died. Default: false. Never rejects. */
   canFence?(): boolean | Promise<boolean>;
-  /** Where a port of the node leads, if the driver relays it. */
+  /** The endpoint to which the driver relays a port of the node, if any. */
   relayTarget?(port: number): Endpoint | undefined;
-  /** Gives the agent's user what the driver's tasks wrote below the path as another user. */
+  /** Makes the agent's user the owner of files below `path` that tasks created as another user. */
   reclaim?(path: string): Promise<void>;
-  /** The agent ends. Resolves when nothing is left to clean up. */
+  /** Called when the agent shuts down. Resolves when pending cleanup has finished. */
   close?(): Promise<void>;
-  /** Absent where the driver cannot. Throws `DriverError`. */
+  /** Absent if the driver does not support exec. Throws `DriverError`. */
   exec?(context: TaskContext, command: readonly string[], tty: boolean): ExecProcess;
 }
 
@@ -254,7 +261,7 @@ export function isSuccess(result: ExitResult): boolean {
   return result.exitCode === 0 && result.signal === 0 && result.message === "";
 }
 
-/** The one that runs a task. A Java program that comes in an image, as the first job files had it, is Docker's. */
+/** The driver that runs a task. Docker runs a `java` task that has an `image`, a form from the earliest job files. */
 export function driverOf({ Driver: name, Config }: Task, drivers: ReadonlyMap<string, Driver>): Driver | undefined {
   return drivers.get(name === "java" && Config?.image !== undefined ? "docker" : name);
 }

@@ -1,4 +1,4 @@
-// Which drivers there are, by the names that jobs use.
+// The built-in drivers, keyed by the names that jobs use.
 import { type Clock, type Logger, own } from "@steppe/model";
 import type { CompiledConfig } from "../config.ts";
 import { removeAbandonedGroups } from "./cgroups.ts";
@@ -37,7 +37,7 @@ function pluginOf<T extends OptionTable>({ config }: DriverParts, name: string, 
   return readOptions(own(config.driverOptions, name) ?? {}, table, `plugin ${name}`);
 }
 
-/** Throws `DriverError` for options that cannot be read. */
+/** Throws `DriverError` for invalid plugin options. */
 export function createDrivers(parts: DriverParts): ReadonlyMap<string, Driver> {
   removeAbandonedGroups(parts.clock.wallNs() / 1e6);
   return new Map(parts.config.drivers.map((name) => [name, MAKERS[name](parts)]));

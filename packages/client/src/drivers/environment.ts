@@ -24,28 +24,28 @@ export interface EnvironmentInput {
   readonly sharedDir: string;
   readonly taskDir: string;
   readonly filesystem: Filesystem;
-  /** What tasks inherit from the agent, unless they run in an image. */
+  /** The variables that tasks inherit from the agent, unless they run in an image. */
   readonly hostEnv: Variables;
-  /** Tokens, and where they are used. */
+  /** Variables with the task's tokens and the addresses at which to use them. */
   readonly credentials?: Variables | undefined;
   readonly templateEnv?: Variables | undefined;
-  /** As `secret.NAME.KEY`: only for references, and not in the environment by themselves. */
+  /** Keyed as `secret.NAME.KEY`. Available for interpolation, but not added to the environment. */
   readonly secrets?: Variables | undefined;
   readonly network?: GroupNetwork | undefined;
-  /** Of a singleton's lease. Nothing overrides it: it is a fencing token. */
+  /** The epoch of a singleton's lease. It is a fencing token, so no layer may override it. */
   readonly epoch?: number | undefined;
 }
 
 export interface TaskEnvironment {
   readonly env: Variables;
-  /** The environment and the node's facts, for `${…}`. */
+  /** The values for `${…}` interpolation, including the environment and the node's attributes. */
   readonly variables: Variables;
 }
 
 /** Where a task with a root of its own finds its directories. */
 export const OWN_ROOT = { NOMAD_ALLOC_DIR: "/alloc", NOMAD_TASK_DIR: "/local", NOMAD_SECRETS_DIR: "/secrets" } as const;
 
-/** They describe the agent's user, and would send a task of another user to directories that it cannot write. */
+/** Variables that describe the agent's user. They would point another user's task at unwritable directories. */
 const OF_ACCOUNT = /^(HOME|USER|LOGNAME|XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
 
 export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
@@ -130,7 +130,7 @@ function limits({ group, task, allocation, node }: EnvironmentInput): Record<str
   return result;
 }
 
-/** As a cpuset writes them: `0-2`, `5`. */
+/** Formats core IDs as cpuset ranges, such as `0-2` and `5`. */
 function rangesOf(cores: readonly number[]): string[] {
   const numbers = cores.toSorted((a, b) => a - b);
   const firsts = numbers.filter((number, n) => numbers[n - 1] !== number - 1);
@@ -138,7 +138,7 @@ function rangesOf(cores: readonly number[]): string[] {
   return firsts.map((first, n) => (first === lasts[n] ? `${first}` : `${first}-${lasts[n]}`));
 }
 
-/** Each key as it is and in upper case. An optional key that a dispatch left out is empty. */
+/** Exports each meta key both as written and in upper case. An optional key that a dispatch omitted is empty. */
 function metaVariables({ job, group, task }: EnvironmentInput): Variables {
   const optional = job.Dispatched ? (job.ParameterizedJob?.MetaOptional ?? []) : [];
   const levels = [optional.map((key) => [key, ""] as const), Object.entries(combinedMeta([job, group, task]))];

@@ -1,4 +1,4 @@
-// A command run beside a task, in its directory and with its environment.
+// Runs an additional command in a task's directory and with its environment.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { pinInside } from "../inside-dir.ts";
 import type { ExecProcess, TaskContext } from "./driver.ts";
@@ -17,7 +17,7 @@ function followed(child: ChildProcessWithoutNullStreams): Omit<ExecProcess, "res
     child.once("error", () => resolve({ exitCode: 127 }));
     child.once("close", (code) => resolve({ exitCode: code ?? 128 }));
   });
-  // Writing to a command that has ended is no failure: its end is told by `exited`.
+  // Ignore failed writes to a command that has exited: `exited` reports the exit.
   child.stdin.on("error", () => undefined);
   return {
     exited,

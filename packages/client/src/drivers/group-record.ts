@@ -7,13 +7,13 @@
 // `steppe cluster` reads them to crash or freeze a node with its tasks (packages/cluster/src/tasks).
 import { closeSync, constants, existsSync, openSync, rmSync } from "node:fs";
 
-/** A shell command. `prefix` is expanded by the shell. If it fails, as on a full disk, the script goes on. */
+/** A shell command that opens both files. The shell expands `prefix`. A failure, as on a full disk, is not fatal. */
 export function recordGroupScript(prefix: string): string {
   const path = `${prefix}$$`;
   return `command -p mkfifo "${path}.fifo" 2>/dev/null && command exec 8<>"${path}.fifo" 9>>"${path}.mark"`;
 }
 
-/** `record`: the path of the files without their extension. False where the leader has not made them, or not yet. */
+/** `record` is the path of both files without the extension. Returns false if the leader has not created them. */
 export function hasLeaderExited(record: string): boolean {
   // The mark is created after the FIFO is opened.
   if (!existsSync(`${record}.mark`)) return false;
@@ -29,6 +29,6 @@ export function removeGroupRecord(record: string): void {
   try {
     for (const extension of ["mark", "fifo"]) rmSync(`${record}.${extension}`, { force: true });
   } catch {
-    // It goes with the allocation's other files.
+    // The files will be removed with the rest of the allocation.
   }
 }

@@ -1,12 +1,12 @@
-// What the processes of a group take, from /proc.
+// Reads the CPU and memory usage of a group of processes from /proc.
 import { readdirSync } from "node:fs";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import type { TaskUsed } from "./driver.ts";
 
-/** Ticks of the scheduler's clock a second, as Linux tells them to programs on every machine. */
+/** USER_HZ, the unit of CPU times in /proc. It does not depend on the kernel's timer frequency. */
 const TICKS_PER_SECOND = 100;
 
-/** Of a process group, or of these processes. Nothing where the system has no /proc, or they have ended. */
+/** `of` is a process group ID or a list of PIDs. Returns zeros without /proc, or if the processes have exited. */
 export function groupUsage(of: number | readonly number[]): TaskUsed {
   const usage = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
   for (const name of typeof of === "number" ? processes() : of) {

@@ -21,7 +21,7 @@ const CREDENTIALS = [
   "VAULT_TOKEN",
 ];
 
-/** Steppe's launcher sets it, for Steppe's own code. */
+/** Steppe's launcher sets this variable for Steppe's own code, so tasks do not inherit it. */
 const COMPILE_CACHE = "NODE_COMPILE_CACHE";
 
 /** The agent's variables that tasks may have, or refer to. */

@@ -1,4 +1,4 @@
-// References such as `${NOMAD_PORT_http}`, as every field of a job reads them but `config`: see task-config.ts. Pure.
+// Interpolates references such as `${NOMAD_PORT_http}` in job fields. For `config`, see task-config.ts. Pure.
 import { own } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 
@@ -21,7 +21,7 @@ export function nodeVariables(node: Node, region: string): Variables {
   return result;
 }
 
-/** An unknown reference stays as written, and nothing is an escape. */
+/** An unknown reference is left as written. There is no escape syntax. */
 export function interpolate(text: string, variables: Variables): string {
   return replaceReferences(text, (name) => own(variables, name));
 }
@@ -31,7 +31,7 @@ export function replaceReferences(text: string, find: (name: string) => string |
   return text.replace(REFERENCE, (whole, name: string) => find(name) ?? find(name.replace(/^env\./, "")) ?? whole);
 }
 
-/** Keys and values. */
+/** Interpolates both keys and values. */
 export function interpolateMap(map: Variables, variables: Variables): Record<string, string> {
   const fill = (text: string) => interpolate(text, variables);
   return Object.fromEntries(Object.entries(map).map(([key, value]) => [fill(key), fill(value)]));
@@ -39,12 +39,12 @@ export function interpolateMap(map: Variables, variables: Variables): Record<str
 
 /** How far a chain of references within one block is followed. It bounds the stack. */
 const CHAIN_MAX = 16;
-/** Characters that a block's values may copy from each other. They could double with each reference. */
+/** The total characters that references within a block may expand to. Each reference could double a value's size. */
 const COPIED_MAX = 2 ** 21;
 
 /**
- * A block whose values may refer to `known`, else to each other, else to `inherited`. A value that refers to its own
- * name, as in `PATH = "${PATH}:/opt/bin"`, extends the inherited one.
+ * Interpolates a block, looking each reference up in `known`, then in the block itself, then in `inherited`. A value
+ * that refers to its own name, as in `PATH = "${PATH}:/opt/bin"`, extends the inherited value.
  */
 export function interpolateBlock(block: Variables, known: Variables, inherited: Variables = {}): Variables {
   const done = new Map<string, string>();

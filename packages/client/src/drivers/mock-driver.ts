@@ -1,5 +1,4 @@
-// A driver that runs nothing: it waits and ends as its configuration says. For tests of everything
-// above it. A task without `run_for` ends at once.
+// A driver for tests that runs no process: a task waits and exits as configured. Without `run_for` it exits at once.
 
 import { type Clock, own, parseDuration } from "@steppe/model";
 import {
@@ -18,7 +17,7 @@ export interface MockConfig {
   readonly startError: string;
   readonly startErrorRecoverable: boolean;
   readonly startBlockForMs: number;
-  /** From the request to end until the end. */
+  /** How long the task takes to exit after it is asked to stop. */
   readonly killAfterMs: number;
   readonly stdout: MockOutput;
   readonly stderr: MockOutput;
@@ -26,12 +25,12 @@ export interface MockConfig {
 
 interface MockOutput {
   readonly text: string;
-  /** Times after the first. */
+  /** How many more times the text is written after the first. */
   readonly repeat: number;
   readonly everyMs: number;
 }
 
-/** Throws `DriverError` for a duration that is none. */
+/** Throws `DriverError` for an invalid duration or number. */
 export function readMockConfig(config: Readonly<Record<string, unknown>>): MockConfig {
   return {
     runForMs: duration(config, "run_for"),
@@ -80,7 +79,7 @@ export function createMockDriver(clock: Clock): Driver {
   return {
     name: "mock_driver",
     filesystem: "host",
-    // Its tasks exist only while the agent runs.
+    // Mock tasks cannot outlive the agent.
     canFence: () => true,
     start: async (context) => {
       const config = readMockConfig(context.config);
@@ -126,7 +125,7 @@ function run(clock: Clock, context: TaskContext, config: MockConfig, startedNs: 
 
 function after(clock: Clock, ms: number, signal: AbortSignal, then: () => void): void {
   clock.after(ms, signal).then(then, () => {
-    // Ended first.
+    // The timer was cancelled.
   });
 }
 

@@ -7,7 +7,7 @@ import { DriverError, type GroupNetwork, type Mount, type TaskContext } from "./
 
 const LOCAL_HOSTS = ["127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback"];
 
-/** None unless the group's network has DNS settings. What they leave out is the host's. */
+/** Mounts a resolv.conf if the group's network has DNS settings. Omitted settings come from the host's file. */
 export function resolverMounts(context: TaskContext): Mount[] {
   if (context.dns === undefined) return [];
   const { servers, searches, options } = context.dns;
@@ -19,7 +19,7 @@ export function resolverMounts(context: TaskContext): Mount[] {
   return [fileMount(context, "resolv.conf", lines.flat())];
 }
 
-/** For a container in its group's network. `extraHosts`: as `name:address`. */
+/** Mounts /etc/hosts for a container in its group's network. Each of `extraHosts` is `name:address`. */
 export function hostsMount(context: TaskContext, network: GroupNetwork, extraHosts: readonly string[] = []): Mount {
   const extra = extraHosts.map((entry) => {
     const [, name, address] = /^([^\s:=]+)[:=](\S+)$/.exec(entry) ?? [];

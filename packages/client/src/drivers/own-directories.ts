@@ -9,7 +9,7 @@ export function ownDirectories({ sharedDir, logsDir, taskDir }: TaskContext): st
   return [sharedDir, logsDir, taskDir, ...["secrets", "local", "tmp"].map((name) => join(taskDir, name))];
 }
 
-/** Throws for a link: a container that mounts the directory above can make one, and a mount would follow it. */
+/** Throws if `path` is a symlink. A container that mounts the parent can plant one, and a mount would follow it. */
 export function pinOwnDirectory({ taskDir }: TaskContext, path: string): Pinned {
   let replacement = "a symbolic link";
   try {

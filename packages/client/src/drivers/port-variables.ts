@@ -1,12 +1,12 @@
-// NOMAD_PORT_<label> and its kin: where a task listens, and where others find it. Pure.
+// NOMAD_PORT_<label> and related variables: where a task listens, and where others reach it. Pure.
 import { type GivenPort, givenPorts } from "@steppe/model";
 import type { Claims, Task, TaskGroup } from "@steppe/proto";
 import type { GroupNetwork } from "./driver.ts";
 import { withAliases } from "./variable-names.ts";
 
 /**
- * Ports of the group's network and of the task's own, and under their task's name those of other
- * tasks. `mapped`: the task listens on a port's `to`.
+ * Covers the ports of the group, of the task, and of the other tasks, whose labels are prefixed with their task's name.
+ * If `mapped` is set, the task listens on each group port's `to` value.
  */
 export function portVariables(
   group: TaskGroup,

@@ -1,11 +1,11 @@
-// Telling a process from a later one with the same number.
+// Identifies and signals processes, guarding against PID reuse.
 import { existsSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
 
-/** What `isRunning` and `isOurs` recognise a process by. */
+/** The identity that `isRunning` and `isOurs` check. Unlike a bare PID, it is not reused. */
 export function identityOf(pid: number): HandleState {
   return { pid, startTicks: processStart(pid) ?? "", bootId: bootId() };
 }
@@ -16,19 +16,19 @@ export function isRunning(state: HandleState): boolean {
   return state.bootId !== "" || state.record === undefined || !hasLeaderExited(String(state.record));
 }
 
-/** The number may be another's by now: after a reboot, or because a process that came later has it. */
+/** Whether the PID's group is safe to signal: the machine has not rebooted, and no other process has reused the PID. */
 export function isOurs(state: HandleState): boolean {
   return isRunning(state) || (state.bootId === bootId() && processStart(Number(state.pid)) === undefined);
 }
 
-/** Clock ticks since boot at which the process started; undefined when there is none, or only its remains. */
+/** The start time of a process, in clock ticks since boot. Undefined if it does not exist or is a zombie. */
 export function processStart(pid: number): string | undefined {
   const stat = readProcessStat(pid);
   if (stat === undefined) return processStartWithoutProc(pid);
   return stat.state === "Z" || stat.state === "X" ? undefined : String(stat.startTicks);
 }
 
-/** Systems without /proc only tell whether there is a process. */
+/** Without /proc, only the existence of a process can be checked. */
 function processStartWithoutProc(pid: number): string | undefined {
   if (existsSync("/proc/self/stat")) return undefined;
   try {
@@ -39,7 +39,7 @@ function processStartWithoutProc(pid: number): string | undefined {
   }
 }
 
-/** Differs after a reboot; empty where the system does not tell. */
+/** Changes at every reboot. Empty on systems without /proc. */
 export function bootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
@@ -49,25 +49,25 @@ export function bootId(): string {
 }
 
 /**
- * To the command that a supervising shell runs, and not to what the command started, as a user who names a signal
- * expects; to the whole group where the system does not tell who is whose child, or there is no command any more.
+ * Signals the supervised command but not its children, as a user who sends a signal expects. Falls back to the whole
+ * process group if the system does not expose the process tree, or the command has exited.
  */
 export function signalCommand(supervisor: number, depth: number, signal: NodeJS.Signals): boolean {
   const command = descendant(supervisor, depth);
   return command === undefined ? signalGroup(supervisor, signal) : signalProcess(command, signal);
 }
 
-/** The oldest child's oldest child, and so on. */
+/** Follows the oldest child of each process for `depth` generations. */
 export function descendant(pid: number, depth: number): number | undefined {
   const child = firstChild(pid);
   return child === undefined || depth === 1 ? child : descendant(child, depth - 1);
 }
 
-/** The status of a child that has ended but is not collected yet, as wait(2) gives it. */
+/** The wait(2) status of the parent's oldest child, if that child has exited but has not been reaped. */
 export function uncollectedStatus(parent: number): number | undefined {
   const child = firstChild(parent);
   const stat = child === undefined ? undefined : readProcessStat(child);
-  // The first thread is a zombie as soon as it has ended, even while others run.
+  // The main thread shows as a zombie as soon as it exits, even while other threads run.
   return stat?.state === "Z" && stat.threads === 1 ? stat.exitStatus : undefined;
 }
 
@@ -80,7 +80,7 @@ function firstChild(pid: number): number | undefined {
   }
 }
 
-/** Whether anything received it. A group of somebody else's processes does not. */
+/** Returns whether the signal was sent: false if the group is gone or belongs to another user. */
 export function signalGroup(pgid: number, signal: NodeJS.Signals): boolean {
   return signalProcess(-pgid, signal);
 }
@@ -96,7 +96,7 @@ export function signalProcess(to: number, signal: NodeJS.Signals): boolean {
   }
 }
 
-/** SIGINT when the job names none, or none that exists. */
+/** Falls back to SIGINT if the name is empty or unknown. */
 export function signalName(name: string): NodeJS.Signals {
   return knownSignal(name) ?? "SIGINT";
 }

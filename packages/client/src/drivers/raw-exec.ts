@@ -51,7 +51,7 @@ export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeo
       env: Object.fromEntries(allowed),
     });
     if (account === undefined) return { line, env };
-    // With the user's own groups, and none of the agent's rights.
+    // The task gets its user's supplementary groups, and none of the agent's capabilities.
     const ids = [`--reuid=${account.uid}`, `--regid=${account.gid}`, "--init-groups", "--bounding-set=-all"];
     return { line: ["/usr/bin/setpriv", ...ids, "--", ...line], env };
   }
@@ -89,7 +89,10 @@ function matcher(patterns: readonly string[]): (name: string) => boolean {
   return (name) => patterns.length > 0 && whole.test(name);
 }
 
-/** A path as it is, then in `local/` and the task's directory; a bare name in those two, then along PATH. */
+/**
+ * A path is tried as written, then in `local/` and the task directory. A bare name is tried in those two directories,
+ * then in PATH.
+ */
 function findCommand(command: string, { taskDir, env }: TaskContext): string {
   const own = [join(taskDir, "local", command), join(taskDir, command)];
   const onPath = (env.PATH ?? "").split(delimiter).map((directory) => resolve(taskDir, directory, command));

@@ -1,5 +1,5 @@
-// Reads a driver's options, of a task or of the agent's `plugin` block, by a table of what there may be. As weakly as
-// Nomad does: "80" is a number, and a block may come as itself, as a list of one, or be written as a map.
+// Validates a driver's task or plugin options against a table. Typing is as weak as in Nomad: "80" is a number, and a
+// block may be written as a block, a map or a list of one.
 
 import { own, quote, setOwn } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
@@ -36,7 +36,7 @@ type Value<K> = K extends "string"
 
 export type Options<T extends OptionTable> = { readonly [N in keyof T]?: Value<T[N]> };
 
-/** Throws `DriverError` for an option that is not in the table or of another kind. `where`: what holds them. */
+/** Throws `DriverError` for an unknown option or a wrong type. `where` names the enclosing block in the message. */
 export function readOptions<T extends OptionTable>(given: unknown, table: T, where: string): Options<T> {
   if (!isRecord(given)) throw refusal(where, "a block", given);
   const result: Record<string, unknown> = {};

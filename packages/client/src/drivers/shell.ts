@@ -5,7 +5,7 @@ export function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** A shell drops variables with other names, such as `a.b`. Programs take them. */
+/** Whether a shell passes on a variable of this name. It drops names such as `a.b`, which other programs accept. */
 export function isShellName(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name);
 }
@@ -15,7 +15,10 @@ export interface Launch {
   readonly env: Variables;
 }
 
-/** Carries such variables through the shells before the command under other names. Arguments would show them in `ps`. */
+/**
+ * Preserves the variables that a shell would drop, by passing them under temporary names and restoring them just before
+ * the command. Passing them as arguments would expose them in `ps`.
+ */
 export function keepingAllVariables({ line, env }: Launch): Launch {
   const dropped = Object.entries(env).filter(([name]) => !isShellName(name));
   if (dropped.length === 0) return { line, env };

@@ -1,10 +1,9 @@
-// Processes of the host that outlive the agent.
+// Runs tasks as host processes that outlive the agent.
 //
-// Each task is a process group of its own: a small supervising shell and the command. The shell
-// outlives the agent and writes the command's exit status to a file, so that an agent which was
-// away learns how a task ended. Signals go to the command alone, so that it can drain its workers; only SIGKILL goes to
-// the whole group. The shell survives those that it can trap, and passes none on as ignored, because handlers (unlike
-// ignored signals) are reset by exec.
+// Each task is its own process group: a small supervising shell and the command. The shell writes the command's exit
+// status to a file, so that an agent that was down learns how the task exited. Signals go to the command alone, so that
+// it can drain its workers; only SIGKILL goes to the whole group. The shell traps signals instead of ignoring them,
+// because exec resets handlers, whereas the command would inherit an ignored signal.
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, rmSync } from "node:fs";
 import { constants as osConstants } from "node:os";
@@ -35,14 +34,17 @@ import {
   uncollectedStatus,
 } from "./process-table.ts";
 
-/** Only there do tasks inherit the mark of group-record.ts. Elsewhere they get descriptors 0 to 2, as in Nomad. */
+/**
+ * Only in a local cluster do tasks inherit the mark file of group-record.ts. Elsewhere they get just descriptors 0 to
+ * 2, as in Nomad.
+ */
 const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 
 /** The agent sends a line once the watchdog knows the group. If the agent dies first, the command never runs. */
 const AWAIT_GUARD = "(read -r line) || exit; exec </dev/null";
 
-// Descriptors 3 and 4 are the read ends of the output pipes: while the shell holds them, the death of a log writer is
-// no SIGPIPE for the task. The shell's own remarks ("Killed") stay out of the task's stderr.
+// Descriptors 3 and 4 are the read ends of the output pipes. The shell keeps them open so that the task gets no SIGPIPE
+// if a log writer dies. The shell's own messages ("Killed") are kept out of the task's stderr.
 const supervisor = (isGuarded: boolean) => `${recordGroupScript("$1.")}
 ${isGuarded ? AWAIT_GUARD : ""}
 ${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
@@ -53,9 +55,9 @@ code=$?
 echo $code > "$1"
 exit $code`;
 
-/** A shell reports a command that a signal ended as this plus the signal. */
+/** For a command killed by a signal, a shell reports this value plus the signal's number. */
 const SIGNAL_BASE = 128;
-/** How often a task of an earlier life of the agent, no child of this one, is looked at. */
+/** A recovered task is not a child of this agent process, so its exit is detected by polling. */
 const POLL_MS = 250;
 const LOG_CHECK_MS = 1000;
 const EXIT_BYTES_MAX = 16;
@@ -69,7 +71,7 @@ export interface ProcessOptions {
   readonly workDir?: string | undefined;
   /** How many generations below the supervising shell the task's own command runs. */
   readonly depth?: number;
-  /** As in `ProcessTarget`. */
+  /** The `cgroup.procs` file of the task's own cgroup, for the watchdog. */
   readonly cgroupProcs?: string | undefined;
 }
 
@@ -88,7 +90,7 @@ export async function startProcess(
   const record = `${exitFile}.${child.pid}`;
   const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output, depth };
   const exited = exitOfChild(child, exitFile);
-  // The watchdog may have killed the shell meanwhile, which `exited` tells.
+  // The write fails if the watchdog has killed the shell meanwhile. `exited` reports that.
   child.stdin?.on("error", () => undefined);
   try {
     const variable = `NOMAD_SECRETS_DIR=${context.taskDir}/secrets`;
@@ -100,7 +102,7 @@ export async function startProcess(
   return handle(processContext, context, state, exited);
 }
 
-/** As `Driver.recover`. */
+/** Implements `Driver.recover` for a supervised process. */
 export function recoverProcess(
   processContext: ProcessContext,
   context: TaskContext,
@@ -113,12 +115,15 @@ export function recoverProcess(
   return handle(processContext, context, state, exited, () => gone.abort());
 }
 
-/** An earlier release stored a path in the allocation's directory (see runner/former-supervisor.ts). */
+/**
+ * Rebases `record` on `supervisorDir`. Earlier releases kept the record in the allocation directory (see
+ * runner/former-supervisor.ts).
+ */
 function relocated({ supervisorDir }: TaskContext, state: HandleState): HandleState {
   return state.record === undefined ? state : { ...state, record: join(supervisorDir, basename(String(state.record))) };
 }
 
-/** In the network that the group's tasks share. */
+/** Wraps the command so that it runs in the group's network namespace, if there is one. */
 export function joining({ network }: TaskContext, command: readonly string[]): readonly string[] {
   if (network?.namespace === "") {
     const remedy = 'use the docker driver, or network mode "host"';
@@ -169,7 +174,7 @@ function exitOfChild(child: ChildProcess, exitFile: string): Promise<ExitResult>
   });
 }
 
-/** A command that ends itself with a status above 128 cannot be told from one that a signal ended. */
+/** An exit status above 128 is reported as a signal, because the shell does not distinguish the two. */
 function exitResult(code: number): ExitResult {
   const signal = code > SIGNAL_BASE && code <= SIGNAL_BASE + 64 ? code - SIGNAL_BASE : 0;
   return { exitCode: code, signal, message: "" };
@@ -204,7 +209,7 @@ async function exitByPolling(
   signal: AbortSignal,
 ): Promise<number> {
   while (isRunning(state)) {
-    // Its supervisor may have been stopped at the upgrade.
+    // The upgrade may have stopped an earlier release's supervisor, which then cannot reap the command.
     const status = isFormer(state) ? uncollectedStatus(Number(state.pid)) : undefined;
     if (status !== undefined) return (status & 0x7f) === 0 ? status >> 8 : SIGNAL_BASE + (status & 0x7f);
     if (!(await pause(clock, POLL_MS, signal))) return new Promise(() => {});
@@ -224,11 +229,11 @@ function handle(
   const pgid = Number(state.pid);
   const depth = Number(state.depth ?? 1);
   const pipes = state.output === "pipes" ? new OutputPipes(context) : undefined;
-  // Nothing shows whose a group is that lost its leader while the agent was away, unless the system has /proc.
+  // Without /proc, if the leader exited while the agent was down, its process group ID may have been reused unnoticed.
   const mayBeAnothers = state.bootId === "" && !isRunning(state);
   const exited = ended.then(async (result) => {
     over.abort();
-    // What the command left behind in its group ends with it.
+    // Kill any processes that the command left in its group.
     if (isOurs(state) && !mayBeAnothers) signalGroup(pgid, "SIGKILL");
     await pipes?.drained(processContext.clock).catch((error) => warnOfLogs(processContext, context, error));
     return result;
@@ -259,7 +264,10 @@ function handle(
   };
 }
 
-/** Until the signal aborts. A task without pipes was started by an earlier release. */
+/**
+ * Restarts dead log writers until the signal aborts. A task of an earlier release has no pipes, so its logs are rotated
+ * by copy and truncate instead.
+ */
 async function maintainLogs(
   processContext: ProcessContext,
   context: TaskContext,
@@ -280,7 +288,7 @@ function warnOfLogs({ logger }: ProcessContext, { allocId, taskName }: TaskConte
   logger.warn({ err: error, alloc: allocId, task: taskName }, "cannot maintain the task's log files");
 }
 
-/** Throws `DriverError` for one that does not exist. */
+/** Throws `DriverError` for an unknown signal. */
 export function signalOf(name: string): NodeJS.Signals {
   const known = knownSignal(name);
   if (known === undefined) throw new DriverError(`unknown signal ${JSON.stringify(name)}`, false);

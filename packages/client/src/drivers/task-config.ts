@@ -1,7 +1,7 @@
-// A task's `config`, in which Nomad evaluates every string as an HCL template. Pure.
+// Interpolates a task's `config`, in which Nomad evaluates every string as an HCL template. Pure.
 //
-// Nomad fails a task whose template is wrong. Steppe's releases passed such text on, which shell scripts rely on, so
-// here whatever cannot be evaluated stays as written.
+// Nomad fails a task whose template is invalid. Earlier Steppe releases passed such text through, and shell scripts
+// rely on that, so text that cannot be evaluated is left as written.
 import { type ConfigTemplates, configTemplates } from "@steppe/jobspec";
 import { hasTemplateSyntax, own } from "@steppe/model";
 import type { Task } from "@steppe/proto";

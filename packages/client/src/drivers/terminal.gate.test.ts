@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { startOnTerminal } from "./terminal.ts";
 
-/** Takes the arguments of BSD's script, refuses a socket as that does, and leaves the work to util-linux's. */
+/** Emulates BSD's script(1) with util-linux's: it takes BSD's arguments, and rejects a socket as stdin. */
 const BSD_SCRIPT = `#!/bin/sh
 [ "$1 $2 $3 $4" = "-q /dev/null /bin/sh -c" ] || { echo "usage: script [-q] [file [command ...]]"; exit 1; }
 [ ! -S /dev/stdin ] || { echo "script: tcgetattr/ioctl: Operation not supported on socket"; exit 1; }

@@ -1,8 +1,9 @@
-// A command with a terminal of its own. script(1) opens and serves it (bsdutils, which every Debian has; util-linux
-// elsewhere; BSD's on macOS): Node has no pseudoterminals, and a native module would have to be compiled on each node.
+// Runs a command on a pseudoterminal, using script(1) (from bsdutils on every Debian, util-linux elsewhere, BSD on
+// macOS). Node has no pseudoterminals, and a native module would have to be compiled on each node.
 //
-// The terminal tells its name on a fourth stream before the command begins, so that its size can be set from
-// outside; the kernel then tells the command. script sets no echo when its own input is no terminal, `stty sane` does.
+// Before the command starts, a prelude writes the terminal's path to descriptor 3, so that the agent can resize the
+// terminal; the kernel then notifies the command. `stty sane` enables echo, which script leaves off when its own stdin
+// is not a terminal.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Readable } from "node:stream";
@@ -10,7 +11,7 @@ import { DriverError } from "./driver.ts";
 import { shellQuote } from "./shell.ts";
 
 const IS_BSD = process.platform === "darwin";
-/** The size until somebody tells another. */
+/** The terminal is 24 by 80 until the first resize. */
 const PRELUDE = "tty >&3; exec 3>&-; stty sane rows 24 cols 80";
 /** The kernel keeps sizes in 16 bits. */
 const SIZE_MAX = 65_535;
@@ -22,11 +23,10 @@ interface Script {
 
 export interface Terminal {
   readonly child: ChildProcessWithoutNullStreams;
-  /** In characters. */
   readonly resize: (rows: number, columns: number) => void;
 }
 
-/** Throws `DriverError` where the machine lacks what it needs. */
+/** Throws `DriverError` if script(1) is not installed. */
 export function startOnTerminal(
   command: string,
   args: readonly string[],
@@ -63,7 +63,7 @@ function scriptCommand(line: string, { path, isBsd }: Script): [program: string,
   return ["/bin/bash", "--norc", "-c", throughPipe, "bash", path, "-q", "/dev/null", "/bin/sh", "-c", line];
 }
 
-/** `/dev/pts/7`; undefined where the command ended before it had one. */
+/** Reads the terminal's path, such as `/dev/pts/7`. Undefined if the process exited before writing it. */
 function nameOf(stream: Readable): Promise<string | undefined> {
   let text = "";
   return new Promise((resolve) => {
@@ -78,7 +78,7 @@ function nameOf(stream: Readable): Promise<string | undefined> {
 
 function setSize(path: string | undefined, rows: number, columns: number): void {
   if (path === undefined) return;
-  // One that comes when the command has ended finds no terminal, and nobody who would miss it.
+  // A resize fails if the command has already exited, which is harmless.
   const args = [IS_BSD ? "-f" : "-F", path, "rows", String(rows), "cols", String(columns)];
   spawn("stty", args, { stdio: "ignore" }).on("error", () => {});
 }

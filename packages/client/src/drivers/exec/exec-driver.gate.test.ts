@@ -19,7 +19,7 @@ beforeEach(() => {
   for (const sub of ["alloc/logs", "t/local", "t/tmp", "t/secrets", "sup"]) {
     mkdirSync(join(dir, sub), { recursive: true });
   }
-  // As an allocation's are.
+  // The same mode as in a real allocation directory.
   chmodSync(join(dir, "t/local"), 0o777);
 });
 afterEach(async () => {
@@ -60,14 +60,14 @@ describe("exec", () => {
   });
 
   test("its variables are the command's alone: what makes its root, as root, does not see them", async () => {
-    // A loader that is given this tells each time that there is no such file.
+    // The library does not exist, so every program that starts with this LD_PRELOAD prints one warning.
     const env = { PATH: "/usr/bin:/bin", "a.b": "it's", LD_PRELOAD: "/local/none.so" };
     const handle = await driver.start(contextFor("", { env, config: { command: "env" } }));
     handles.push(handle);
     expect(await handle.exited).toMatchObject({ exitCode: 0 });
     expect(output().trim().split("\n")).toEqual(expect.arrayContaining(["a.b=it's", "LD_PRELOAD=/local/none.so"]));
     const told = readFileSync(join(dir, "alloc/logs/t.stderr.0"), "utf8").trim().split("\n");
-    // The command itself, and env(1) which starts it.
+    // One warning from the command, and one from the env(1) that starts it.
     expect(told).toHaveLength(2);
     await expect(sh("id", { user: "root" })).rejects.toThrow('user "root" is not allowed');
   });

@@ -1,4 +1,4 @@
-// Runs a command of the host in a root, namespaces and control groups of its own. Needs root.
+// Runs a host command in its own root directory, namespaces and cgroups. The agent must run as root.
 import { chmodSync, chownSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { quote } from "@steppe/model";
@@ -33,7 +33,7 @@ export const ISOLATED_PLUGIN = {
   allow_caps: "strings",
 } as const;
 
-/** What tasks of `exec` and `java` have in common. */
+/** The task options that `exec` and `java` share. */
 export const ISOLATED_TASK = {
   args: "strings",
   work_dir: "string",
@@ -46,7 +46,7 @@ export const ISOLATED_TASK = {
 const TASK_OPTIONS = { ...ISOLATED_TASK, command: "string" } as const;
 
 const DEFAULT_USER = "nobody";
-/** Below the supervising shell come unshare, the first process, and then the command. */
+/** The process tree is: supervising shell -> unshare -> init shell -> command. */
 const COMMAND_DEPTH = 3;
 
 export class ExecDriver implements Driver {
@@ -55,7 +55,7 @@ export class ExecDriver implements Driver {
   readonly #parts: ProcessContext;
   readonly #plugin: Options<typeof ISOLATED_PLUGIN>;
   readonly #checkUser: ReturnType<typeof userCheck>;
-  /** By task directory, the supervising shell of each task that runs. */
+  /** The PID of each running task's supervising shell, by task directory. */
   readonly #supervisors = new Map<string, number>();
 
   constructor(parts: ProcessContext, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
@@ -87,12 +87,13 @@ export class ExecDriver implements Driver {
     prepareOwnDirectories(context);
     using taskDir = pinOwnDirectory(context, context.taskDir);
     chownSync(taskDir.handle, account.uid, account.gid);
-    // The task may change its user. Its root stays closed only where others can get to it on the host.
+    // The task may switch users, so its root should be world-readable. That is safe only if the allocation directory
+    // already keeps the host's other users out.
     if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(taskDir.handle, 0o755);
     const groups = taskGroups(context);
     const mounts = [...resolverMounts(context), ...context.mounts];
     const line = inGroups(groups, [
-      // No file of the host stays open for the task.
+      // Close descriptor 9 (see group-record.ts), so that the task inherits no open host file.
       ...["/bin/sh", "-c", 'exec "$@" 9>&-', "sh"],
       ...["/usr/bin/unshare", "--mount", "--propagation=slave", ...namespaces, "--fork", "--kill-child=KILL"],
       ...prepareRoot({ ...context, mounts }, { account, capabilities, workDir: options.work_dir ?? "/" }),
@@ -143,7 +144,7 @@ function isPrivate(option: string, mode = "private"): boolean {
   throw new DriverError(`${option} must be "private" or "host", not ${quote(mode)}`, false);
 }
 
-/** The command among the task's own files, made executable, as the task sees it. */
+/** Looks for the command among the task's files and makes it executable. Returns its path inside the task's root. */
 function ownCommand(command: string, { taskDir, sharedDir }: TaskContext, workDir: string): string | undefined {
   const written = command.includes("/") ? [resolve(workDir, command)] : [];
   return [...written, join("/local", command), join("/", command)].find((path) =>

@@ -1,4 +1,4 @@
-// Runs a program on the machine's Java, isolated as `exec` does.
+// Runs a program on the host's JVM, with the isolation of the `exec` driver.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
@@ -47,7 +47,7 @@ export class JavaDriver extends ExecDriver {
   }
 }
 
-/** From the file that every Java since 9 has beside it: to ask the program itself takes longer than the agent's start. */
+/** Prefers the `release` file of Java 9 and later, because `java -version` takes longer than the agent's startup. */
 async function versionOf(): Promise<Record<string, string>> {
   const program = await firstThere((process.env.PATH ?? "").split(delimiter).map((dir) => join(dir, "java")));
   const release = readIfThere(join(dirname(dirname(program)), "release"));
@@ -56,13 +56,13 @@ async function versionOf(): Promise<Record<string, string>> {
   return { version: value("JAVA_VERSION"), runtime: value("JAVA_RUNTIME_VERSION") };
 }
 
-/** Where its links end. Throws when it is nowhere. */
+/** The real path of the first of `paths` that exists. Throws if none does. */
 async function firstThere(paths: readonly string[]): Promise<string> {
   for (const path of paths) if (existsSync(path)) return realpath(path);
   throw new Error("not found");
 }
 
-/** It tells its own version, the runtime's and the machine's, each on a line. */
+/** `java -version` prints three lines: the versions of Java, of the runtime and of the VM. */
 async function ask(program: string): Promise<Record<string, string>> {
   const { stderr } = await promisify(execFile)(program, ["-version"], { timeout: 30_000 });
   const [first = "", runtime = "", vm = ""] = stderr.split("\n").filter((line) => !line.startsWith("Picked up"));

@@ -1,14 +1,14 @@
-// Gives a task its own directory as its root, with tools that every Linux has.
+// Makes the task directory the task's root, using only standard Linux tools.
 //
-// The task can change any file of that root, so nothing in it may run with the agent's rights. The first process
-// therefore lives in a read-only stage that has only the host's programs. The task's root is mounted on top of the stage,
-// and entered only after the change of user.
+// The task can change any file in that root, so nothing in it may run with the agent's privileges. The init process
+// therefore runs in a read-only staging directory, the stage, which has only the host's programs. The task's root is
+// mounted on top of the stage, and is entered only after switching to the task's user.
 //
 //   stage/host      the host's paths, and the task's environment; `/.host` in the task's root
-//   stage/task      the task's directory, with everything mounted in it
-//   stage/own/NAME  its other directories, until they are attached
+//   stage/task      the task directory, with everything mounted in it
+//   stage/own/NAME  the task's other directories, before they are mounted in its root
 //   stage/mounts/N  volumes, likewise
-//   stage/enter     becomes the task's user in its root, and runs its arguments
+//   stage/enter     a script that switches to the task's user and root, and runs its arguments
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Account } from "../../users.ts";
@@ -17,7 +17,7 @@ import { pinOwnDirectory } from "../own-directories.ts";
 import { isShellName, shellQuote } from "../shell.ts";
 import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 
-/** Of root's part of the work; nothing of the task's. */
+/** The environment of the steps that run as root. It contains none of the task's variables. */
 export const CLEAN = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" } as const;
 
 export interface Identity {
@@ -28,18 +28,18 @@ export interface Identity {
 
 const DEVICES = ["null", "zero", "full", "random", "urandom", "tty"];
 const DEVICE_LINKS = { ptmx: "pts/ptmx", fd: "/proc/self/fd", stdin: "fd/0", stdout: "fd/1", stderr: "fd/2" };
-/** A task that may become uid 0 could change the host's kernel through these. */
+/** Entries of /proc through which a task that becomes uid 0 could reconfigure the host's kernel. */
 const READ_ONLY_PROC = ["sys", "sysrq-trigger", "irq", "bus", "fs"];
 
 /**
- * Starts as root in fresh namespaces. It stays as the first process: the kernel spares that from signals that it does not
- * handle, and a command is to end by them. Arguments: the stage, the inodes that its own directories must have, a source in
- * the stage and a destination for each mount, `--`, and the command.
+ * The init script, which starts as root in new namespaces. It runs the command as a child, because the kernel does not
+ * deliver unhandled signals to PID 1, and signals must be able to kill the command. Arguments: the stage, the expected
+ * inodes of the task's directories, a source in the stage and a destination for each mount, `--`, and the command.
  *
- * Another task may swap any path in the allocation for a link at any moment. So the table mounts only onto the stage, and
- * what it mounted is compared with what the agent saw. Destinations in the task's root come when the host is out of
- * reach: each is opened, checked, and mounted by its descriptor. A missing one is created without the capabilities
- * that a link through /proc/PID/root would need.
+ * Another task may replace any path in the allocation with a symlink at any moment. So the fstab mounts only onto the
+ * stage, and the mounted inodes are compared with those that the agent saw. Destinations in the task's root are mounted
+ * after `pivot_root`, when the host is out of reach: each is opened, checked, and mounted by its descriptor. A missing
+ * destination is created without the capabilities that following a symlink through /proc/PID/root would need.
  */
 const FIRST_PROCESS = `set -eu
 fail() { echo "$1" >&2; exit 1; }
@@ -66,14 +66,14 @@ exec 3>&2 2>/dev/null 7<&-
 exit $?`;
 
 /**
- * Runs a command beside the task's, from the root of its first process. Arguments: the user, then the command. A task
- * that an earlier release started has no stage.
+ * Runs an exec command in a task, starting from the root of the task's init process. Arguments: the user, then the
+ * command. The last line handles tasks that an earlier release started, which have no stage.
  */
 export const ENTER = `u=$1; shift
 [ -e /enter ] && exec /bin/sh /enter "$@"
 exec setpriv --reuid="$u" --regid="$(id -g "$u")" --init-groups --bounding-set=-all -- /bin/sh /.environment "$@"`;
 
-/** Prepares the stage and the task's directory. Returns what comes before the command, in fresh namespaces. */
+/** Prepares the stage and the task directory. Returns the command prefix, which must run in new namespaces. */
 export function prepareRoot(context: TaskContext, identity: Identity): string[] {
   const stage = new Stage(join(context.supervisorDir, `${context.taskName}.root`));
   const destinations = context.mounts.map(({ taskPath }) => join("/", taskPath));
@@ -108,7 +108,7 @@ class Stage {
     return join(this.#root, path);
   }
 
-  /** Readable by the task's user, whatever the umask. On the host only root comes as far. */
+  /** Creates a directory that the task's user can read, whatever the umask. On the host, only root can reach it. */
   folder(path: string): void {
     if (path !== ".") this.folder(dirname(path));
     mkdirSync(this.at(path), { recursive: true });
@@ -154,7 +154,10 @@ function addHost(stage: Stage, account: Account): void {
   }
 }
 
-/** `destinations`: of its volumes. Returns the inodes of `task` and of each directory in `own`, in alphabetical order. */
+/**
+ * `destinations` are the mount points of the task's volumes. Returns the inode of `task`, then those of the directories
+ * in `own` in alphabetical order.
+ */
 function addTask(stage: Stage, context: TaskContext, destinations: readonly string[]): string[] {
   const mount = (source: string, path: string): string => {
     using dir = pinOwnDirectory(context, source);
@@ -164,7 +167,7 @@ function addTask(stage: Stage, context: TaskContext, destinations: readonly stri
     return `${dev}:${ino}`;
   };
   const inodes = [mount(context.taskDir, "task")];
-  // As mount points, the task cannot replace them with links.
+  // These directories become mount points, so that the task cannot replace them with symlinks.
   for (const name of ["alloc", "local", "secrets", "tmp"]) {
     inodes.push(mount(name === "alloc" ? context.sharedDir : join(context.taskDir, name), `own/${name}`));
     stage.attach(`own/${name}`, `/${name}`);
@@ -198,7 +201,10 @@ function addKernel(stage: Stage): void {
   stage.mount("shm", "dev/shm", "mode=1777,size=64m,nodev,nosuid", "tmpfs");
 }
 
-/** `/..` is the mount on top of the stage. The capabilities are ambient, or the change of user would clear them. */
+/**
+ * `/..` resolves to the task's root, which is mounted on top of the stage. The capabilities are ambient, because
+ * switching users would otherwise clear them.
+ */
 function enterScript({ account: { uid, gid }, capabilities, workDir }: Identity): string {
   const having = (names: readonly string[]) => {
     const set = ["-all", ...names.map((it) => `+${it}`)].join();
@@ -211,7 +217,7 @@ function enterScript({ account: { uid, gid }, capabilities, workDir }: Identity)
 unshare --root=/.. --wd=${shellQuote(workDir)} -- ${then} /bin/sh ${HOST_VIEW}/environment "$@"\n`;
 }
 
-/** Sets the task's variables only now: some of them (LD_PRELOAD) would have root run a job's code. */
+/** Sets the task's variables after privileges are dropped. Any earlier, LD_PRELOAD would run a job's code as root. */
 function environmentScript(env: Readonly<Record<string, string>>): string {
   const entries = Object.entries(env);
   const exports = entries.flatMap(([name, value]) => (isShellName(name) ? `export ${name}=${shellQuote(value)}` : []));

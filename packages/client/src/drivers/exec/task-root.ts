@@ -1,13 +1,14 @@
-// How the host's programs come into a task's directory. Nomad copies them there; here they are mounted, read-only.
-// Where the task has files of its own below such a path, as with a template for `etc/app.conf`, its folder stays, and
-// gets a link for each of the host's entries. That keeps files that are rendered later visible.
+// Makes the host's programs visible in a task directory. Nomad copies them; Steppe mounts them read-only.
+//
+// If the task has its own files below such a path, as with a template for `etc/app.conf`, the task's directory is kept
+// and gets a symlink for each of the host's entries. Files that are rendered later then stay visible.
 import { chmodSync, existsSync, lstatSync, readdirSync, readlinkSync, symlinkSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
 import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
 import type { Account } from "../../users.ts";
 
-/** What of the host a task sees, as Nomad has it. */
+/** The host paths that a task sees, as in Nomad. */
 export const HOST_PATHS = [
   "/bin",
   "/etc",
@@ -20,12 +21,15 @@ export const HOST_PATHS = [
   "/usr",
 ] as const;
 
-/** Where those links lead, in the task's root. */
+/** The directory in the task's root where the host paths are mounted. The symlinks to host entries point into it. */
 export const HOST_VIEW = "/.host";
 
 const MOUNT_POINTS = ["/alloc", "/dev", "/private", "/proc", "/sys", HOST_VIEW];
 
-/** While the task does not run. `destinations`: of its volumes. Returns the host's paths that are to be mounted whole. */
+/**
+ * Creates the mount points and symlinks; call only while the task is not running. `destinations` are the mount points
+ * of the task's volumes. Returns the host paths to mount whole.
+ */
 export function prepareTaskRoot(taskDir: Pinned, destinations: readonly string[]): string[] {
   const make = (path: string): void => makeFolder(taskDir, path.split("/").filter(Boolean));
   for (const path of MOUNT_POINTS) make(path);
@@ -50,12 +54,12 @@ export function prepareTaskRoot(taskDir: Pinned, destinations: readonly string[]
   });
 }
 
-/** The target, where the path is a link on the host, as `/bin` often is. */
+/** The target of `path` if it is a symlink on the host, as `/bin` often is. */
 export function hostLinkAt(path: string): string | undefined {
   return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined;
 }
 
-/** `own` is the task's directory in place of the host's `folder`. */
+/** Merges the host's `folder` into the task's directory `own`, by adding a symlink for each missing entry. */
 function linkHostEntries(own: Pinned, folder: string, destinations: readonly string[]): void {
   for (const name of readdirSync(folder)) {
     const path = join(folder, name);
@@ -67,7 +71,7 @@ function linkHostEntries(own: Pinned, folder: string, destinations: readonly str
   }
 }
 
-/** In place of any link on the way, which means something else in the task's root than on the host. */
+/** Like `mkdir -p`, but replaces symlinks in the path: they resolve differently in the task's root and on the host. */
 function makeFolder(parent: Pinned, [name, ...rest]: readonly string[]): void {
   if (name === undefined) return;
   const before = lstatSync(parent.entry(name), { throwIfNoEntry: false });
@@ -78,7 +82,10 @@ function makeFolder(parent: Pinned, [name, ...rest]: readonly string[]): void {
   makeFolder(folder, rest);
 }
 
-/** What the user may not read below a folder. A task's capabilities would open it, and with it the agent's keys. */
+/**
+ * Lists the entries below `folder` that the user may not read. They must be masked, because a task's capabilities would
+ * bypass their permissions and expose the agent's keys.
+ */
 export function* hiddenFrom(user: Account, folder: string): Generator<{ path: string; isFolder: boolean }> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);

@@ -16,7 +16,7 @@ export function copyTruncate(files: LogFiles): void {
   if (!file.isWritable || file.info.size < files.fileBytesMax) return;
   const source = file.open(constants.O_RDWR);
   try {
-    // The writer's file moves on to the next number; its content so far stays under the old one.
+    // The writer's open file is renamed to the next number, and its content is moved to a file with the old number.
     renameSync(dir.entry(`${files.name}.${newest}`), dir.entry(`${files.name}.${newest + 1}`));
     moveContent(source, dir.entry(`${files.name}.${newest}`));
   } finally {

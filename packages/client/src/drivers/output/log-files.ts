@@ -2,8 +2,8 @@
 //
 // 1. Only the file with the highest number grows. A file is complete once a later one exists.
 // 2. A file ends with the first newline in its last `lineBytesMax` bytes, or else at exactly the size limit. The next
-//    one is created only when there is a byte for it.
-// 3. Tasks can write to the directory. A link, a FIFO or a device that has a log file's name is passed over.
+//    file is created only when there is output to write to it.
+// 3. Tasks can write to the directory, so a link, FIFO or device that has a log file's name is skipped.
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Pinned, pinInside, unlessMissing } from "../../inside-dir.ts";
@@ -42,7 +42,7 @@ export function pinLogDir({ dir }: LogName): Pinned {
   return pinInside(dirname(dir), dir);
 }
 
-/** Ascending; none if the directory is gone. */
+/** The numbers of the existing log files, in ascending order. Empty if the directory is gone. */
 export function logNumbers(log: LogName): number[] {
   using dir = unlessMissing(() => pinLogDir(log));
   return dir === undefined ? [] : numbersIn(dir, log.name);
@@ -55,7 +55,7 @@ function numbersIn(dir: Pinned, name: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/** Undefined if it is missing, or not a file that the agent may read. */
+/** Undefined if the log file is missing, or is not a regular file that the agent may read. */
 export function pinLog(log: LogName, number: number): Pinned | undefined {
   using dir = unlessMissing(() => pinLogDir(log));
   const file = dir && unlessMissing(() => dir.child(`${log.name}.${number}`));
@@ -97,15 +97,15 @@ function removeBefore(dir: Pinned, name: string, number: number): void {
   }
 }
 
-/** The newest file, open for appending. */
+/** Appends to the newest log file, and rotates when it is full. */
 export class LogAppender {
   readonly #files: LogFiles;
   readonly dir: Pinned;
-  /** The newest file was one to pass over, so this one does not continue it. */
+  /** Whether the newest existing entry was unusable (rule 3), so that the appender started a new file. */
   readonly hasSkipped: boolean;
   fd: number;
   number: number;
-  /** The newest file has its last line, though it may be below the size limit. */
+  /** Whether the newest file ends with its final newline (rule 2), and so is full even below the size limit. */
   hasLastLine: boolean;
 
   constructor(files: LogFiles) {
@@ -151,7 +151,7 @@ export class LogAppender {
     closeSync(full);
   }
 
-  /** The first usable file from that number on. */
+  /** Opens or creates the first usable file numbered `from` or higher, and deletes the files beyond `filesMax`. */
   #open(from: number): [number: number, fd: number] {
     const { name, filesMax } = this.#files;
     const flags = constants.O_WRONLY | constants.O_APPEND;

@@ -1,4 +1,4 @@
-// The script under each shell that is some system's /bin/sh. Busybox brings its own dd, head, ls, mv and tail.
+// Runs the script under each shell that serves as /bin/sh somewhere. Busybox has its own dd, head, ls, mv and tail.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
@@ -107,7 +107,7 @@ test("a restarted task begins a new file if the newest has its last line", async
 });
 
 test("keeps the newest file when a restarted task writes nothing, also with uutils' dd", async () => {
-  // Like that dd, this one cuts its output at its own offset unless it is told not to.
+  // Like uutils' dd, this stand-in truncates its output file unless it is given `conv=notrunc`.
   const dd = 'case "$*" in *conv=notrunc*) ;; *) : >/dev/stdout ;; esac; exec /bin/dd "$@"';
   writeFileSync(join(dir, "dd"), `#!/bin/sh\n${dd}`, { mode: 0o755 });
   writeFileSync(path(0), "crashed");

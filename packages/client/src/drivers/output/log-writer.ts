@@ -15,15 +15,15 @@ import { recordGroupScript } from "../group-record.ts";
 import { identityOf, isOurs, isRunning, signalGroup } from "../process-table.ts";
 import { LogAppender, type LogFiles } from "./log-files.ts";
 
-// Runs in the directory of the files, with the newest one open as descriptor 3.
+// The script runs in the log directory, with the newest file open as descriptor 3.
 //
-// - dd counts reads, however short. Blocks shrink with the room that is left, so that one dd serves hundreds of reads
-//   and still cannot overshoot.
-// - Without `conv=notrunc`, uutils' dd cuts its output at its own offset, which is 0 until it has appended a byte.
-// - Near the limit, each read is set aside and cut at its first newline. The shell's own `read` could not do that: it
-//   drops NUL bytes, and holds back a line until it is complete.
+// - dd counts reads, however short. The block size shrinks with the space left in the file, so that one dd serves
+//   hundreds of reads and still cannot exceed the limit.
+// - Without `conv=notrunc`, uutils' dd truncates its output at its own offset, which is 0 until it has appended a byte.
+// - Near the limit, each read goes to a temporary file and is split at its first newline. The shell's `read` could not
+//   do that: it drops NUL bytes, and buffers a line until it is complete.
 // - A new file gets its first bytes in the writer's own directory and is then moved into place. That keeps the old file
-//   until there is more output, and never follows a link that a task has put there.
+//   until there is more output, and never follows a symlink that a task has planted.
 // - Output that cannot be written (a full disk) is dropped, so that the task does not hang.
 export const LOG_WRITER_SCRIPT = `own=$1 name=$2 n=$3 files=$4 limit=$5 line=$6 has_last_line=$7
 ${recordGroupScript("$own/")}
@@ -60,10 +60,10 @@ while :; do
   mv -f "$next" . || drop
 done`;
 
-/** For the system's tools. The locale fixes the wording of dd's report. */
+/** The environment for system tools. The script parses dd's report, so the locale must be fixed. */
 export const TOOL_ENV = { PATH: `/usr/bin:/bin:${process.env.PATH || "/sbin"}`, LC_ALL: "C" } as const;
 
-/** All its state is in its directory, where the next agent finds it. */
+/** Controls a log writer process. All state is kept in `dir`, where a restarted agent finds it. */
 export class LogWriter {
   readonly dir: string;
 
@@ -71,7 +71,7 @@ export class LogWriter {
     this.dir = resolve(dir);
   }
 
-  /** Replaces a process that is still there. The caller closes its own copy of the input. */
+  /** Kills any previous writer process first. The caller closes its own copy of `input`. */
   async start(input: number | Socket, files: LogFiles): Promise<void> {
     this.#kill();
     mkdirSync(join(this.dir, "next"), { recursive: true, mode: 0o700 });
@@ -81,7 +81,7 @@ export class LogWriter {
       const args = [this.dir, name, newest.number, filesMax, fileBytesMax, lineBytesMax, newest.hasLastLine].map(
         String,
       );
-      // In a session of its own: signals for the task or the agent must not reach it.
+      // The writer gets its own session, so that signals for the task or the agent do not reach it.
       const child = spawn("/bin/sh", ["-c", LOG_WRITER_SCRIPT, "steppe-log", ...args], {
         cwd: newest.dir.handle,
         env: TOOL_ENV,
@@ -96,7 +96,7 @@ export class LogWriter {
     }
   }
 
-  /** When it reached the end of its input with everything written; undefined if it has not. */
+  /** The time at which the writer reached the end of its input with everything written; undefined until then. */
   get finishedAtMs(): number | undefined {
     return statSync(join(this.dir, "done"), { throwIfNoEntry: false })?.mtimeMs;
   }
@@ -127,11 +127,11 @@ export class LogWriter {
     }
   }
 
-  /** Undefined if it never started, or has finished. */
+  /** Undefined if the writer never started, or has finished. */
   #identity(): HandleState | undefined {
     const [pid = "", startTicks = "", bootId = "", startedAtMs] = (readIfThere(join(this.dir, "pid")) ?? "").split(" ");
     if (startedAtMs === undefined || this.finishedAtMs !== undefined) return undefined;
-    // Where there is no boot ID, only the time shows that the number is from before a reboot.
+    // Without a boot ID, only the start time shows that the PID dates from before a reboot.
     if (bootId === "" && Number(startedAtMs) < Date.now() - uptime() * 1000) return undefined;
     return { pid, startTicks, bootId, record: join(this.dir, pid) };
   }

@@ -10,7 +10,10 @@ import type { TaskContext } from "../driver.ts";
 import { LOG_STREAMS, type LogFiles, taskLog } from "./log-files.ts";
 import { LogWriter, TOOL_ENV } from "./log-writer.ts";
 
-/** Reached only when a process that left the task's group keeps a pipe open. Its output is still written afterwards. */
+/**
+ * This timeout expires only if a process that left the task's process group keeps a pipe open. The output of that
+ * process is still logged afterwards.
+ */
 const DRAIN_MS = 5000;
 
 interface Pipe {
@@ -53,7 +56,7 @@ export class OutputPipes {
     }
   }
 
-  /** Also replaces one that was killed: the output has waited in the pipe. */
+  /** Also restarts a writer that was killed. The pipe buffers the task's output in the meantime. */
   async startMissingWriters(): Promise<void> {
     for (const { path, writer, files } of this.#pipes) {
       if (writer.isWriting || writer.finishedAtMs !== undefined) continue;
@@ -73,7 +76,7 @@ export class OutputPipes {
   }
 }
 
-/** Opening one end blocks until the other is open, so both are held meanwhile. */
+/** Opening one end of a FIFO blocks until the other is open, so a temporary read-write descriptor provides both. */
 function openEnd(path: string, flags: number): number {
   const both = openSync(path, constants.O_RDWR);
   try {
