@@ -1,5 +1,5 @@
-// The artifacts of one task, fetched before its first start. Those that are there are not fetched again when another one
-// fails and the restart policy gives it a second try.
+// Fetches a task's artifacts before its first start. If one fails and the restart policy retries the task, the
+// artifacts that succeeded are not fetched again.
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Clock } from "@steppe/model";
@@ -15,7 +15,7 @@ import type { ArtifactRequest } from "./fetch-artifact.ts";
 import { LIMITS } from "./limits.ts";
 import { fetchApart } from "./run-fetch.ts";
 
-/** At the same time. */
+/** The limit on concurrent downloads for one task. */
 const FETCHES_MAX = 3;
 
 export function artifactStep(
@@ -35,7 +35,7 @@ export function artifactStep(
     name: "artifacts",
     run: async (request) => {
       if (request.recovered) return {};
-      // A task that has run had all of them, but a reboot empties secrets/.
+      // A task that has run before had all its artifacts. Fetch only those that were lost: a reboot empties secrets/.
       const { context } = request;
       for (const it of context.attempt > 0 ? missing : []) {
         if (!isLost(taskPath(it.RelativeDest || "local/", context).path)) missing.delete(it);

@@ -1,4 +1,4 @@
-// The checksum that an artifact has to have: `sha256:…`, only the digits, or `file:` with the address of a list.
+// An artifact's expected checksum: `sha256:…`, bare hex digits, or `file:` with the URL of a checksum file.
 import { createHash, type Hash } from "node:crypto";
 
 export interface Checksum {
@@ -9,7 +9,7 @@ export interface Checksum {
 
 const BY_LENGTH: Readonly<Record<number, string>> = { 32: "md5", 40: "sha1", 64: "sha256", 128: "sha512" };
 
-/** Throws for one that is none. */
+/** Throws if the algorithm is unsupported or the digits are invalid. */
 export function parseChecksum(text: string): Checksum {
   const [algorithm, value] = text.includes(":") ? text.split(":", 2) : ["", text];
   const digits = (value ?? "").toLowerCase();
@@ -23,7 +23,10 @@ export function parseChecksum(text: string): Checksum {
   return { algorithm: guessed, value: digits };
 }
 
-/** Of a file in a list as `sha256sum` writes it, or BSD's `SHA256 (file) = …`; a list may also be one bare checksum. */
+/**
+ * Finds the checksum of `fileName` in a checksum file. The formats are that of `sha256sum`, BSD's `SHA256 (file) = …`,
+ * and a single bare checksum.
+ */
 export function checksumInList(list: string, fileName: string): Checksum {
   for (const line of list.split("\n")) {
     const [, algorithm, named, value] = /^(\w+) \((.+)\) = ([0-9a-fA-F]+)\s*$/.exec(line) ?? [];
@@ -53,7 +56,7 @@ export class Summing {
     this.#hash?.update(data);
   }
 
-  /** Throws when all that was added has another checksum. */
+  /** Throws if the data added so far does not match the expected checksum. */
   check(): void {
     const actual = this.#hash?.digest("hex");
     if (actual === this.#wanted?.value) return;

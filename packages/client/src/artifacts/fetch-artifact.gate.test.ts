@@ -1,4 +1,4 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: of a shell script
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: shell expansions, not JavaScript's
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -23,7 +23,7 @@ let server: ArtifactServer;
 let task: string;
 let n = 0;
 
-/** In the folder that the server shows. */
+/** A path in the directory that the test server serves. */
 const served = (...path: string[]) => join(dir, "served", ...path);
 const sh = (script: string) => execFileSync("sh", ["-ec", script], { cwd: served(), encoding: "utf8" }).trim();
 
@@ -46,7 +46,7 @@ beforeAll(async () => {
     git add . && git commit -qm chain && git checkout -q main
     echo two > file && git commit -qam two && cd .. && git clone -q --bare work repo.git
   `);
-  // A small archive by hand, since no tool for them is certain to be here: two stored files.
+  // The archive is built in code, because the machine may have no zip tool.
   writeFileSync(served("a.zip"), zipOf({ "run.sh": "#!/bin/sh\n", "sub/data": "data" }));
   server = await serveArtifacts(served());
 });

@@ -1,4 +1,4 @@
-// One artifact, from its source to its place. Runs in a process of its own.
+// Downloads one artifact, unpacks it and moves it to its destination. Runs in a child process of the agent.
 import { chownSync, existsSync, globSync, lstatSync, mkdirSync, readdirSync, realpathSync, renameSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { isInside, Pinned } from "../inside-dir.ts";
@@ -14,12 +14,16 @@ export interface ArtifactRequest {
   readonly source: string;
   readonly options: Readonly<Record<string, string>>;
   readonly headers: Readonly<Record<string, string>>;
-  /** `any`: a file goes into the folder of the destination; `file`: it is the destination; `dir`: there has to be a folder. */
+  /**
+   * - `any`: the destination is a directory that receives whatever was fetched.
+   * - `file`: the source must be a single file, and the destination is its path.
+   * - `dir`: the source must be an archive or a repository.
+   */
   readonly mode: string;
   readonly destination: TaskPath;
-  /** Empty, on the same disk, seen by nobody else, and removed by the caller. */
+  /** An empty, private directory on the allocation's disk. The caller removes it. */
   readonly scratch: string;
-  /** Whom it is to belong to; default: the agent's user. */
+  /** The owner of the fetched files. Default: the agent's user. */
   readonly owner?: { readonly uid: number; readonly gid: number };
   readonly limits: Limits;
 }
@@ -41,7 +45,7 @@ export async function fetchArtifact(request: ArtifactRequest): Promise<void> {
   moveInto(source, destination.root, dirname(destination.path));
 }
 
-/** Resolves with the folder that holds what is wanted, and nothing else. */
+/** Resolves with the directory to install: `fetched`, or the subdirectory that the source selects. */
 async function fetchInto(fetched: string, request: ArtifactRequest): Promise<string> {
   const { headers, mode, scratch, limits } = request;
   const source = readSource(request.source, request.options);
@@ -62,7 +66,7 @@ async function fetchInto(fetched: string, request: ArtifactRequest): Promise<str
     ? globSync(source.folder, { cwd: fetched })
     : [];
   if (others.length > 0) throw new Error(`subdirectory ${JSON.stringify(source.folder)} matches more than one path`);
-  // A link on the way, or a pattern such as `{..,a}`, may lead out.
+  // A symlink in the path, or a glob such as `{..,a}`, may lead outside the artifact.
   const folder = join(fetched, found);
   if (existsSync(folder) && !isInside(realpathSync.native(fetched), realpathSync.native(folder))) {
     throw new Error(`subdirectory ${JSON.stringify(source.folder)} escapes the artifact`);

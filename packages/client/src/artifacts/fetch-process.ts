@@ -1,8 +1,8 @@
-// The process that fetches one artifact: it has nothing of the agent's environment, and ends with the agent.
+// The child process that fetches one artifact. It does not inherit the agent's environment, and exits with the agent.
 import { excerpt } from "../http-reply.ts";
 import { type ArtifactRequest, fetchArtifact } from "./fetch-artifact.ts";
 
-/** Undefined: it is there. */
+/** `problem` is the error message, and is absent on success. */
 export interface ArtifactAnswer {
   readonly problem?: string;
 }

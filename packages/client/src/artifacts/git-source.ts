@@ -3,10 +3,10 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { GitSource } from "./source.ts";
 
-/** Of git's own words in an error. */
+/** How many characters of git's stdout and stderr are kept. */
 const WORDS_MAX = 500;
 
-/** Clones into `folder`, which is empty. `scratch` is for what must not stay. */
+/** Clones into the empty `folder`. `scratch` holds the SSH key during the clone. */
 export async function clone(source: GitSource, folder: string, scratch: string): Promise<void> {
   const { url, ref, depth, sshKey } = source;
   const key = join(scratch, "key");
@@ -15,9 +15,9 @@ export async function clone(source: GitSource, folder: string, scratch: string):
   const env = {
     ...process.env,
     GIT_TERMINAL_PROMPT: "0",
-    // Nobody is there to say that a host is known.
+    // No user is present to confirm an unknown host key.
     GIT_SSH_COMMAND: `${ssh} -o BatchMode=yes -o StrictHostKeyChecking=accept-new`,
-    // Neither files of this machine nor commands, also not by a submodule or a redirection.
+    // Forbids the transports that read local files or run commands, for submodules and redirects too.
     GIT_ALLOW_PROTOCOL: "http:https:ssh:git",
   };
   const git = (...args: readonly string[]) => run(["-C", folder, ...args], env);
@@ -38,7 +38,7 @@ export async function clone(source: GitSource, folder: string, scratch: string):
   }
 }
 
-/** A branch as the server has it, a tag or a commit. */
+/** Resolves `ref` to a commit ID, trying it as a remote branch, a tag and a commit, in that order. */
 async function commitOf(ref: string, git: (...args: readonly string[]) => Promise<string>): Promise<string> {
   for (const name of [`refs/remotes/origin/${ref}`, `refs/tags/${ref}`, ref]) {
     const found = await git("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`).catch(() => "");
@@ -47,7 +47,7 @@ async function commitOf(ref: string, git: (...args: readonly string[]) => Promis
   throw new Error(`the repository has no ref ${JSON.stringify(ref)}`);
 }
 
-/** Resolves with what it printed. */
+/** Runs git and resolves with the start of its stdout. */
 function run(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = spawn("git", args, { env, stdio: ["ignore", "pipe", "pipe"] });

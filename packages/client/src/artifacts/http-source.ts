@@ -8,7 +8,7 @@ import { type Checksum, checksumInList, parseChecksum, Summing } from "./checksu
 import type { Limits } from "./limits.ts";
 import type { HttpSource } from "./source.ts";
 
-/** Bytes of a list of checksums. */
+/** The size limit of a checksum file, in bytes. */
 const LIST_MAX = 1024 * 1024;
 
 /** Fetches the file into `folder` and resolves with its path. */
@@ -52,7 +52,7 @@ async function wantedChecksum(
   if (checksum === "") return undefined;
   if (!checksum.startsWith("file:")) return parseChecksum(checksum);
   let list = "";
-  // Relative to the file itself, or an address of its own.
+  // The checksum file's URL is absolute, or relative to the artifact's URL.
   for await (const data of await bodyOf(new URL(checksum.slice("file:".length), url).href, headers)) {
     list += data;
     if (list.length > LIST_MAX) throw new Error(`the checksum file is larger than ${LIST_MAX} bytes`);

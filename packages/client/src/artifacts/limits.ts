@@ -1,9 +1,9 @@
-/** Of one artifact. */
+/** The limits on each artifact. */
 export interface Limits {
   readonly timeoutMs: number;
-  /** Of what is downloaded, and again of what an archive holds. */
+  /** Applies to the download and, separately, to the unpacked content of an archive. */
   readonly bytesMax: number;
-  /** In an archive. */
+  /** The maximum number of entries in an archive. */
   readonly filesMax: number;
 }
 

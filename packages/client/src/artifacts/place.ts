@@ -1,4 +1,4 @@
-// What was fetched, from the folder that nobody sees to where the task finds it.
+// Moves fetched files from the agent's scratch directory into the task's directories.
 import {
   chmodSync,
   constants,
@@ -16,7 +16,7 @@ import { isAbsolute, join, resolve } from "node:path";
 import { removeFilesSync } from "@steppe/runtime/remove-tree";
 import { isInside, type Pinned, pinInside } from "../inside-dir.ts";
 
-/** Node's own recursive listing follows links. */
+/** Lists a directory recursively. Unlike Node's recursive `readdir`, does not follow symlinks. */
 export function* entriesBelow(folder: string): Generator<Dirent> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     yield entry;
@@ -31,14 +31,14 @@ export function refuseLinksOutside(folder: string): void {
     const path = join(entry.parentPath, entry.name);
     const target = readlinkSync(path);
     const looksInside = !isAbsolute(target) && isInside(folder, resolve(entry.parentPath, target));
-    // After another link, `..` leads elsewhere than it reads. Only the native call knows that.
+    // After a symlink, `..` is the parent of the link's target. Only the native `realpath` resolves it that way.
     if (!looksInside || (existsSync(path) && !isInside(realpathSync.native(folder), realpathSync.native(path)))) {
       throw new Error(`artifact contains a link to a path outside it: ${path.slice(folder.length + 1)}`);
     }
   }
 }
 
-/** Moves all in `from` into the folder `to` below `root`. Files of the same name are replaced, folders joined. */
+/** Moves the contents of `from` into `to`, below `root`. Replaces existing files and merges directories. */
 export function moveInto(from: Pinned, root: string, to: string): void {
   using folder = pinInside(root, to, { create: true });
   moveEntries(from, folder);
@@ -57,7 +57,7 @@ function moveEntries(from: Pinned, to: Pinned): void {
     try {
       renameSync(from.entry(name), to.entry(name));
     } catch (error) {
-      // Some of a task's directories may be in memory.
+      // Some task directories may be on a tmpfs, and a rename cannot cross file systems.
       if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
       if (source.info.isSymbolicLink()) symlinkSync(readlinkSync(from.entry(name)), to.entry(name));
       else copy(source, to, name);

@@ -5,7 +5,7 @@ import type { Clock } from "@steppe/model";
 import type { ArtifactRequest } from "./fetch-artifact.ts";
 import type { ArtifactAnswer } from "./fetch-process.ts";
 
-/** Resolves when the artifact is in its place. Rejects with what went wrong, or when the signal aborts. */
+/** Fetches an artifact in a child process. Rejects on failure, on timeout, or when the signal aborts. */
 export async function fetchApart(
   request: ArtifactRequest,
   environment: NodeJS.ProcessEnv,
@@ -17,13 +17,13 @@ export async function fetchApart(
   const child = fork(fileURLToPath(new URL(`./fetch-process.${extension}`, import.meta.url)), [], {
     env: {
       PATH: "/usr/local/bin:/usr/bin:/bin",
-      // Keys and settings of git and ssh.
+      // git and ssh find their keys and configuration here.
       HOME: homedir(),
       TMPDIR: request.scratch,
       ...environment,
     },
     execArgv: ["--disable-warning=ExperimentalWarning", "--use-system-ca"],
-    // A group of its own, as it starts git and others.
+    // A separate process group, so that git and other subprocesses are killed with the child.
     detached: true,
     stdio: ["ignore", "ignore", "ignore", "ipc"],
   });
@@ -53,6 +53,6 @@ function endGroup(pid: number | undefined): void {
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");
   } catch {
-    // All of it has ended.
+    // The whole process group has already exited.
   }
 }

@@ -1,4 +1,4 @@
-// What an artifact's source means, in the forms that job files of Nomad use. Pure.
+// Parses an artifact's `source`, in the forms that Nomad's job files use. Pure.
 //
 //   https://host/a.tar.gz//sub?checksum=sha256:…     git::https://host/repo//sub?ref=v1     github.com/org/repo
 import { own } from "@steppe/model";
@@ -8,20 +8,20 @@ export type Source = HttpSource | GitSource;
 export interface HttpSource {
   readonly kind: "http";
   readonly url: string;
-  /** The name of the file where it is not unpacked, and of what is in one that is only compressed. */
+  /** The name to save the download under. A single compressed file loses its extension when it is unpacked. */
   readonly fileName: string;
   readonly archive: ArchiveKind | undefined;
   readonly checksum: string;
-  /** Within an archive; empty: all of it. */
+  /** The subdirectory of the archive to use; empty for the whole archive. */
   readonly folder: string;
 }
 
 export interface GitSource {
   readonly kind: "git";
   readonly url: string;
-  /** A branch, tag or commit; empty: the repository's own choice. */
+  /** A branch, tag or commit; empty for the default branch. */
   readonly ref: string;
-  /** Commits; 0: all. */
+  /** The number of commits in a shallow clone; 0 for the full history. */
   readonly depth: number;
   /** A private key in base64; empty: the machine's own keys. */
   readonly sshKey: string;
@@ -33,7 +33,7 @@ export interface ArchiveKind {
   readonly compressed: "gz" | "bz2" | "xz" | "zst" | undefined;
 }
 
-/** By the end of a file's name. */
+/** Keyed by file extension. */
 const ARCHIVES: Readonly<Record<string, ArchiveKind>> = {
   tar: { packed: "tar", compressed: undefined },
   "tar.gz": { packed: "tar", compressed: "gz" },
@@ -53,7 +53,7 @@ const ARCHIVES: Readonly<Record<string, ArchiveKind>> = {
 const GIT_HOSTS = /^(github\.com|gitlab\.com|bitbucket\.org)\/([^/]+)\/([^/?]+)(.*)$/;
 const GIT_PROTOCOLS = ["https:", "http:", "ssh:", "git:"];
 
-/** Throws for a source that cannot be fetched, with the reason. `options` outweigh what its address says. */
+/** Throws if the source is invalid or unsupported. `options` override the query parameters of its URL. */
 export function readSource(text: string, options: Readonly<Record<string, string>>): Source {
   const { getter, address } = splitGetter(text.trim());
   const { url, folder } = splitFolder(parseUrl(address, text));
@@ -92,7 +92,7 @@ function splitGetter(text: string): { readonly getter: string; readonly address:
     const folder = more.startsWith("/") && !more.startsWith("//") ? `/${more}` : more;
     return { getter: "git", address: `https://${host}/${owner}/${name.replace(/\.git$/, "")}.git${folder}` };
   }
-  // As `git clone` takes it: user@host:path.
+  // The scp-like syntax of `git clone`: user@host:path.
   const [, user, host, path] = /^([\w.-]+)@([^:/]+):(?!\/\/)(.+)$/.exec(address) ?? [];
   if (path !== undefined) return { getter: "git", address: `ssh://${user}@${host}/${path}` };
   return { getter: forced ?? "", address };
@@ -106,7 +106,7 @@ function parseUrl(address: string, text: string): URL {
   }
 }
 
-/** `…/repo//folder` is that folder of the repository, or of the archive. */
+/** Splits `…/repo//folder` into the URL of the repository or archive, and the subdirectory within it. */
 function splitFolder(url: URL): { readonly url: URL; readonly folder: string } {
   const at = url.pathname.indexOf("//", 1);
   if (at < 0) return { url, folder: "" };
@@ -130,7 +130,6 @@ function archiveOf(wanted: string, fileName: string): ArchiveKind | undefined {
   return own(ARCHIVES, ending);
 }
 
-/** Without the ending that says how it is compressed. */
 export function uncompressedName(fileName: string): string {
   return fileName.replace(/\.(gz|bz2|xz|zst)$/, "") || fileName;
 }

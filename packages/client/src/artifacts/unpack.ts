@@ -1,4 +1,4 @@
-// Archives to files, in a folder that nobody else sees yet. What they hold is bounded while it is read.
+// Unpacks archives into a scratch directory, enforcing the limits on size and file count while it reads.
 import { spawn } from "node:child_process";
 import { chmodSync, createReadStream, createWriteStream, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
@@ -12,10 +12,10 @@ import type { Limits } from "./limits.ts";
 import { entriesBelow } from "./place.ts";
 import type { ArchiveKind } from "./source.ts";
 
-/** Neither set-user-ID nor the like. */
+/** The mode bits to keep: setuid, setgid and the sticky bit are dropped. */
 const MODE = 0o777;
 
-/** `name`: of the file in one that is only compressed. */
+/** `name` is the name of the output file if the archive is a single compressed file, such as `a.gz`. */
 export async function unpack(
   archive: string,
   { packed, compressed }: ArchiveKind,
@@ -32,7 +32,8 @@ export async function unpack(
   });
   await pipeline(decompressed(createReadStream(archive), compressed), bounded, end);
   measure.add(0, 0);
-  // The umask has cut them, and a task of another user may have to write. The walk follows no link.
+  // Restores the mode bits that the umask cleared, because a task that runs as another user may need write access. The
+  // walk follows no symlinks.
   for (const entry of entriesBelow(folder)) {
     const path = join(entry.parentPath, entry.name);
     const mode = modes.get(path);
@@ -40,7 +41,7 @@ export async function unpack(
   }
 }
 
-/** Counts what comes out of an archive. */
+/** Counts the unpacked bytes and files against the limits. */
 class Measure {
   readonly #limits: Limits;
   #bytes = 0;
@@ -51,7 +52,7 @@ class Measure {
     this.#limits = limits;
   }
 
-  /** Is the next problem. */
+  /** Records an error for `problem` to return from now on. The first error wins. */
   fail(error: Error): void {
     this.#failure ??= error;
   }
@@ -79,7 +80,8 @@ function untar(folder: string, measure: Measure, modes: Map<string, number>): No
   const unpack = new Unpack({
     cwd: folder,
     preserveOwner: false,
-    // Compression is dealt with before; its bound on the ratio would refuse a log file of many zeros.
+    // The input is already decompressed. The library's limit on the compression ratio would reject legitimate files,
+    // such as a log full of zeros.
     gzip: false,
     brotli: false,
     zstd: false,
@@ -88,12 +90,12 @@ function untar(folder: string, measure: Measure, modes: Map<string, number>): No
       if (!entry.linkpath) modes.set(join(folder, entry.path, "."), entry.mode);
       const problem = measure.problem(0, 1);
       if (problem !== null) measure.fail(problem);
-      // Made relative by the library, it would lead to something else.
+      // The library would make an absolute symlink relative, and so change its target.
       const isLink = entry.type === "SymbolicLink" && isAbsolute(entry.linkpath ?? "");
       if (isLink) measure.fail(new Error(`artifact contains a link to a path outside it: ${entry.path}`));
     },
     onwarn: (code, message) => {
-      // "Info" is a leading slash taken away and the like; all else leaves out a file.
+      // TAR_ENTRY_INFO is harmless, such as a stripped leading slash. Any other warning means a skipped file.
       if (code !== "TAR_ENTRY_INFO") measure.fail(new Error(String(message)));
     },
   });
@@ -115,10 +117,10 @@ function decompressed(input: Readable, compressed: ArchiveKind["compressed"]): R
   }
 }
 
-/** Formats that Node does not read. */
+/** Decompresses with an external program, for the formats that Node does not support. */
 function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
   const child = spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "ignore"] });
-  // Ends only once the exit code is known: the output of a truncated file ends like that of a whole one.
+  // The output ends only once the exit code is known, because nothing else reveals a truncated file.
   const output = child.stdout.pipe(new PassThrough(), { end: false });
   const fail = (error: NodeJS.ErrnoException) =>
     output.destroy(error.code === "ENOENT" ? new Error(`${tool} is not installed on this node`) : error);
@@ -127,7 +129,7 @@ function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
     if (code === 0) output.end();
     else fail(new Error(`${tool} failed to decompress the file`));
   });
-  // It may end before it has read everything, and then says so.
+  // The tool may exit before it has read all its input. Its exit code reports that failure.
   child.stdin.on("error", () => undefined);
   input.once("error", fail);
   input.pipe(child.stdin);
@@ -138,7 +140,7 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
   const zip = await openPromise(archive);
   const links: (readonly [path: string, target: string])[] = [];
   for await (const entry of zip.eachEntry()) {
-    // Relative and without `..`: the library refuses others.
+    // The library has already rejected names that are absolute or contain `..`.
     const path = join(folder, entry.fileName);
     measure.add(0, 1);
     if (entry.fileName.endsWith("/")) {
@@ -156,7 +158,7 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
     await pipeline(await zip.openReadStreamPromise(entry), bounded, createWriteStream(path, { flags: "wx" }));
     chmodSync(path, modeOf(entry));
   }
-  // Last, when every folder is a real one, so that nothing is written through a link.
+  // Symlinks are created last, when all directories exist, so that nothing is written through a symlink.
   for (const [path, target] of links) symlinkSync(target, path);
 }
 
@@ -166,7 +168,7 @@ const LINK = 0o120000;
 
 const DOS_READ_ONLY = 1;
 
-/** An archive from Windows has no modes, only a flag. */
+/** An archive from Windows has no Unix modes, only a read-only flag. */
 function modeOf({ externalFileAttributes }: Entry): number {
   return (externalFileAttributes >>> 16) & MODE || (externalFileAttributes & DOS_READ_ONLY ? 0o444 : 0o666);
 }

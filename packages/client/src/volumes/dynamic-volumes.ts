@@ -1,4 +1,4 @@
-// The dynamic host volumes of this node. Its file is their only record: the servers learn of them from its registration.
+// The node's dynamic host volumes. A local file is their only record: servers learn of them when the node registers.
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { type Logger, own, quote, SteppeError } from "@steppe/model";
@@ -12,7 +12,7 @@ const FORMAT = 1;
 
 interface Stored {
   readonly volume: HostVolume;
-  /** Its plugin made it, and makes it again at each start of the agent: it may be a mount. */
+  /** Whether a plugin created the volume. If so, `create` is rerun at each agent start: the volume may be a mount. */
   readonly isCreated: boolean;
 }
 
@@ -24,11 +24,11 @@ export class DynamicVolumes {
   readonly #logger: Logger;
   #plugins: ReadonlyMap<string, VolumePlugin> = new Map();
   #stored: readonly Stored[];
-  /** IDs of those that could not be restored. They stay on record, and are not offered. */
+  /** The IDs of volumes that could not be restored. They stay stored, but are not offered for placement. */
   readonly #broken = new Set<string>();
   #changing: Promise<unknown> = Promise.resolve();
 
-  /** Writes the volumes and the plugins' attributes into `node`. Throws for a file of a later version. */
+  /** `node` is kept up to date with the volumes and plugin attributes. Throws if the file has a newer format. */
   constructor(node: Node, stateDir: string, folders: VolumeFolders, logger: Logger) {
     this.#node = node;
     this.#configured = node.HostVolumes;
@@ -40,7 +40,7 @@ export class DynamicVolumes {
     this.#stored = volumes.map((it: Stored) => ({ ...it, volume: HostVolume.create(it.volume) }));
   }
 
-  /** Before the node registers. */
+  /** Fingerprints the plugins and recreates the stored volumes. Call before the node registers. */
   async restore(): Promise<void> {
     const logger = this.#logger;
     this.#plugins = await findVolumePlugins(this.#folders, (plugin, err) =>
@@ -59,7 +59,7 @@ export class DynamicVolumes {
     this.#publish();
   }
 
-  /** One change at a time. Rejects with `refused`. */
+  /** Changes run one at a time. A failure rejects with the error code `refused`. */
   change(action: VolumeAction, volume: HostVolume): Promise<void> {
     const done = this.#changing.then(() => this.#change(action, volume));
     this.#changing = done.catch(() => {});
@@ -89,7 +89,7 @@ export class DynamicVolumes {
     try {
       this.#store([...others, { volume: made, isCreated }]);
     } catch (error) {
-      // Without a record, nobody could delete it.
+      // Roll back a new volume: without a record, it could never be deleted.
       if (isCreated && before === undefined)
         await this.#pluginOf(made)
           .delete(made)

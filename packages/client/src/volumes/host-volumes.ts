@@ -1,4 +1,4 @@
-// Folders of the node that a task asks for by `volume_mount`.
+// Resolves a task's `volume_mount` blocks to the node's host volumes.
 import { own, quote } from "@steppe/model";
 import type { Node, Task, TaskGroup } from "@steppe/proto";
 import type { Driver, Mount } from "../drivers/driver.ts";
@@ -10,11 +10,11 @@ export interface VolumeStepParts {
   readonly group: TaskGroup;
   readonly node: Node;
   readonly driver: Driver | undefined;
-  /** Of the allocation among its group's. */
+  /** The allocation's index in its group, for `per_alloc` volumes. */
   readonly index: number;
 }
 
-/** A task whose volume cannot be mounted fails: it would write to a place that nobody keeps. */
+/** Fails the task if a volume cannot be mounted, because the data that it wrote would not persist. */
 export function volumeStep({ task, group, node, driver, index }: VolumeStepParts): PrestartStep {
   return {
     name: "volumes",

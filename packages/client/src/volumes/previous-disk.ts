@@ -1,4 +1,4 @@
-// What an allocation with a sticky disk takes over of the one that it replaces: `alloc/data`, and `local` of each task.
+// Migrates a sticky ephemeral disk from the previous allocation: `alloc/data`, and each task's `local`.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -15,21 +15,21 @@ export interface DiskPlace {
 }
 
 export interface NewDisk extends DiskPlace {
-  /** On the same file system, where no task can write. */
+  /** A directory on the same file system as `root`, to which no task can write. */
   readonly scratchDir: string;
 }
 
 export interface PreviousDisk {
-  /** Of the allocation. */
+  /** The previous allocation's ID. */
   readonly id: string;
-  /** Its directory; undefined: it is on another node. */
+  /** The previous allocation's directory. Undefined if it is on another node. */
   readonly root: string | undefined;
-  /** For the call to that node. */
+  /** The ID and token of the call that fetches the disk from another node. */
   readonly callId: string;
   readonly token: string;
 }
 
-/** Resolves with why it could not be had, in words for the user: the allocation then starts with an empty one. */
+/** On failure, resolves with a message for the user, and the allocation starts with an empty disk. */
 export async function takeDisk(
   previous: PreviousDisk,
   to: NewDisk,
@@ -45,7 +45,7 @@ export async function takeDisk(
   }
 }
 
-/** Not those that a task replaced with a link: the files behind it are not the allocation's to move. */
+/** The directories to migrate. Skips any that a task replaced with a symlink, whose target is not the task's data. */
 function keptFolders({ root, tasks }: DiskPlace): string[] {
   const isOwn = (folder: string): boolean => {
     try {
@@ -60,7 +60,7 @@ function keptFolders({ root, tasks }: DiskPlace): string[] {
   return ["alloc/data", ...tasks.map((task) => `${task}/local`)].filter(isOwn);
 }
 
-/** From an allocation of the same node, which has ended. */
+/** Moves the data from a local directory: a terminal allocation's, or an unpacked snapshot. */
 function moveDisk(from: string, to: DiskPlace): void {
   for (const folder of keptFolders({ root: from, tasks: to.tasks })) {
     using source = pinInside(from, join(from, folder));
@@ -68,7 +68,7 @@ function moveDisk(from: string, to: DiskPlace): void {
   }
 }
 
-/** As tar(1) writes it, which knows owners, links and holes. */
+/** Streams the disk as an archive from tar(1), which preserves owners and links. */
 export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, void> {
   const folders = keptFolders(place);
   if (folders.length === 0) return;
@@ -83,7 +83,7 @@ export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, vo
   }
 }
 
-/** From an allocation of another node, which is asked for it and answers when the allocation has ended. */
+/** Fetches the disk from another node, which responds once the previous allocation has stopped. */
 async function fetchDisk(
   { id: AllocID, callId: CallID, token }: PreviousDisk,
   to: NewDisk,
@@ -99,7 +99,7 @@ async function fetchDisk(
   const tar = spawn("tar", ["-C", scratch, "-xpf", "-"], { stdio: ["pipe", "ignore", "ignore"] });
   const ended = closeOf(tar);
   try {
-    // It reads no further than the archive's own end mark, and its exit code tells how it went.
+    // tar stops reading at the end-of-archive marker, so later writes may fail. Its exit code decides the outcome.
     tar.stdin.on("error", () => undefined);
     for await (const { Data } of frames) {
       if (tar.stdin.writable && !tar.stdin.write(Data)) await Promise.race([once(tar.stdin, "drain"), ended]);
@@ -114,7 +114,7 @@ async function fetchDisk(
   }
 }
 
-/** Rejects if tar cannot be started. That happens before anybody awaits it, which must not end the agent. */
+/** Rejects if tar cannot be started. The caller awaits it later, so the no-op handler avoids an unhandled rejection. */
 function closeOf(tar: ChildProcess): Promise<unknown[]> {
   const closed = once(tar, "close");
   closed.catch(() => undefined);

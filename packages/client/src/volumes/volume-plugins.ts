@@ -1,4 +1,4 @@
-// What makes and removes dynamic host volumes: the built-in `mkdir`, or a program of the operator's, called as Nomad does.
+// Plugins that create and delete dynamic host volumes: the built-in `mkdir`, and external ones with Nomad's protocol.
 import { execFile } from "node:child_process";
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
@@ -23,12 +23,12 @@ export interface VolumeFolders {
 
 const FINGERPRINT_TIMEOUT_MS = 5000;
 const OPERATION_TIMEOUT_MS = 60_000;
-/** The next one is -1 to chown(2). */
+/** chown(2) reads 2^32 - 1 as -1, which means "do not change". */
 const ID_MAX = 2 ** 32 - 2;
 const FINGERPRINT = is.object({ version: is.name });
 const CREATED = is.object({ path: is.string, bytes: is.optional(is.count) });
 
-/** By name. `unusable` is told of each file that does not answer as a plugin. */
+/** Returns the plugins by name. Calls `unusable` for each file whose fingerprint fails. */
 export async function findVolumePlugins(
   folders: VolumeFolders,
   unusable: (name: string, error: unknown) => void,
@@ -54,13 +54,13 @@ function mkdirPlugin(volumesDir: string): VolumePlugin {
       if (![uid, gid].every((it) => /^(-1|\d+)$/.test(it))) throw new Error("uid and gid must be numbers");
       if ([uid, gid].some((it) => Number(it) > ID_MAX)) throw new Error(`uid and gid must be at most ${ID_MAX}`);
       const HostPath = join(volumesDir, ID);
-      // Its users may have changed owner and mode since.
+      // Leave an existing directory alone: its users may have changed its owner and mode.
       if (mkdirSync(HostPath, { recursive: true }) === undefined) return { HostPath, CapacityBytes: 0 };
       try {
         chmodSync(HostPath, Number.parseInt(mode, 8));
         chownSync(HostPath, Number(uid), Number(gid));
       } catch (error) {
-        // A second attempt would take it for a finished volume.
+        // Otherwise a retry would mistake the directory for a finished volume.
         rmdirSync(HostPath);
         throw error;
       }
