@@ -1,5 +1,5 @@
-// How to end a task from any process, given only JSON: the agent and the watchdog both do it.
-// It imports little, not even the docker driver's `Engine`, because a task's start waits for the watchdog's.
+// Signals or kills a task, given only its `FenceTarget`. Both the agent and the watchdog use this module. It has few
+// imports, not even the docker driver's `Engine`, because a task cannot start until the watchdog has loaded.
 
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
@@ -18,9 +18,9 @@ import {
 } from "../drivers/process-table.ts";
 
 const ENGINE_TIMEOUT_MS = 5_000;
-/** The last is Podman's. */
+/** The statuses of a container that has exited. Only Podman uses "stopped". */
 const ENDED = ["exited", "dead", "stopped"];
-/** Seconds. SIGKILL comes at the lease's deadline, not at the engine's. */
+/** In seconds. Long enough that the lease's deadline triggers SIGKILL, and never the engine's stop timeout. */
 const STOP_TIMEOUT = 24 * 3600;
 
 /** Sends the task's `kill_signal`; empty for the driver's default. Never rejects. */
@@ -37,7 +37,7 @@ export async function signalTarget(target: FenceTarget, signal: string): Promise
   }
 }
 
-/** One round of SIGKILL. Resolves with true if nothing was left to kill, and nothing can start any more. Never rejects. */
+/** One round of SIGKILL. Resolves with true if nothing was left to kill and nothing can still start. Never rejects. */
 export async function killTarget(target: FenceTarget): Promise<boolean> {
   try {
     return target.kind === "container" ? await killContainer(target) : killProcesses(target);
@@ -47,14 +47,14 @@ export async function killTarget(target: FenceTarget): Promise<boolean> {
 }
 
 async function killContainer(target: ContainerTarget): Promise<boolean> {
-  // This also works while the engine hangs or restarts.
+  // Killing the init process directly works even while the engine hangs or restarts.
   if (target.init !== undefined && isRunning(target.init)) signalProcess(Number(target.init.pid), "SIGKILL");
   const { status, body } = await callEngine(target, "GET", "/json");
   if (status === 404) return true;
   const { State } = JSON.parse(body) as { State: { Status: string } };
   if (ENDED.includes(State.Status)) return true;
   if (State.Status === "running") await callEngine(target, "POST", "/kill?signal=SIGKILL");
-  // An agent that has stalled may yet ask the engine to start it.
+  // Delete a container that is not running, because a stalled agent could still start it.
   else await callEngine(target, "DELETE", "?force=true&v=true");
   return false;
 }
@@ -63,7 +63,7 @@ async function callEngine({ endpoint, id }: ContainerTarget, method: string, suf
   const socketPath = endpoint.slice("unix://".length);
   const signal = AbortSignal.timeout(ENGINE_TIMEOUT_MS);
   const sent = request({ socketPath, method, path: `/containers/${id}${suffix}`, agent: false, signal });
-  // An error after the response's head also ends its body, and must not end this process.
+  // An error after the response headers is also raised by the body. The no-op listener keeps it from being fatal.
   const [response] = (await once(sent.on("error", () => undefined).end(), "response")) as [IncomingMessage];
   return { status: response.statusCode, body: await text(response) };
 }
@@ -72,7 +72,7 @@ function killProcesses({ leader, cgroupProcs, variable }: ProcessTarget): boolea
   if (leader.bootId !== bootId()) return true;
   const pgid = isOurs(leader) ? Number(leader.pid) : undefined;
   const hadGroup = pgid !== undefined && signalGroup(pgid, "SIGKILL");
-  // No /proc, so no more is known.
+  // Without /proc, processes that left the group cannot be found.
   if (leader.bootId === "") return !hadGroup;
   // A process of another PID namespace is listed as 0.
   const inCgroup = readOrEmpty(cgroupProcs).split("\n").map(Number).filter(Boolean);
@@ -81,7 +81,7 @@ function killProcesses({ leader, cgroupProcs, variable }: ProcessTarget): boolea
     .map(Number)
     .filter((pid) => {
       const stat = pid > 0 && pid !== process.pid ? readProcessStat(pid) : undefined;
-      // Nobody may ever reap a zombie. The first thread is one as soon as it has ended, even while others run.
+      // Zombies count as dead, as they may never be reaped. But a zombie main thread can still have running threads.
       if (stat === undefined || (stat.state === "Z" && stat.threads === 1)) return false;
       if (stat.startTicks < Number(leader.startTicks)) return false;
       return stat.group === pgid || readOrEmpty(`/proc/${pid}/environ`).split("\0").includes(variable);
@@ -90,7 +90,7 @@ function killProcesses({ leader, cgroupProcs, variable }: ProcessTarget): boolea
   return inCgroup.length + others.length === 0;
 }
 
-/** The process or group may be gone, or be another user's. */
+/** Returns "" if the process or cgroup is gone, or belongs to another user. */
 function readOrEmpty(path: string | undefined): string {
   try {
     return path === undefined ? "" : readFileSync(path, "utf8");

@@ -1,17 +1,17 @@
-// The process that ends one allocation's tasks at the deadlines of its lease, whatever has become of the agent.
-// It keeps the agent's last orders in memory and writes no file, so a full disk does not affect it.
+// The watchdog process stops one allocation's tasks at the deadlines of its lease, even if the agent hangs or dies. It
+// keeps the agent's last orders in memory and writes no file, so a full disk does not affect it.
 import { flushCompileCache } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { killTarget, signalTarget } from "./fence-target.ts";
 import { uptimeMs } from "./uptime.ts";
 import type { WatchdogMessage } from "./watchdog.ts";
 
-/** It polls, because timers stand still while the machine is suspended. */
+/** The watchdog polls the uptime, because timers do not advance while the machine is suspended. */
 const POLL_MS = 50;
 
 let orders: WatchdogMessage = { serial: 0, signalAtMs: 0, killAtMs: 0, tasks: [] };
 
-// Whoever stops the agent by name must not leave its tasks unguarded.
+// Stopping the agent by process name may signal the watchdog too, which must not leave the tasks unguarded.
 for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => {});
 process.on("message", (message: WatchdogMessage) => {
   orders = message;
@@ -34,6 +34,6 @@ async function watch(): Promise<void> {
   process.exit(0);
 }
 
-// It usually ends by SIGKILL, which would leave nothing for the next one.
+// Save the compile cache for the next watchdog now: Node saves it on exit, but this process usually gets SIGKILL.
 flushCompileCache();
 void watch();

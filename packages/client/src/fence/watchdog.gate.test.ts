@@ -6,7 +6,7 @@ import { describe, type TestContext, test } from "vitest";
 import type { ClientConfig } from "../config.ts";
 import { SingletonNode, STUBBORN_SCRIPT } from "../testing/singleton-node.ts";
 
-/** Leaves a task 3 s between SIGTERM and SIGKILL to log the first, also on a busy machine. */
+/** Leaves a task 3 s between SIGTERM and SIGKILL, enough to log the SIGTERM even on a busy machine. */
 const TTL_MS = 30_000;
 const WITHOUT_CGROUPS = { driverOptions: { raw_exec: { no_cgroups: true } } };
 const STARTED = "started 41";
@@ -51,7 +51,7 @@ describe.concurrent("the watchdog", () => {
 
   test("gives way to that of an agent that restarts within the lease, and the task runs on", async (context) => {
     const { expect } = context;
-    // The next agent must start within it.
+    // Long enough for the agent to restart before the lease expires.
     const ttlMs = 45_000;
     const node = await running(context, {}, {}, ttlMs);
     const [first] = node.watchdogs();

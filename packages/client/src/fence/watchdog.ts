@@ -1,7 +1,7 @@
 // The agent's side of one allocation's watchdog (watchdog-process.ts).
 //
-// 1. A watchdog that dies is replaced at once, and gets the last orders again.
-// 2. That of an earlier life of the agent is ended only when a new one has confirmed its orders.
+// 1. A watchdog that dies is replaced at once, and its replacement receives the last orders.
+// 2. The watchdog of a previous agent process is killed only after a new watchdog has acknowledged its orders.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -17,20 +17,21 @@ export interface FencedTask {
   readonly killSignal: string;
 }
 
-/** Times are as `uptimeMs` gives them. */
+/** The deadlines are on the `uptimeMs` clock. */
 export interface WatchdogOrders {
   readonly signalAtMs: number;
   readonly killAtMs: number;
   readonly tasks: readonly FencedTask[];
 }
 
-/** The watchdog confirms it by sending `serial` back. */
+/** The watchdog acknowledges a message by sending `serial` back. */
 export interface WatchdogMessage extends WatchdogOrders {
   readonly serial: number;
 }
 
-// Tasks outlive what ends the agent's whole control group, and a shortage of memory. So must the watchdog, where it
-// has the rights. Its record lets the next agent find it, and `steppe cluster` crash or freeze it with its node.
+// Tasks can survive a kill of the agent's whole cgroup, and the OOM killer. The watchdog must too, so it joins its own
+// cgroup and lowers its OOM score, if it has the privileges. Its group record lets a restarted agent find it, and lets
+// `steppe cluster` crash or freeze it with its node.
 const LAUNCH = `${recordGroupScript("$1/")}
 [ -z "$2" ] || echo $$ >"$2"
 echo -1000 >/proc/self/oom_score_adj
@@ -47,19 +48,22 @@ export class Watchdog {
   #confirmed = Promise.withResolvers<void>();
   #isDone = false;
 
-  /** `dir`: the allocation's supervisor directory. `failed`: no watchdog can be started. */
+  /** `dir` is the allocation's supervisor directory. `failed` is called if no watchdog can be started. */
   constructor(allocId: string, dir: string, failed: (reason: string) => void) {
     this.#allocId = allocId;
     this.#dir = dir;
     this.#failed = failed;
   }
 
-  /** One of an earlier life of the agent still runs, so its tasks may too. */
+  /** Whether the watchdog of a previous agent process is still running, in which case its tasks may be too. */
   get hasPredecessor(): boolean {
     return this.#others().some((pid) => !hasLeaderExited(this.#record(pid)));
   }
 
-  /** Resolves once a watchdog has these orders or newer ones, and never after `failed`. The first task starts one. */
+  /**
+   * Resolves once the watchdog has acknowledged these orders or newer ones, and never after `failed` was called. The
+   * watchdog is started by the first orders that contain a task.
+   */
   order(orders: WatchdogOrders): Promise<void> {
     if (this.#message === undefined && orders.tasks.length === 0) return Promise.resolve();
     this.#message = { ...orders, serial: (this.#message?.serial ?? 0) + 1 };
@@ -73,7 +77,7 @@ export class Watchdog {
     if (this.#child?.connected) this.#child.disconnect();
   }
 
-  /** Once no task is left. */
+  /** Kills the allocation's watchdogs. Call once all tasks have exited. */
   close(): void {
     this.#isDone = true;
     this.#endOthers();
@@ -92,7 +96,7 @@ export class Watchdog {
 
   #spawn(): ChildProcess {
     mkdirSync(this.#dir, { recursive: true, mode: 0o700 });
-    // No task has an empty name.
+    // No task has an empty name, so this cgroup cannot collide with a task's.
     this.#cgroup = trackingGroup({ allocId: this.#allocId, taskName: "" });
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     const program = fileURLToPath(new URL(`./watchdog-process.${extension}`, import.meta.url));
@@ -137,7 +141,7 @@ export class Watchdog {
     }
   }
 
-  /** The PIDs of the watchdogs that have left a record, but for this agent's own. */
+  /** The PIDs of all watchdogs that have left a record, except the current child. */
   #others(): number[] {
     const names = existsSync(this.#dir) ? readdirSync(this.#dir) : [];
     const pids = names.map((name) => Number(/^(\d+)\.mark$/.exec(name)?.[1]));

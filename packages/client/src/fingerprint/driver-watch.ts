@@ -1,13 +1,16 @@
-// Keeps what a node says of its drivers true.
+// Keeps a node's driver fingerprints up to date.
 import { type Clock, FENCING_DRIVERS } from "@steppe/model";
 import { DriverInfo, NetworkResource, type Node } from "@steppe/proto";
 import type { Driver, DriverStanding } from "../drivers/driver.ts";
 
 const ALWAYS_WELL: DriverStanding = { detected: true, healthy: true, description: "Healthy", attributes: {} };
-/** A driver that has said nothing by then is looked at as absent, and the node registers without it. */
+/** If a driver has not reported its first fingerprint by this timeout, the node registers without the driver. */
 const FIRST_WORD_MS = 3000;
 
-/** `hasOwnNetworks`: groups can have one whatever the drivers say. Writes into the node, also later; `changed` is called after each change but the first ones, for which it waits. */
+/**
+ * Resolves after the first fingerprints, then keeps updating `node` in place and calls `changed` after each update.
+ * `hasOwnNetworks` means that the node can create bridge networks without a driver.
+ */
 export async function watchDrivers(
   node: Node,
   drivers: Iterable<Driver>,
@@ -63,7 +66,7 @@ function noteFencing(node: Node, name: string, canFence: boolean): void {
   node.Attributes = names.length === 0 ? rest : { ...rest, [FENCING_DRIVERS]: names.join(",") };
 }
 
-/** Groups that want a network of their own can be placed here. */
+/** Adds or removes the node's `bridge` network mode, which the scheduler requires for groups in that mode. */
 function noteBridge(node: Node, isThere: boolean): void {
   if (node.NodeResources === undefined) return;
   const others = node.NodeResources.Networks.filter(({ Mode }) => Mode !== "bridge");

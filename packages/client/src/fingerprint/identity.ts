@@ -1,17 +1,17 @@
-// Who the node is, over restarts.
+// The node's ID and secret, which persist across restarts.
 import { join } from "node:path";
 import type { Random } from "@steppe/model";
 import { readIfThere, writeAtomic } from "../durable-files.ts";
 
 export interface NodeCredentials {
   readonly id: string;
-  /** Proves to the servers that the agent speaks for the node. */
+  /** Authenticates the agent to the servers as this node. */
   readonly secretId: string;
 }
 
 const ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** Read from the state directory; made, and durable there, the first time. */
+/** Reads the credentials from the state directory. On the first start, generates them and syncs them to disk. */
 export function nodeCredentials(stateDir: string, random: Random): NodeCredentials {
   return { id: keptId(join(stateDir, "client-id"), random), secretId: keptId(join(stateDir, "secret-id"), random) };
 }

@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from "node:net";
 
-/** Whether the address is in one of the networks, each as in "10.0.0.0/8". */
+/** Whether the address is in one of the networks, which are in CIDR notation. */
 export function isInNetwork(address: string, networks: readonly string[]): boolean {
   const list = new BlockList();
   for (const network of networks) {

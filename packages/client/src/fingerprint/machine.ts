@@ -1,4 +1,4 @@
-// What the machine says of itself.
+// Fingerprints the machine's hardware, operating system and network.
 import { existsSync, readFileSync, statfsSync } from "node:fs";
 import os from "node:os";
 import { own, quote, SteppeError } from "@steppe/model";
@@ -14,15 +14,15 @@ export interface Machine {
   readonly kernelName: string;
   readonly kernelArch: string;
   readonly kernelVersion: string;
-  /** 1 or 2; 0 where there are none. */
+  /** 1 or 2; 0 if the machine has no cgroups. */
   readonly cgroupsVersion: number;
   readonly signals: readonly string[];
   readonly osName: string;
   readonly osVersion: string;
   readonly network: { readonly device: string; readonly address: string; readonly mac: string; readonly cidr: string };
-  /** All there are. */
+  /** The addresses of all network interfaces. */
   readonly addresses: readonly MachineAddress[];
-  /** `volume`: the device, empty where nobody says. */
+  /** `volume` is the disk's device, or empty if unknown. */
   readonly storage: { readonly volume: string; readonly bytesTotal: number; readonly bytesFree: number };
 }
 
@@ -38,14 +38,14 @@ export interface Core {
   readonly mhz: number;
 }
 
-/** A core whose speed the system does not tell (many virtual machines). */
+/** Used if the system does not report a core's frequency, as in many virtual machines. */
 const GUESSED_MHZ = 2000;
-/** These come and go with containers, so the address of a machine without a network would change at each start. */
+/** Container bridges come and go. If one supplied an offline machine's address, that would change at each start. */
 const CONTAINER_BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+|nomad|steppe)$/;
 
 /**
- * `storagePath` is on the disk that allocations use; `device` names the network interface, empty: the one that others
- * can reach. Throws `invalid` when there is none of that name.
+ * `storagePath` is on the disk that allocations use. `device` names the network interface; if empty, an externally
+ * reachable one is chosen. Throws `invalid` if the named interface does not exist.
  */
 export function readMachine(storagePath: string, device = ""): Machine {
   const release = osRelease();
@@ -70,7 +70,7 @@ export function readMachine(storagePath: string, device = ""): Machine {
 
 function readCores(): Core[] {
   const cpus = os.cpus();
-  // Linux lists none without /proc.
+  // On Linux, `os.cpus()` is empty without /proc.
   const length = cpus.length || os.availableParallelism();
   return Array.from({ length }, (_, id) => ({ id, mhz: coreMhz(id, cpus[id]?.speed ?? 0) }));
 }
@@ -80,13 +80,13 @@ function cgroupsVersion(): number {
   return existsSync("/sys/fs/cgroup/memory") ? 1 : 0;
 }
 
-/** Go's names, which jobs constrain on. */
+/** Translates Node's architecture names to Go's, which job constraints use. */
 function architecture(name: string): string {
   const names: Record<string, string> = { x64: "amd64", ia32: "386" };
   return own(names, name) ?? name;
 }
 
-/** The highest speed the core is rated for; what it runs at now only where nothing better is known. */
+/** The core's base frequency, else its maximum, else its current frequency. */
 function coreMhz(id: number, nowMhz: number): number {
   const rated = readIfThere(`/sys/devices/system/cpu/cpu${id}/cpufreq/base_frequency`);
   const highest = rated ?? readIfThere(`/sys/devices/system/cpu/cpu${id}/cpufreq/cpuinfo_max_freq`);
@@ -108,13 +108,13 @@ function allAddresses(): MachineAddress[] {
   );
 }
 
-/** Of the interface that leads to others, which bridges for containers may stand before; undefined: nobody says. */
+/** The interface of the default route, if known. The first listed interface may be a container bridge instead. */
 function defaultDevice(): string | undefined {
   const routes = (readIfThere("/proc/net/route") ?? "").split("\n").map((line) => line.split("\t"));
   return routes.find(([, destination]) => destination === "00000000")?.[0];
 }
 
-/** An address that others can reach, else the loopback. `wanted`: an interface's name, or one of its IPv4 addresses. */
+/** Prefers an external IPv4 address to loopback. `wanted` is an interface's name, its IPv4 address, or empty. */
 function networkOf(wanted: string): Machine["network"] {
   const first = defaultDevice();
   const all = Object.entries(os.networkInterfaces())
@@ -142,7 +142,7 @@ function storageOf(path: string): Machine["storage"] {
   return { volume: deviceOf(path), bytesTotal: stat.blocks * stat.bsize, bytesFree: stat.bavail * stat.bsize };
 }
 
-/** Of the mount that the path is below. */
+/** The device of the innermost mount that contains `path`. */
 function deviceOf(path: string): string {
   let found = { device: "", at: "" };
   for (const line of (readIfThere("/proc/self/mounts") ?? "").split("\n")) {

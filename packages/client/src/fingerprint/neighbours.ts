@@ -1,4 +1,4 @@
-// What constraints may ask of the Consul and the Vault that a node is configured with.
+// Fingerprints the Consul agent and the Vault server that a node is configured with.
 import { type Clock, pause } from "@steppe/model";
 import type { Node } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
@@ -8,7 +8,7 @@ import type { VaultApi } from "../vault/vault-api.ts";
 type Attributes = Readonly<Record<string, string>>;
 
 const ASK_AGAIN_MS = 15_000;
-/** The node registers without what has not answered by then. */
+/** If Consul or Vault has not responded by this timeout, the node registers without its attributes. */
 const FIRST_ANSWER_MS = 3_000;
 
 const CONSUL_SELF = is.object({
@@ -21,7 +21,10 @@ const CONSUL_SELF = is.object({
   }),
 });
 
-/** Writes into the node until both have answered once. `changed` is called after each but the first answers, for which it waits. */
+/**
+ * Adds the attributes of Consul and Vault to `node`, retrying each until it responds. Resolves after the first
+ * attempts, and calls `changed` for attributes that arrive later.
+ */
 export async function watchNeighbours(
   node: Node,
   { consul, vault }: { readonly consul: ConsulApi | undefined; readonly vault: VaultApi | undefined },

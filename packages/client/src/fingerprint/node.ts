@@ -1,4 +1,4 @@
-// The node as it registers: what the machine has, what the configuration says. Pure.
+// Builds the `Node` that the agent registers, from the machine's fingerprint and the configuration. Pure.
 
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import {
@@ -67,7 +67,7 @@ function attributes(machine: Machine, config: CompiledConfig, capacity: Capacity
     "cpu.usablecompute": String(capacity.cpuMhz - config.reserved.cpu),
     "kernel.arch": machine.kernelArch,
     "kernel.name": machine.kernelName,
-    // What the first job files called it.
+    // An alias of `kernel.name` that the earliest job files used.
     "kernel.os": machine.kernelName,
     "kernel.version": machine.kernelVersion,
     "memory.totalbytes": String(capacity.memoryMb * MIB),
@@ -159,7 +159,7 @@ function hostNetwork(machine: Machine): NodeNetworkResource {
   });
 }
 
-/** The addresses that have a name of their own, by device. */
+/** The machine's addresses that match a configured `host_network`, each with the names of those networks. */
 function namedNetworks({ addresses }: Machine, networks: CompiledConfig["hostNetworks"]): NodeNetworkResource[] {
   return addresses.flatMap(({ device, address, family, mac }) => {
     const names = Object.entries(networks).filter(([, it]) => {

@@ -1,5 +1,5 @@
-// Networks of groups by CNI plugins: `cni/NAME` as a file of the operator says, and mode `bridge` where the plugins for it
-// are installed. Somebody else makes the empty namespace.
+// Sets up group networks with CNI plugins: mode `cni/NAME` from the operator's configuration files, and mode `bridge`
+// if the plugins for it are installed. Another `NetworkMaker` creates the empty namespace.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CniPlace } from "../config.ts";
@@ -16,10 +16,10 @@ import {
 } from "./cni.ts";
 import { BRIDGE, type HostNetworks, RANGE } from "./host-networks.ts";
 
-/** Gone with the machine's namespaces when it starts again. */
+/** Attachments are stored under /run, so that a reboot clears them along with the network namespaces. */
 const KEPT = "/run/steppe/cni";
 
-/** On the bridge of groups that have their network without plugins, with the half of its addresses that those begin with last. */
+/** Shares the bridge and subnet of host-networks.ts. Allocates from the upper half, which that module tries last. */
 const BRIDGED: CniNetwork = {
   cniVersion: "0.4.0",
   name: "steppe",
@@ -50,30 +50,30 @@ export class CniNetworks {
     this.#host = host;
   }
 
-  /** Modes that groups may ask for by it. */
+  /** The `cni/NAME` network modes that this node offers. */
   get modes(): string[] {
     return [...readCniNetworks(this.#place.configDir).keys()].map((name) => `cni/${name}`);
   }
 
-  /** Its plugins, with where they are. */
+  /** The installed plugin executables. */
   programs(): [name: string, path: string][] {
     const folders = this.#place.path.split(":").filter(existsSync);
     const files = folders.flatMap((folder) => readdirSync(folder, { withFileTypes: true }));
     return files.flatMap((file) => (file.isFile() ? [[file.name, join(file.parentPath, file.name)]] : []));
   }
 
-  /** Whether groups of this mode have their network by plugins. */
+  /** Whether CNI plugins set up networks of this mode. */
   serves(mode: string): boolean {
     if (mode !== "bridge") return mode.startsWith("cni/");
     return FOR_BRIDGE.every((type) => cniProgram(this.#place.path, type) !== undefined);
   }
 
-  /** `base` makes the namespaces. */
+  /** Wraps `base`, which creates the empty namespaces that the plugins then configure. */
   on(base: NetworkMaker): NetworkMaker {
     return {
       open: async (request) => {
         const empty = await base.open({ ...request, mode: "none", ports: [] });
-        // An earlier life of the agent made it, without plugins.
+        // A previous agent process has already configured this network without CNI.
         if (empty.address !== "" && keptOf(request.allocId) === undefined) return empty;
         return { ...empty, ...(await this.#open(request, empty)) };
       },
@@ -90,7 +90,7 @@ export class CniNetworks {
   async #open(request: GroupNetworkRequest, { namespace }: GroupNetwork): Promise<CniPlacement> {
     const known = keptOf(request.allocId);
     if (known?.result !== undefined && known.namespace === namespace) return placeIn(known.result);
-    // The machine, or the engine, was started again: what there was is in no namespace any more.
+    // The attachment is incomplete, or its namespace was lost in a restart of the machine or the engine.
     if (known !== undefined) await this.#close(request.allocId);
     if (request.mode === "bridge") await this.#host.makeBridge();
     const attachment: CniAttachment = {
@@ -101,7 +101,7 @@ export class CniNetworks {
       args: { IgnoreUnknown: "true", ...request.args },
       runtimeConfig: { portMappings: request.ports.flatMap(mappingsOf) },
     };
-    // Before it is begun, so that half of it can be taken back.
+    // Stored before attaching, so that a partial attachment can be undone.
     keep(attachment, this.#place.path);
     const result = await attach(attachment, this.#place.path);
     keep({ ...attachment, result }, this.#place.path);
@@ -129,7 +129,7 @@ function mappingsOf({ value, to, hostIp }: GroupNetworkRequest["ports"][number])
   return ["tcp", "udp"].map((protocol) => ({ hostPort: value, containerPort, protocol, hostIP: hostIp }));
 }
 
-/** Its first address inside the namespace. */
+/** Picks the result's first address inside the namespace, or else its first address. */
 function placeIn({ interfaces = [], ips = [], dns = {} }: CniResult): CniPlacement {
   const isInside = (index: number | undefined) => index !== undefined && (interfaces[index]?.sandbox ?? "") !== "";
   const found = ips.find((it) => isInside(it.interface)) ?? ips[0];
@@ -144,7 +144,7 @@ function placeIn({ interfaces = [], ips = [], dns = {} }: CniResult): CniPlaceme
 
 const fileOf = (allocId: string): string => join(KEPT, `${allocId}.json`);
 
-/** With the calls that undo it, which `steppe cluster` makes for a dead agent. */
+/** Stores the attachment with the plugin calls that undo it, so that `steppe cluster` can clean up for a dead agent. */
 function keep(attachment: CniAttachment, path: string): void {
   const record = { ...attachment, undo: detachCalls(attachment, path) };
   mkdirSync(KEPT, { recursive: true, mode: 0o700 });

@@ -1,5 +1,5 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the shell's
-// Plugins of a few lines, which write down what they are told.
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: shell expansions, not JavaScript's
+// The plugins are small shell scripts that record their calls.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

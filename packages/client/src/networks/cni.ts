@@ -1,5 +1,5 @@
-// CNI as its specification tells it: plugins are programs that are told by variables and by JSON on their input what to do
-// with a namespace, one after the other, each with the result of the one before.
+// Calls plugins as the CNI specification defines. A plugin is a program that takes its instructions from environment
+// variables and JSON on stdin. Plugins run in order, and each receives the result of the previous one.
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -14,7 +14,7 @@ export interface CniNetwork {
 interface CniPlugin {
   readonly type: string;
   readonly capabilities?: Readonly<Record<string, boolean>>;
-  /** Its own. */
+  /** Plugin-specific options. */
   readonly [option: string]: unknown;
 }
 
@@ -24,15 +24,15 @@ export interface CniResult {
   readonly dns?: { readonly nameservers?: string[]; readonly search?: string[]; readonly options?: string[] };
 }
 
-/** What is done to, and with what. Kept, as taking it back needs the same. */
+/** The parameters of a CNI ADD. They are stored, because DEL needs the same ones. */
 export interface CniAttachment {
   readonly network: CniNetwork;
   readonly containerId: string;
-  /** A file that names it. */
+  /** The path of the network namespace. */
   readonly namespace: string;
   readonly interface: string;
   readonly args: Readonly<Record<string, string>>;
-  /** By capability, for the plugins that have it. */
+  /** Keyed by capability. A plugin receives only the entries for the capabilities that it declares. */
   readonly runtimeConfig: Readonly<Record<string, unknown>>;
   readonly result?: CniResult;
 }
@@ -46,7 +46,7 @@ interface PluginCall {
 const PLUGIN_TIMEOUT_MS = 60_000;
 const FILES = /\.(conf|conflist|json)$/;
 
-/** By name; of two of one name the first file's, in the order of their names. */
+/** Keyed by network name. If two files define the same name, the first in lexical order wins. */
 export function readCniNetworks(folder: string): Map<string, CniNetwork> {
   const networks = new Map<string, CniNetwork>();
   for (const file of existsSync(folder) ? readdirSync(folder).sort() : []) {
@@ -58,9 +58,9 @@ export function readCniNetworks(folder: string): Map<string, CniNetwork> {
   return networks;
 }
 
-/** The program of a plugin; undefined where there is none. `path`: folders, divided by colons. */
+/** Finds a plugin's executable in `path`, a colon-separated list of directories. */
 export function cniProgram(path: string, type: string): string | undefined {
-  // It comes from a file that the operator wrote, but a path in it is a mistake.
+  // `type` comes from the operator's own file, but must still be a bare name and not a path.
   if (type.includes("/")) return undefined;
   return path
     .split(":")
@@ -68,7 +68,7 @@ export function cniProgram(path: string, type: string): string | undefined {
     .find(existsSync);
 }
 
-/** Throws with what a plugin says. */
+/** Runs ADD on each plugin in order. Rejects with the message of a plugin that fails. */
 export async function attach(attachment: CniAttachment, path: string): Promise<CniResult> {
   let prevResult: CniResult = {};
   for (const plugin of attachment.network.plugins) {
@@ -79,7 +79,7 @@ export async function attach(attachment: CniAttachment, path: string): Promise<C
   return prevResult;
 }
 
-/** Plugins take it well when there is nothing left to take back. */
+/** Runs DEL on each plugin in reverse order. DEL succeeds even if nothing is left to remove. */
 export async function detach(attachment: CniAttachment, path: string): Promise<void> {
   for (const call of detachCalls(attachment, path)) await run(call);
 }
@@ -127,7 +127,7 @@ function run({ program, env, input }: PluginCall): Promise<string> {
       const why = messageIn(stdout) || stderr.trim() || error.message;
       return reject(new Error(`CNI plugin ${basename(program)}: ${why}`, { cause: error }));
     });
-    // One that ends before it has read all says why by its exit.
+    // A plugin may exit before it has read all its input. The callback above reports that failure.
     child.stdin?.on("error", () => undefined);
     child.stdin?.end(input);
   });

@@ -1,4 +1,4 @@
-// The network that the tasks of one allocation share: made before the first of them starts, gone after the last.
+// The network that an allocation's tasks share. It is created before the first task starts, and removed after the last.
 
 import { givenPorts } from "@steppe/model";
 import type { AllocNetworkStatus, AssignedAllocation, Node, Task, TaskGroup } from "@steppe/proto";
@@ -14,7 +14,7 @@ import { interpolate, interpolateMap, type Variables } from "../drivers/interpol
 import type { PrestartStep } from "../task/prestart.ts";
 import type { CniNetworks } from "./cni-networks.ts";
 
-/** What the node itself has to make networks by, whatever the drivers; undefined: it cannot. */
+/** The node's ways to create networks without a driver. Each is undefined if the node does not support it. */
 export interface HostMakers {
   readonly own: NetworkMaker | undefined;
   readonly cni: CniNetworks | undefined;
@@ -28,7 +28,7 @@ export class AllocationNetwork {
   #opening: Promise<GroupNetwork> | undefined;
   #status: GroupNetwork | undefined;
 
-  /** `request`: as the group wants it. `changed`: the status is another one. */
+  /** `request` builds the group's network request. `changed` is called when the network's address changes. */
   constructor(
     group: TaskGroup,
     drivers: ReadonlyMap<string, Driver>,
@@ -45,7 +45,7 @@ export class AllocationNetwork {
     this.#maker = base && cni?.serves(this.#mode) ? cni.on(base) : isPlain ? base : undefined;
   }
 
-  /** Undefined while there is none. */
+  /** Undefined until the network has been created. */
   get current(): GroupNetwork | undefined {
     return this.#status;
   }
@@ -54,7 +54,7 @@ export class AllocationNetwork {
     return this.#status && { InterfaceName: this.#status.device ?? "eth0", Address: this.#status.address };
   }
 
-  /** The first task's start makes the network, the others wait for it. Later starts find out whether it is still there. */
+  /** The first task to start creates the network while the others wait. Later starts recreate it if it is gone. */
   step(): PrestartStep {
     return {
       name: "network",
@@ -74,7 +74,7 @@ export class AllocationNetwork {
     };
   }
 
-  /** Also of one that an earlier life of the agent made. */
+  /** Removes the network, even if a previous agent process created it. */
   async close(): Promise<void> {
     if (this.#mode !== "host") await this.#maker?.close(this.#request().allocId);
   }
@@ -105,7 +105,7 @@ export function dnsOf({ Networks }: TaskGroup, variables: Variables): DnsSetting
   return dns && { servers: fill(dns.Servers), searches: fill(dns.Searches), options: fill(dns.Options) };
 }
 
-/** Which plugins may want to know. Their parts are divided by semicolons. */
+/** Identifies the allocation to CNI plugins. Omits values that contain a semicolon, the separator in `CNI_ARGS`. */
 function workloadArgs({ ID, Namespace, JobID, TaskGroup: group }: AssignedAllocation, variables: Variables) {
   const all = {
     NOMAD_REGION: variables.NOMAD_REGION ?? "",
@@ -117,7 +117,7 @@ function workloadArgs({ ID, Namespace, JobID, TaskGroup: group }: AssignedAlloca
   return Object.fromEntries(Object.entries(all).filter(([, value]) => !value.includes(";")));
 }
 
-/** A container that names a network of its own publishes its ports there: they cannot lead to the group's as well. */
+/** The ports that a container with its own `network_mode` publishes. The group's network cannot map them too. */
 function portsElsewhere({ Config }: Task): readonly string[] {
   const { network_mode: mode, ports } = (Config ?? {}) as Readonly<Record<string, unknown>>;
   const joinsGroup = typeof mode !== "string" || mode === "" || mode.startsWith("container:");

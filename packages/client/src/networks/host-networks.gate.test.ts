@@ -23,7 +23,7 @@ function requestFor(allocId: string, mode: string, value: number): GroupNetworkR
   return { allocId, nodeId: "n", mode, ports: [port], args: {}, hostname: "", dns };
 }
 
-/** `again`: another life of the agent, which finds the network as it is. */
+/** `again` stands for a restarted agent, which finds the existing network. */
 async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string): Promise<void> {
   const id = `${process.pid}-${mode.replace("/", "-")}`;
   const port = await freePort();

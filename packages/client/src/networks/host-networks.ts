@@ -1,7 +1,7 @@
-// Networks of groups by the host's own ip(8) and iptables(8): for tasks that need no engine.
+// Creates group networks with the host's ip(8) and iptables(8), for tasks that need no container engine.
 //
-// Each is a namespace with an address on one bridge of the host. All rules carry the allocation's ID, by which they go
-// again; what an earlier life of the agent made is found by its name.
+// Each network is a namespace with an address on a shared bridge. Its iptables rules are tagged with the allocation ID
+// for later removal. The namespace is named after that ID too, so that a restarted agent finds it.
 import { execFile } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
@@ -9,7 +9,7 @@ import type { GivenPort } from "@steppe/model";
 import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
 
 export const BRIDGE = "steppe";
-/** 172.26.64.0/20, as Nomad's. */
+/** 172.26.64.0/20, as in Nomad. */
 const SUBNET = { prefix: [172, 26], first: 64, count: 16, bits: 20 } as const;
 const GATEWAY = "172.26.64.1";
 export const RANGE = "172.26.64.0/20";
@@ -23,7 +23,7 @@ export function hostNetworks(): HostNetworks | undefined {
 }
 
 export class HostNetworks implements NetworkMaker {
-  /** One change at a time: addresses are chosen by what is there. */
+  /** Serializes changes, because a free address is chosen by inspecting the existing namespaces. */
   #last: Promise<unknown> = Promise.resolve();
 
   open(request: GroupNetworkRequest): Promise<GroupNetwork> {
@@ -34,7 +34,7 @@ export class HostNetworks implements NetworkMaker {
     return this.#next(() => close(allocId));
   }
 
-  /** Where it is there, its rules are looked at. */
+  /** Creates the bridge if it is missing, and adds any of its iptables rules that are missing. */
   makeBridge(): Promise<void> {
     return this.#next(makeBridge);
   }
@@ -82,7 +82,7 @@ async function close(allocId: string): Promise<void> {
   await run("ip", "netns", "del", name);
 }
 
-/** From the host's port to the group's, for others and for the host itself. */
+/** Forwards a host port to the group's address, for both external and local traffic. */
 async function lead(port: GivenPort, address: string, allocId: string): Promise<void> {
   const to = `${address}:${port.to || port.value}`;
   for (const protocol of ["tcp", "udp"]) {
@@ -92,9 +92,9 @@ async function lead(port: GivenPort, address: string, allocId: string): Promise<
   }
 }
 
-/** The kernel sends nothing from a loopback address to the bridge unless told to. */
+/** Enables `route_localnet`, without which the kernel routes no packet from a loopback address to the bridge. */
 async function routeLoopback(): Promise<void> {
-  // The setting would also let groups reach what the host serves on loopback only.
+  // Without this rule, `route_localnet` would let tasks reach services that listen only on the host's loopback.
   const unasked = ["-m", "conntrack", "!", "--ctstate", "RELATED,ESTABLISHED"];
   await ensure("filter", "INPUT", "-i", BRIDGE, "-d", LOOPBACK, ...unasked, "-j", "DROP");
   await ensure("nat", "POSTROUTING", "-s", LOOPBACK, "-o", BRIDGE, "-j", "MASQUERADE");
@@ -102,10 +102,10 @@ async function routeLoopback(): Promise<void> {
 }
 
 async function makeBridge(): Promise<void> {
-  // Unlike /sys, this shows the process's own network namespace, also after nsenter.
+  // Unlike /sys, /proc/sys/net shows the process's own network namespace, even after nsenter.
   if (!existsSync(`/proc/sys/net/ipv4/conf/${BRIDGE}`)) {
     await run("ip", "link", "add", BRIDGE, "type", "bridge").catch((error: Error) => {
-      // Another agent of the machine was quicker.
+      // Another agent on this machine may have just created the bridge.
       if (!error.message.includes("File exists")) throw error;
     });
     await run("ip", "addr", "replace", `${GATEWAY}/${SUBNET.bits}`, "dev", BRIDGE);
@@ -125,12 +125,12 @@ async function ensure(table: string, chain: string, ...rule: readonly string[]):
   await run("iptables", ...first, "-C", chain, ...rule).catch(() => run("iptables", ...first, "-I", chain, ...rule));
 }
 
-/** The search starts at a place of the allocation's own, because other agents of the machine may be choosing too. */
+/** Starts at an offset derived from the allocation ID, because other agents on the machine may be choosing too. */
 async function freeAddress(allocId: string): Promise<string> {
   const names = (await run("ip", "netns", "list")).split("\n").map((line) => line.split(" ")[0] ?? "");
   const taken = new Set([GATEWAY]);
   for (const name of names.filter((it) => it.startsWith(`${BRIDGE}-`))) taken.add((await addressIn(name)) ?? "");
-  // In the first quarter: the CNI plugins use the upper half.
+  // Start in the subnet's first quarter: the CNI plugins use the upper half.
   const start = (Number.parseInt(allocId.slice(0, 8), 16) || 0) % (SUBNET.count * 64);
   for (let n = 2 + start; n < SUBNET.count * 256 - 1; n += 1) {
     const address = [...SUBNET.prefix, SUBNET.first + Math.floor(n / 256), n % 256].join(".");
@@ -139,7 +139,7 @@ async function freeAddress(allocId: string): Promise<string> {
   throw new Error(`no free IP address in the bridge subnet ${RANGE}`);
 }
 
-/** Empty where it has none; undefined where there is no such network any more. */
+/** The IPv4 address in a network namespace. Empty if it has none; undefined if the namespace is gone. */
 async function addressIn(name: string): Promise<string | undefined> {
   try {
     const text = await run("ip", "-n", name, "-4", "-o", "addr", "show", "scope", "global");
@@ -157,7 +157,7 @@ const networkOf = (name: string, address: string): GroupNetwork => ({
   address,
 });
 
-/** Its output. Throws with what the tool says. */
+/** Resolves with the tool's stdout. Rejects with an error that includes its stderr. */
 async function run(tool: string, ...args: readonly string[]): Promise<string> {
   const env = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" };
   try {
