@@ -43,7 +43,7 @@ function baseName(path = ""): string {
   return path.replace(/^[*?]/, "").split("/").at(-1) ?? "";
 }
 
-export class Summing {
+export class ChecksumVerifier {
   readonly #hash: Hash | undefined;
   readonly #wanted: Checksum | undefined;
 

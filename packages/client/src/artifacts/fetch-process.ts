@@ -3,16 +3,16 @@ import { excerpt } from "../http-reply.ts";
 import { type ArtifactRequest, fetchArtifact } from "./fetch-artifact.ts";
 
 /** `problem` is the error message, and is absent on success. */
-export interface ArtifactAnswer {
+export interface ArtifactResponse {
   readonly problem?: string;
 }
 
 process.once("disconnect", () => process.exit(1));
 process.once("message", async (request: ArtifactRequest) => {
-  const answer = await fetchArtifact(request).then((): ArtifactAnswer => ({}), failed);
-  process.send?.(answer, () => process.exit(0));
+  const response = await fetchArtifact(request).then((): ArtifactResponse => ({}), failed);
+  process.send?.(response, () => process.exit(0));
 });
 
-function failed(error: unknown): ArtifactAnswer {
+function failed(error: unknown): ArtifactResponse {
   return { problem: excerpt(error instanceof Error ? error.message : String(error)) };
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { GitSource } from "./source.ts";
 
 /** How many characters of git's stdout and stderr are kept. */
-const WORDS_MAX = 500;
+const OUTPUT_CHARS_MAX = 500;
 
 /** Clones into the empty `folder`. `scratch` holds the SSH key during the clone. */
 export async function clone(source: GitSource, folder: string, scratch: string): Promise<void> {
@@ -53,10 +53,10 @@ function run(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
     const child = spawn("git", args, { env, stdio: ["ignore", "pipe", "pipe"] });
     const printed = { out: "", error: "" };
     child.stdout.on("data", (data: Buffer) => {
-      printed.out = (printed.out + data).slice(0, WORDS_MAX);
+      printed.out = (printed.out + data).slice(0, OUTPUT_CHARS_MAX);
     });
     child.stderr.on("data", (data: Buffer) => {
-      printed.error = (printed.error + data).slice(-WORDS_MAX);
+      printed.error = (printed.error + data).slice(-OUTPUT_CHARS_MAX);
     });
     child.once("error", (error: NodeJS.ErrnoException) =>
       reject(error.code === "ENOENT" ? new Error("git is not installed on this node") : error),

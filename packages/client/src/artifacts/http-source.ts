@@ -4,7 +4,7 @@ import { compose, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { requestOutside } from "../http-request.ts";
-import { type Checksum, checksumInList, parseChecksum, Summing } from "./checksum.ts";
+import { type Checksum, ChecksumVerifier, checksumInList, parseChecksum } from "./checksum.ts";
 import type { Limits } from "./limits.ts";
 import type { HttpSource } from "./source.ts";
 
@@ -19,18 +19,18 @@ export async function download(
   { bytesMax }: Limits,
 ): Promise<string> {
   const checksum = await wantedChecksum(source, headers);
-  const summing = new Summing(checksum);
+  const verifier = new ChecksumVerifier(checksum);
   const path = join(folder, source.fileName);
   let bytes = 0;
   const counted = new Transform({
     transform(data: Buffer, _, done) {
       bytes += data.length;
-      summing.add(data);
+      verifier.add(data);
       done(bytes > bytesMax ? new Error(`the download is larger than ${bytesMax} bytes`) : null, data);
     },
   });
   await pipeline(await bodyOf(source.url, headers), counted, createWriteStream(path, { flags: "wx" }));
-  summing.check();
+  verifier.check();
   return path;
 }
 

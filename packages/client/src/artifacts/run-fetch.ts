@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "@steppe/model";
 import type { ArtifactRequest } from "./fetch-artifact.ts";
-import type { ArtifactAnswer } from "./fetch-process.ts";
+import type { ArtifactResponse } from "./fetch-process.ts";
 
 /** Fetches an artifact in a child process. Rejects on failure, on timeout, or when the signal aborts. */
 export async function fetchApart(
@@ -29,8 +29,8 @@ export async function fetchApart(
   });
   const done = new AbortController();
   try {
-    const answered = new Promise<ArtifactAnswer>((resolve, reject) => {
-      child.once("message", (answer) => resolve(answer as ArtifactAnswer));
+    const responded = new Promise<ArtifactResponse>((resolve, reject) => {
+      child.once("message", (response) => resolve(response as ArtifactResponse));
       child.once("error", reject);
       // Not "exit", which may come before the last message has been read.
       child.once("close", (code, killed) => reject(new Error(`the download process exited with ${killed ?? code}`)));
@@ -38,18 +38,18 @@ export async function fetchApart(
     child.send(request, () => undefined);
     const given = AbortSignal.any([signal, done.signal]);
     const late = clock.after(request.limits.timeoutMs, given).then(
-      (): ArtifactAnswer => ({ problem: `timed out after ${request.limits.timeoutMs / 60_000} minutes` }),
-      (): ArtifactAnswer => ({ problem: "download canceled" }),
+      (): ArtifactResponse => ({ problem: `timed out after ${request.limits.timeoutMs / 60_000} minutes` }),
+      (): ArtifactResponse => ({ problem: "download canceled" }),
     );
-    const { problem } = await Promise.race([answered, late]);
+    const { problem } = await Promise.race([responded, late]);
     if (problem !== undefined) throw new Error(problem);
   } finally {
     done.abort();
-    endGroup(child.pid);
+    killGroup(child.pid);
   }
 }
 
-function endGroup(pid: number | undefined): void {
+function killGroup(pid: number | undefined): void {
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");
   } catch {

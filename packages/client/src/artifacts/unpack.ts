@@ -23,15 +23,15 @@ export async function unpack(
   name: string,
   limits: Limits,
 ): Promise<void> {
-  const measure = new Measure(limits);
-  if (packed === "zip") return unzip(archive, folder, measure);
+  const counter = new LimitCounter(limits);
+  if (packed === "zip") return unzip(archive, folder, counter);
   const modes = new Map<string, number>();
-  const end = packed === "tar" ? untar(folder, measure, modes) : createWriteStream(join(folder, name), { flags: "wx" });
+  const end = packed === "tar" ? untar(folder, counter, modes) : createWriteStream(join(folder, name), { flags: "wx" });
   const bounded = new Transform({
-    transform: (data: Buffer, _, done) => done(measure.problem(data.length), data),
+    transform: (data: Buffer, _, done) => done(counter.problem(data.length), data),
   });
   await pipeline(decompressed(createReadStream(archive), compressed), bounded, end);
-  measure.add(0, 0);
+  counter.add(0, 0);
   // Restores the mode bits that the umask cleared, because a task that runs as another user may need write access. The
   // walk follows no symlinks.
   for (const entry of entriesBelow(folder)) {
@@ -42,7 +42,7 @@ export async function unpack(
 }
 
 /** Counts the unpacked bytes and files against the limits. */
-class Measure {
+class LimitCounter {
   readonly #limits: Limits;
   #bytes = 0;
   #files = 0;
@@ -76,7 +76,7 @@ class Measure {
 }
 
 /** Adds the mode of each file and directory to `modes`, by path. */
-function untar(folder: string, measure: Measure, modes: Map<string, number>): NodeJS.WritableStream {
+function untar(folder: string, counter: LimitCounter, modes: Map<string, number>): NodeJS.WritableStream {
   const unpack = new Unpack({
     cwd: folder,
     preserveOwner: false,
@@ -88,15 +88,15 @@ function untar(folder: string, measure: Measure, modes: Map<string, number>): No
     onReadEntry: (entry) => {
       entry.mode = (entry.mode ?? 0o644) & MODE;
       if (!entry.linkpath) modes.set(join(folder, entry.path, "."), entry.mode);
-      const problem = measure.problem(0, 1);
-      if (problem !== null) measure.fail(problem);
+      const problem = counter.problem(0, 1);
+      if (problem !== null) counter.fail(problem);
       // The library would make an absolute symlink relative, and so change its target.
       const isLink = entry.type === "SymbolicLink" && isAbsolute(entry.linkpath ?? "");
-      if (isLink) measure.fail(new Error(`artifact contains a link to a path outside it: ${entry.path}`));
+      if (isLink) counter.fail(new Error(`artifact contains a link to a path outside it: ${entry.path}`));
     },
     onwarn: (code, message) => {
       // TAR_ENTRY_INFO is harmless, such as a stripped leading slash. Any other warning means a skipped file.
-      if (code !== "TAR_ENTRY_INFO") measure.fail(new Error(String(message)));
+      if (code !== "TAR_ENTRY_INFO") counter.fail(new Error(String(message)));
     },
   });
   return unpack as unknown as NodeJS.WritableStream;
@@ -136,13 +136,13 @@ function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
   return output;
 }
 
-async function unzip(archive: string, folder: string, measure: Measure): Promise<void> {
+async function unzip(archive: string, folder: string, counter: LimitCounter): Promise<void> {
   const zip = await openPromise(archive);
   const links: (readonly [path: string, target: string])[] = [];
   for await (const entry of zip.eachEntry()) {
     // The library has already rejected names that are absolute or contain `..`.
     const path = join(folder, entry.fileName);
-    measure.add(0, 1);
+    counter.add(0, 1);
     if (entry.fileName.endsWith("/")) {
       mkdirSync(path, { recursive: true });
       continue;
@@ -153,7 +153,7 @@ async function unzip(archive: string, folder: string, measure: Measure): Promise
       continue;
     }
     const bounded = new Transform({
-      transform: (data: Buffer, _, done) => done(measure.problem(data.length), data),
+      transform: (data: Buffer, _, done) => done(counter.problem(data.length), data),
     });
     await pipeline(await zip.openReadStreamPromise(entry), bounded, createWriteStream(path, { flags: "wx" }));
     chmodSync(path, modeOf(entry));

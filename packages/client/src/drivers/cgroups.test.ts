@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { contextOf } from "../testing/fixtures.ts";
-import { taskGroups } from "./cgroups.ts";
+import { taskCgroups } from "./cgroups.ts";
 
 let root: string;
 const context = contextOf("/none", { resources: { cpuMhz: 1024, cores: [], memoryMb: 64, memoryMaxMb: 128 } });
@@ -24,7 +24,7 @@ test("control groups, version 2: limits in one group, by controllers that each l
   writeFileSync(join(root, "cgroup.controllers"), "cpu memory");
   mkdirSync(join(root, "steppe/a.t"), { recursive: true });
   writeFileSync(join(root, "steppe/a.t/memory.swap.max"), "max");
-  const groups = taskGroups(context, root);
+  const groups = taskCgroups(context, root);
   expect(written()).toEqual({
     "cgroup.controllers": "cpu memory",
     "cgroup.subtree_control": "+memory +cpu",
@@ -47,14 +47,14 @@ test("control groups: whole cores are the task's alone, in either version", () =
   mkdirSync(join(root, "cpuset"));
   for (const [file, text] of Object.entries({ cpus: "0-3\n", mems: "0\n" }))
     writeFileSync(join(root, `cpuset/cpuset.${file}`), text);
-  expect(taskGroups(pinned, root).joinFiles).toContain(join(root, "cpuset/steppe/a.t/cgroup.procs"));
+  expect(taskCgroups(pinned, root).joinFiles).toContain(join(root, "cpuset/steppe/a.t/cgroup.procs"));
   expect(written()).toMatchObject({
     "cpuset/steppe/cpuset.cpus": "0-3\n",
     "cpuset/steppe/a.t/cpuset.cpus": "1,3",
     "cpuset/steppe/a.t/cpuset.mems": "0\n",
   });
   writeFileSync(join(root, "cgroup.controllers"), "cpu cpuset memory");
-  taskGroups(pinned, root);
+  taskCgroups(pinned, root);
   expect(written()).toMatchObject({
     "steppe/cgroup.subtree_control": "+memory +cpu +cpuset",
     "steppe/a.t/cpuset.cpus": "1,3",
@@ -62,7 +62,7 @@ test("control groups: whole cores are the task's alone, in either version", () =
 });
 
 test("control groups, version 1: a group for each controller", () => {
-  const groups = taskGroups(context, root);
+  const groups = taskCgroups(context, root);
   expect(written()).toEqual({
     "memory/steppe/a.t/memory.limit_in_bytes": String(128 * 2 ** 20),
     "cpu/steppe/a.t/cpu.shares": "1024",

@@ -17,8 +17,8 @@ test("drivers: all are on unless something is said, and outside -dev that is tol
 });
 
 test("drivers: turned on and off by plugin blocks, options and lists", () => {
-  const said = { raw_exec: { enabled: false }, mock_driver: { enabled: "true" } };
-  expect(chooseDrivers(said, {}, PLAIN)).toMatchObject({
+  const configured = { raw_exec: { enabled: false }, mock_driver: { enabled: "true" } };
+  expect(chooseDrivers(configured, {}, PLAIN)).toMatchObject({
     drivers: ["docker", "exec", "java", "mock_driver"],
     warnings: [],
   });

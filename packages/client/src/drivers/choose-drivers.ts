@@ -20,7 +20,7 @@ export interface DriverChoice {
 }
 
 /** Drivers that are unsafe to enable silently: they run jobs as the agent's user, or are meant for tests. */
-const SAID_ALOUD: readonly DriverName[] = ["raw_exec", "mock_driver"];
+const UNSAFE_DRIVERS: readonly DriverName[] = ["raw_exec", "mock_driver"];
 
 /** The options of each driver's `plugin` block. Docker's are in docker/plugin-options.ts. */
 const BLOCKS: Readonly<Record<Exclude<DriverName, "docker">, OptionTable>> = {
@@ -61,9 +61,9 @@ export function chooseDrivers(
     if (no_pivot_root) warnings.push(`plugin ${name}: no_pivot_root has no effect`);
     // Podman runs privileged containers for any job, so it requires a `plugin` block, as in Nomad.
     if (name === "podman") return dev || plugins.podman !== undefined;
-    if (!SAID_ALOUD.includes(name)) return true;
+    if (!UNSAFE_DRIVERS.includes(name)) return true;
     if (enabled !== undefined) return /^(1|true)$/i.test(String(enabled));
-    if (!dev && !hasAccessControl) warnings.push(unasked(name));
+    if (!dev && !hasAccessControl) warnings.push(enabledByDefaultWarning(name));
     return dev || !hasAccessControl;
   });
   return { drivers, driverOptions: { ...plugins, docker: dockerOptions(plugins.docker, options, dev) }, warnings };
@@ -77,7 +77,7 @@ function blockOf(name: Exclude<DriverName, "docker">, plugins: PluginBlocks): Re
   }
 }
 
-function unasked(name: DriverName): string {
+function enabledByDefaultWarning(name: DriverName): string {
   const what =
     name === "raw_exec"
       ? "anyone who can register a job can run commands as this agent's user"

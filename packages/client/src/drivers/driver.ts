@@ -209,7 +209,7 @@ export interface StartRequest {
 }
 
 /** A driver's fingerprint: its health, and the attributes that constraints can match. */
-export interface DriverStanding {
+export interface DriverFingerprint {
   /** Whether the driver's runtime has been found on this machine, now or earlier. */
   readonly detected: boolean;
   readonly healthy: boolean;
@@ -233,7 +233,7 @@ export interface Driver {
   /** Reattaches to a running or exited task of a previous agent process. Undefined if the task cannot be found. */
   recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined>;
   /** Reports the first fingerprint and every change, until the signal aborts. If absent, the driver is healthy. */
-  watch?(tell: (standing: DriverStanding) => void, signal: AbortSignal): void;
+  watch?(report: (fingerprint: DriverFingerprint) => void, signal: AbortSignal): void;
   /** Whether tasks can be killed at a lease's deadline even if the agent has died. Default: false. Never rejects. */
   canFence?(): boolean | Promise<boolean>;
   /** The endpoint to which the driver relays a port of the node, if any. */

@@ -1,7 +1,7 @@
 // The built-in drivers, keyed by the names that jobs use.
 import { type Clock, type Logger, own } from "@steppe/model";
 import type { CompiledConfig } from "../config.ts";
-import { removeAbandonedGroups } from "./cgroups.ts";
+import { removeAbandonedCgroups } from "./cgroups.ts";
 import { DockerDriver } from "./docker/docker-driver.ts";
 import { compileDockerOptions } from "./docker/plugin-options.ts";
 import type { Driver } from "./driver.ts";
@@ -39,6 +39,6 @@ function pluginOf<T extends OptionTable>({ config }: DriverParts, name: string, 
 
 /** Throws `DriverError` for invalid plugin options. */
 export function createDrivers(parts: DriverParts): ReadonlyMap<string, Driver> {
-  removeAbandonedGroups(parts.clock.wallNs() / 1e6);
+  removeAbandonedCgroups(parts.clock.wallNs() / 1e6);
   return new Map(parts.config.drivers.map((name) => [name, MAKERS[name](parts)]));
 }

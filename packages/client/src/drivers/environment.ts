@@ -46,7 +46,7 @@ export interface TaskEnvironment {
 export const OWN_ROOT = { NOMAD_ALLOC_DIR: "/alloc", NOMAD_TASK_DIR: "/local", NOMAD_SECRETS_DIR: "/secrets" } as const;
 
 /** Variables that describe the agent's user. They would point another user's task at unwritable directories. */
-const OF_ACCOUNT = /^(HOME|USER|LOGNAME|XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
+const ACCOUNT_VARIABLES = /^(HOME|USER|LOGNAME|XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR)$/;
 
 export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
   const { task, filesystem, credentials, secrets } = input;
@@ -70,7 +70,7 @@ export function taskEnvironment(input: EnvironmentInput): TaskEnvironment {
   const isOtherUser = filesystem === "chroot" || task.User !== "";
 
   const env = cleanNames([
-    Object.fromEntries(inherited.filter(([name]) => !(isOtherUser && OF_ACCOUNT.test(name)))),
+    Object.fromEntries(inherited.filter(([name]) => !(isOtherUser && ACCOUNT_VARIABLES.test(name)))),
     own,
     interpolateBlock(task.Env, { ...known, ...secrets }, host),
     // In earlier releases, credentials overrode the `env` block.

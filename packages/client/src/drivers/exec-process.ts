@@ -7,12 +7,12 @@ import { startOnTerminal } from "./terminal.ts";
 export function execProcess(context: TaskContext, command: string, args: readonly string[], tty: boolean): ExecProcess {
   using taskDir = pinInside(context.taskDir, context.taskDir);
   const options = { cwd: taskDir.handle, env: context.env, detached: true } as const;
-  if (!tty) return { ...followed(spawn(command, args, options)), resize: () => undefined };
+  if (!tty) return { ...asExecProcess(spawn(command, args, options)), resize: () => undefined };
   const terminal = startOnTerminal(command, args, options);
-  return { ...followed(terminal.child), resize: terminal.resize };
+  return { ...asExecProcess(terminal.child), resize: terminal.resize };
 }
 
-function followed(child: ChildProcessWithoutNullStreams): Omit<ExecProcess, "resize"> {
+function asExecProcess(child: ChildProcessWithoutNullStreams): Omit<ExecProcess, "resize"> {
   const exited = new Promise<{ exitCode: number }>((resolve) => {
     child.once("error", () => resolve({ exitCode: 127 }));
     child.once("close", (code) => resolve({ exitCode: code ?? 128 }));

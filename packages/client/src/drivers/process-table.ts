@@ -64,7 +64,7 @@ export function descendant(pid: number, depth: number): number | undefined {
 }
 
 /** The wait(2) status of the parent's oldest child, if that child has exited but has not been reaped. */
-export function uncollectedStatus(parent: number): number | undefined {
+export function unreapedStatus(parent: number): number | undefined {
   const child = firstChild(parent);
   const stat = child === undefined ? undefined : readProcessStat(child);
   // The main thread shows as a zombie as soon as it exits, even while other threads run.

@@ -3,13 +3,13 @@ import { accessSync, constants as fsConstants, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { makeExecutableInside } from "../inside-dir.ts";
 import { accountOf } from "../users.ts";
-import { heldBy, inGroups, namedGroups, type TaskGroups, taskGroups, trackingGroup } from "./cgroups.ts";
+import { inCgroups, namedCgroups, type TaskCgroups, taskCgroups, trackingCgroup, withCgroups } from "./cgroups.ts";
 import { DENIED_USERS, userCheck } from "./denied-users.ts";
 import { type Driver, DriverError, type TaskContext } from "./driver.ts";
 import { execProcess } from "./exec-process.ts";
 import { type Options, readOptions } from "./read-options.ts";
 import { keepingAllVariables, type Launch } from "./shell.ts";
-import { joining, type ProcessContext, recoverProcess, startProcess } from "./supervised-process.ts";
+import { inGroupNetwork, type ProcessContext, recoverProcess, startProcess } from "./supervised-process.ts";
 
 export const RAW_EXEC_PLUGIN = {
   ...DENIED_USERS,
@@ -35,10 +35,10 @@ export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeo
   const checkUser = userCheck(plugin);
   const optionsOf = (context: TaskContext) => readOptions(context.config, TASK_OPTIONS, "config");
 
-  function groupsOf(context: TaskContext): TaskGroups | undefined {
+  function cgroupsOf(context: TaskContext): TaskCgroups | undefined {
     const { cgroup_v1_override: v1, cgroup_v2_override: v2 } = optionsOf(context);
     if (plugin.no_cgroups) return undefined;
-    return namedGroups(v1, v2) ?? (plugin.enforce_limits ? taskGroups(context) : trackingGroup(context));
+    return namedCgroups(v1, v2) ?? (plugin.enforce_limits ? taskCgroups(context) : trackingCgroup(context));
   }
 
   function launch(context: TaskContext, [command = "", ...args]: readonly string[]): Launch {
@@ -65,18 +65,18 @@ export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeo
       if (command === "") throw new DriverError("missing command for raw_exec driver", false);
       const { line, env } = launch(context, [command, ...args]);
       const scored = score === undefined ? line : ["/bin/sh", "-c", WITH_OOM_SCORE, "sh", String(score), ...line];
-      const groups = groupsOf(context);
+      const groups = cgroupsOf(context);
       const options = { workDir, cgroupProcs: groups?.procsFile };
-      const handle = await startProcess(parts, { ...context, env }, inGroups(groups, scored), options);
-      return heldBy(groups, handle, parts.clock);
+      const handle = await startProcess(parts, { ...context, env }, inCgroups(groups, scored), options);
+      return withCgroups(groups, handle, parts.clock);
     },
     recover: async (context, state) => {
       const handle = recoverProcess(parts, context, state);
-      return handle && heldBy(groupsOf(context), handle, parts.clock);
+      return handle && withCgroups(cgroupsOf(context), handle, parts.clock);
     },
     exec: (context, command, tty) => {
       const { line, env } = launch(context, command);
-      const [program = "", ...args] = joining(context, inGroups(groupsOf(context), line));
+      const [program = "", ...args] = inGroupNetwork(context, inCgroups(cgroupsOf(context), line));
       return execProcess({ ...context, env }, program, args, tty);
     },
   };

@@ -31,7 +31,7 @@ import {
   signalCommand,
   signalGroup,
   signalName,
-  uncollectedStatus,
+  unreapedStatus,
 } from "./process-table.ts";
 
 /**
@@ -85,7 +85,7 @@ export async function startProcess(
   const exitFile = exitFileOf(context);
   mkdirSync(context.supervisorDir, { recursive: true });
   rmSync(exitFile, { force: true });
-  const child = await spawnSupervised(context, exitFile, joining(context, command), workDir);
+  const child = await spawnSupervised(context, exitFile, inGroupNetwork(context, command), workDir);
   const output = context.logs.disabled ? "none" : "pipes";
   const record = `${exitFile}.${child.pid}`;
   const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output, depth };
@@ -124,7 +124,7 @@ function relocated({ supervisorDir }: TaskContext, state: HandleState): HandleSt
 }
 
 /** Wraps the command so that it runs in the group's network namespace, if there is one. */
-export function joining({ network }: TaskContext, command: readonly string[]): readonly string[] {
+export function inGroupNetwork({ network }: TaskContext, command: readonly string[]): readonly string[] {
   if (network?.namespace === "") {
     const remedy = 'use the docker driver, or network mode "host"';
     throw new DriverError(`on a node in a container, only containers can join a group's network: ${remedy}`, false);
@@ -210,7 +210,7 @@ async function exitByPolling(
 ): Promise<number> {
   while (isRunning(state)) {
     // The upgrade may have stopped an earlier release's supervisor, which then cannot reap the command.
-    const status = isFormer(state) ? uncollectedStatus(Number(state.pid)) : undefined;
+    const status = isFormer(state) ? unreapedStatus(Number(state.pid)) : undefined;
     if (status !== undefined) return (status & 0x7f) === 0 ? status >> 8 : SIGNAL_BASE + (status & 0x7f);
     if (!(await pause(clock, POLL_MS, signal))) return new Promise(() => {});
   }
@@ -230,11 +230,11 @@ function handle(
   const depth = Number(state.depth ?? 1);
   const pipes = state.output === "pipes" ? new OutputPipes(context) : undefined;
   // Without /proc, if the leader exited while the agent was down, its process group ID may have been reused unnoticed.
-  const mayBeAnothers = state.bootId === "" && !isRunning(state);
+  const mayBeReused = state.bootId === "" && !isRunning(state);
   const exited = ended.then(async (result) => {
     over.abort();
     // Kill any processes that the command left in its group.
-    if (isOurs(state) && !mayBeAnothers) signalGroup(pgid, "SIGKILL");
+    if (isOurs(state) && !mayBeReused) signalGroup(pgid, "SIGKILL");
     await pipes?.drained(processContext.clock).catch((error) => warnOfLogs(processContext, context, error));
     return result;
   });

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type TaskGroups, trackingGroup } from "../drivers/cgroups.ts";
+import { type TaskCgroups, trackingCgroup } from "../drivers/cgroups.ts";
 import type { FenceTarget } from "../drivers/driver.ts";
 import { hasLeaderExited, recordGroupScript, removeGroupRecord } from "../drivers/group-record.ts";
 import { TOOL_ENV } from "../drivers/output/log-writer.ts";
@@ -43,7 +43,7 @@ export class Watchdog {
   readonly #dir: string;
   readonly #failed: (reason: string) => void;
   #child: ChildProcess | undefined;
-  #cgroup: TaskGroups | undefined;
+  #cgroup: TaskCgroups | undefined;
   #message: WatchdogMessage | undefined;
   #confirmed = Promise.withResolvers<void>();
   #isDone = false;
@@ -97,7 +97,7 @@ export class Watchdog {
   #spawn(): ChildProcess {
     mkdirSync(this.#dir, { recursive: true, mode: 0o700 });
     // No task has an empty name, so this cgroup cannot collide with a task's.
-    this.#cgroup = trackingGroup({ allocId: this.#allocId, taskName: "" });
+    this.#cgroup = trackingCgroup({ allocId: this.#allocId, taskName: "" });
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     const program = fileURLToPath(new URL(`./watchdog-process.${extension}`, import.meta.url));
     // The allocation's ID is only for `ps`.

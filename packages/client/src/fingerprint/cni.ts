@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { NetworkResource, type Node } from "@steppe/proto";
 import type { CniNetworks } from "../networks/cni-networks.ts";
 
-const ANSWER_MS = 3_000;
+const VERSION_TIMEOUT_MS = 3_000;
 
 /** Adds the plugins' versions to the node's attributes, and the `cni/NAME` modes to its networks. */
 export async function noteCni(node: Node, cni: CniNetworks): Promise<void> {
@@ -17,7 +17,7 @@ export async function noteCni(node: Node, cni: CniNetworks): Promise<void> {
 /** Run without arguments, a plugin prints its version, as in `CNI bridge plugin v1.1.1`. */
 function versionOf(path: string): Promise<string> {
   return new Promise((resolve) => {
-    execFile(path, { env: {}, timeout: ANSWER_MS }, (_, stdout, stderr) => {
+    execFile(path, { env: {}, timeout: VERSION_TIMEOUT_MS }, (_, stdout, stderr) => {
       resolve(/\bv(\d+\.\d+\.\d+\S*)/.exec(stdout + stderr)?.[1] ?? "unknown");
     });
   });

@@ -1,11 +1,11 @@
 // Keeps a node's driver fingerprints up to date.
 import { type Clock, FENCING_DRIVERS } from "@steppe/model";
 import { DriverInfo, NetworkResource, type Node } from "@steppe/proto";
-import type { Driver, DriverStanding } from "../drivers/driver.ts";
+import type { Driver, DriverFingerprint } from "../drivers/driver.ts";
 
-const ALWAYS_WELL: DriverStanding = { detected: true, healthy: true, description: "Healthy", attributes: {} };
+const ALWAYS_HEALTHY: DriverFingerprint = { detected: true, healthy: true, description: "Healthy", attributes: {} };
 /** If a driver has not reported its first fingerprint by this timeout, the node registers without the driver. */
-const FIRST_WORD_MS = 3000;
+const FIRST_FINGERPRINT_MS = 3000;
 
 /**
  * Resolves after the first fingerprints, then keeps updating `node` in place and calls `changed` after each update.
@@ -20,37 +20,37 @@ export async function watchDrivers(
   signal: AbortSignal,
 ): Promise<void> {
   let begun = false;
-  if (hasOwnNetworks) noteBridge(node, true);
+  if (hasOwnNetworks) setBridgeMode(node, true);
   const first = [...drivers].map((driver) => {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const tell = async (standing: DriverStanding) => {
-      note(node, driver.name, standing, clock.wallNs());
-      if (driver.networks !== undefined && !hasOwnNetworks) noteBridge(node, standing.healthy);
-      noteFencing(node, driver.name, standing.detected && (await driver.canFence?.()) === true);
+    const report = async (fingerprint: DriverFingerprint) => {
+      applyFingerprint(node, driver.name, fingerprint, clock.wallNs());
+      if (driver.networks !== undefined && !hasOwnNetworks) setBridgeMode(node, fingerprint.healthy);
+      setFencing(node, driver.name, fingerprint.detected && (await driver.canFence?.()) === true);
       resolve();
       if (begun) changed();
     };
-    if (driver.watch === undefined) void tell(ALWAYS_WELL);
-    else driver.watch(tell, signal);
+    if (driver.watch === undefined) void report(ALWAYS_HEALTHY);
+    else driver.watch(report, signal);
     return promise;
   });
   const waited = new AbortController();
-  await Promise.race([Promise.all(first), clock.after(FIRST_WORD_MS, waited.signal).catch(() => undefined)]);
+  await Promise.race([Promise.all(first), clock.after(FIRST_FINGERPRINT_MS, waited.signal).catch(() => undefined)]);
   waited.abort();
   begun = true;
 }
 
-function note(node: Node, name: string, standing: DriverStanding, nowNs: number): void {
-  const { detected, healthy, description, attributes } = standing;
+function applyFingerprint(node: Node, name: string, fingerprint: DriverFingerprint, nowNs: number): void {
+  const { detected, healthy, description, attributes } = fingerprint;
   const own = `driver.${name}`;
   const others = Object.entries(node.Attributes).filter(([key]) => key !== own && !key.startsWith(`${own}.`));
-  const told = Object.entries(attributes).map(([key, value]) => [`${own}.${key}`, value] as const);
-  const known = detected && healthy ? [[own, "1"] as const, ...told] : [];
+  const reported = Object.entries(attributes).map(([key, value]) => [`${own}.${key}`, value] as const);
+  const known = detected && healthy ? [[own, "1"] as const, ...reported] : [];
   node.Attributes = Object.fromEntries([...others, ...known]);
   node.Drivers = {
     ...node.Drivers,
     [name]: DriverInfo.create({
-      Attributes: detected ? Object.fromEntries([[own, "true"], ...told]) : {},
+      Attributes: detected ? Object.fromEntries([[own, "true"], ...reported]) : {},
       Detected: detected,
       Healthy: healthy,
       HealthDescription: description,
@@ -59,7 +59,7 @@ function note(node: Node, name: string, standing: DriverStanding, nowNs: number)
   };
 }
 
-function noteFencing(node: Node, name: string, canFence: boolean): void {
+function setFencing(node: Node, name: string, canFence: boolean): void {
   const { [FENCING_DRIVERS]: listed = "", ...rest } = node.Attributes;
   const others = listed.split(",").filter((it) => it !== "" && it !== name);
   const names = (canFence ? [...others, name] : others).sort();
@@ -67,7 +67,7 @@ function noteFencing(node: Node, name: string, canFence: boolean): void {
 }
 
 /** Adds or removes the node's `bridge` network mode, which the scheduler requires for groups in that mode. */
-function noteBridge(node: Node, isThere: boolean): void {
+function setBridgeMode(node: Node, isThere: boolean): void {
   if (node.NodeResources === undefined) return;
   const others = node.NodeResources.Networks.filter(({ Mode }) => Mode !== "bridge");
   node.NodeResources.Networks = isThere ? [...others, NetworkResource.create({ Mode: "bridge" })] : others;

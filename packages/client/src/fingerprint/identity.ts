@@ -13,14 +13,18 @@ const ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** Reads the credentials from the state directory. On the first start, generates them and syncs them to disk. */
 export function nodeCredentials(stateDir: string, random: Random): NodeCredentials {
-  return { id: keptId(join(stateDir, "client-id"), random), secretId: keptId(join(stateDir, "secret-id"), random) };
+  return {
+    id: persistentId(join(stateDir, "client-id"), random),
+    secretId: persistentId(join(stateDir, "secret-id"), random),
+  };
 }
 
-function keptId(path: string, random: Random): string {
-  const kept = readIfThere(path)?.trim();
-  if (kept !== undefined) {
-    if (!ID.test(kept)) throw new Error(`${path} does not contain a valid UUID; delete the file to generate a new one`);
-    return kept;
+function persistentId(path: string, random: Random): string {
+  const stored = readIfThere(path)?.trim();
+  if (stored !== undefined) {
+    if (!ID.test(stored))
+      throw new Error(`${path} does not contain a valid UUID; delete the file to generate a new one`);
+    return stored;
   }
   const id = random.id();
   writeAtomic(path, id, { sync: true });

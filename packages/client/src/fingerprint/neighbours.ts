@@ -7,9 +7,9 @@ import type { VaultApi } from "../vault/vault-api.ts";
 
 type Attributes = Readonly<Record<string, string>>;
 
-const ASK_AGAIN_MS = 15_000;
+const RETRY_MS = 15_000;
 /** If Consul or Vault has not responded by this timeout, the node registers without its attributes. */
-const FIRST_ANSWER_MS = 3_000;
+const FIRST_RESPONSE_MS = 3_000;
 
 const CONSUL_SELF = is.object({
   Config: is.object({
@@ -40,10 +40,10 @@ export async function watchNeighbours(
       answered();
       if (found !== undefined && begun) changed();
       if (found !== undefined) return;
-      await pause(clock, ASK_AGAIN_MS, signal);
+      await pause(clock, RETRY_MS, signal);
     }
   };
-  const asked = [consul && (() => consulFacts(consul, signal)), vault && (() => vaultFacts(vault, signal))];
+  const asked = [consul && (() => consulAttributes(consul, signal)), vault && (() => vaultAttributes(vault, signal))];
   const first = asked.flatMap((ask) => {
     if (ask === undefined) return [];
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -52,12 +52,12 @@ export async function watchNeighbours(
   });
   if (first.length === 0) return;
   const waited = new AbortController();
-  await Promise.race([Promise.all(first), clock.after(FIRST_ANSWER_MS, waited.signal).catch(() => undefined)]);
+  await Promise.race([Promise.all(first), clock.after(FIRST_RESPONSE_MS, waited.signal).catch(() => undefined)]);
   waited.abort();
   begun = true;
 }
 
-async function consulFacts(consul: ConsulApi, signal: AbortSignal): Promise<Attributes> {
+async function consulAttributes(consul: ConsulApi, signal: AbortSignal): Promise<Attributes> {
   const { body } = await consul.call("GET", "/v1/agent/self", CONSUL_SELF, { signal });
   const { Version: version, Revision, Datacenter, NodeName, Server } = body.Config;
   return {
@@ -70,7 +70,7 @@ async function consulFacts(consul: ConsulApi, signal: AbortSignal): Promise<Attr
   };
 }
 
-async function vaultFacts(vault: VaultApi, signal: AbortSignal): Promise<Attributes> {
+async function vaultAttributes(vault: VaultApi, signal: AbortSignal): Promise<Attributes> {
   const { version, clusterId, clusterName } = await vault.status(signal);
   return {
     "vault.accessible": "true",

@@ -17,7 +17,7 @@ import {
 import { BRIDGE, type HostNetworks, RANGE } from "./host-networks.ts";
 
 /** Attachments are stored under /run, so that a reboot clears them along with the network namespaces. */
-const KEPT = "/run/steppe/cni";
+const ATTACHMENTS_DIR = "/run/steppe/cni";
 
 /** Shares the bridge and subnet of host-networks.ts. Allocates from the upper half, which that module tries last. */
 const BRIDGED: CniNetwork = {
@@ -74,7 +74,7 @@ export class CniNetworks {
       open: async (request) => {
         const empty = await base.open({ ...request, mode: "none", ports: [] });
         // A previous agent process has already configured this network without CNI.
-        if (empty.address !== "" && keptOf(request.allocId) === undefined) return empty;
+        if (empty.address !== "" && storedAttachment(request.allocId) === undefined) return empty;
         return { ...empty, ...(await this.#open(request, empty)) };
       },
       close: async (allocId) => {
@@ -88,7 +88,7 @@ export class CniNetworks {
   }
 
   async #open(request: GroupNetworkRequest, { namespace }: GroupNetwork): Promise<CniPlacement> {
-    const known = keptOf(request.allocId);
+    const known = storedAttachment(request.allocId);
     if (known?.result !== undefined && known.namespace === namespace) return placeIn(known.result);
     // The attachment is incomplete, or its namespace was lost in a restart of the machine or the engine.
     if (known !== undefined) await this.#close(request.allocId);
@@ -102,14 +102,14 @@ export class CniNetworks {
       runtimeConfig: { portMappings: request.ports.flatMap(mappingsOf) },
     };
     // Stored before attaching, so that a partial attachment can be undone.
-    keep(attachment, this.#place.path);
+    storeAttachment(attachment, this.#place.path);
     const result = await attach(attachment, this.#place.path);
-    keep({ ...attachment, result }, this.#place.path);
+    storeAttachment({ ...attachment, result }, this.#place.path);
     return placeIn(result);
   }
 
   async #close(allocId: string): Promise<void> {
-    const known = keptOf(allocId);
+    const known = storedAttachment(allocId);
     if (known === undefined) return;
     rmSync(fileOf(allocId), { force: true });
     await detach(known, this.#place.path);
@@ -142,16 +142,16 @@ function placeIn({ interfaces = [], ips = [], dns = {} }: CniResult): CniPlaceme
   };
 }
 
-const fileOf = (allocId: string): string => join(KEPT, `${allocId}.json`);
+const fileOf = (allocId: string): string => join(ATTACHMENTS_DIR, `${allocId}.json`);
 
 /** Stores the attachment with the plugin calls that undo it, so that `steppe cluster` can clean up for a dead agent. */
-function keep(attachment: CniAttachment, path: string): void {
+function storeAttachment(attachment: CniAttachment, path: string): void {
   const record = { ...attachment, undo: detachCalls(attachment, path) };
-  mkdirSync(KEPT, { recursive: true, mode: 0o700 });
+  mkdirSync(ATTACHMENTS_DIR, { recursive: true, mode: 0o700 });
   writeFileSync(fileOf(attachment.containerId), JSON.stringify(record), { mode: 0o600 });
 }
 
-function keptOf(allocId: string): CniAttachment | undefined {
+function storedAttachment(allocId: string): CniAttachment | undefined {
   const file = fileOf(allocId);
   return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as CniAttachment) : undefined;
 }

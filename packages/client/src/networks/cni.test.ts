@@ -31,7 +31,7 @@ const attachmentOf = (network: CniNetwork): CniAttachment => ({
   args: { A: "1", B: "2" },
   runtimeConfig: { portMappings: [{ hostPort: 80 }] },
 });
-const told = () =>
+const recordedCalls = () =>
   readFileSync(join(dir, "told"), "utf8")
     .trim()
     .split("\n")
@@ -45,7 +45,7 @@ test("CNI: each plugin is given the result of the one before, and what it is cap
   await detach({ ...attachment, result }, path);
   const head = { cniVersion: "1.0.0", name: "net" };
   const capable = { capabilities: { portMappings: true }, runtimeConfig: { portMappings: [{ hostPort: 80 }] } };
-  expect(told()).toEqual([
+  expect(recordedCalls()).toEqual([
     { plugin: "first", command: "ADD", args: "A=1;B=2", input: { ...head, type: "first" } },
     {
       plugin: "second",

@@ -64,7 +64,7 @@ async function open({ allocId, mode, ports }: GroupNetworkRequest): Promise<Grou
     await run("ip", "-n", name, "link", "set", "eth0", "up");
     await run("ip", "-n", name, "route", "add", "default", "via", GATEWAY);
     if (ports.some(({ hostIp }) => hostIp.startsWith("127."))) await routeLoopback();
-    for (const port of ports) await lead(port, address, allocId);
+    for (const port of ports) await forwardPort(port, address, allocId);
     return networkOf(name, address);
   } catch (error) {
     await close(allocId);
@@ -83,7 +83,7 @@ async function close(allocId: string): Promise<void> {
 }
 
 /** Forwards a host port to the group's address, for both external and local traffic. */
-async function lead(port: GivenPort, address: string, allocId: string): Promise<void> {
+async function forwardPort(port: GivenPort, address: string, allocId: string): Promise<void> {
   const to = `${address}:${port.to || port.value}`;
   for (const protocol of ["tcp", "udp"]) {
     const from = ["-d", port.hostIp, "-p", protocol, "--dport", String(port.value)];
@@ -95,8 +95,8 @@ async function lead(port: GivenPort, address: string, allocId: string): Promise<
 /** Enables `route_localnet`, without which the kernel routes no packet from a loopback address to the bridge. */
 async function routeLoopback(): Promise<void> {
   // Without this rule, `route_localnet` would let tasks reach services that listen only on the host's loopback.
-  const unasked = ["-m", "conntrack", "!", "--ctstate", "RELATED,ESTABLISHED"];
-  await ensure("filter", "INPUT", "-i", BRIDGE, "-d", LOOPBACK, ...unasked, "-j", "DROP");
+  const unsolicited = ["-m", "conntrack", "!", "--ctstate", "RELATED,ESTABLISHED"];
+  await ensure("filter", "INPUT", "-i", BRIDGE, "-d", LOOPBACK, ...unsolicited, "-j", "DROP");
   await ensure("nat", "POSTROUTING", "-s", LOOPBACK, "-o", BRIDGE, "-j", "MASQUERADE");
   writeFileSync(`/proc/sys/net/ipv4/conf/${BRIDGE}/route_localnet`, "1");
 }

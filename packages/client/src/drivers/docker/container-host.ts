@@ -15,7 +15,7 @@ interface HostParts {
   readonly stateDir?: string;
 }
 
-export interface ContainerFacts {
+export interface ContainerInfo {
   readonly Id: string;
   readonly Config?: { readonly Hostname?: string };
   readonly HostConfig?: { readonly NetworkMode?: string };
@@ -55,7 +55,7 @@ export class ContainerHost {
   }
 
   /** The IP address at which other tasks reach the container directly. Empty if it has no network of its own. */
-  addressOf({ NetworkSettings }: ContainerFacts, isIpv6 = false): string {
+  addressOf({ NetworkSettings }: ContainerInfo, isIpv6 = false): string {
     const networks = NetworkSettings.Networks ?? {};
     const all = [own(networks, this.#agent?.advertisedNetwork ?? ""), ...Object.values(networks)];
     return all.map((it) => (isIpv6 ? it?.GlobalIPv6Address : it?.IPAddress)).find(Boolean) ?? "";
@@ -82,7 +82,7 @@ export class ContainerHost {
   async #joinAdvertisedNetwork(Container: string): Promise<void> {
     const { network, advertisedNetwork } = (await this.agentContainer()) ?? {};
     if (advertisedNetwork === undefined) return;
-    const { HostConfig, NetworkSettings } = await this.#engine.get<ContainerFacts>(`/containers/${Container}/json`);
+    const { HostConfig, NetworkSettings } = await this.#engine.get<ContainerInfo>(`/containers/${Container}/json`);
     if (HostConfig?.NetworkMode !== network || own(NetworkSettings.Networks ?? {}, advertisedNetwork)) return;
     await this.#engine.post(`/networks/${advertisedNetwork}/connect`, { body: { Container } });
   }

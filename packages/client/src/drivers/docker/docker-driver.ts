@@ -8,7 +8,7 @@ import { readIfThere } from "../../durable-files.ts";
 import {
   type Driver,
   DriverError,
-  type DriverStanding,
+  type DriverFingerprint,
   type Endpoint,
   type ExitResult,
   type HandleState,
@@ -24,7 +24,7 @@ import { identityOf } from "../process-table.ts";
 import { readOptions } from "../read-options.ts";
 import { ownContainerId } from "./agent-container.ts";
 import { containerName, containerOf } from "./container.ts";
-import { type ContainerFacts, ContainerHost } from "./container-host.ts";
+import { ContainerHost, type ContainerInfo } from "./container-host.ts";
 import { removeDangling } from "./dangling.ts";
 import { Engine, EngineError } from "./engine.ts";
 import { execInContainer } from "./exec.ts";
@@ -48,7 +48,7 @@ export interface DockerParts {
   readonly stateDir?: string;
 }
 
-interface ExitFacts {
+interface ExitInfo {
   readonly State: { readonly Running: boolean; readonly ExitCode: number; readonly OOMKilled: boolean };
 }
 
@@ -108,7 +108,7 @@ export class DockerDriver implements Driver {
         container,
         image,
         tty: task.tty ? "yes" : "no",
-        ...(await this.#place(container, task)),
+        ...(await this.#networkState(container, task)),
       });
     } catch (error) {
       this.#images.release(image, user);
@@ -162,14 +162,14 @@ export class DockerDriver implements Driver {
     return this.networks.reclaim(path);
   }
 
-  watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): void {
+  watch(report: (fingerprint: DriverFingerprint) => void, signal: AbortSignal): void {
     const { relays } = this.#host;
-    const report = (standing: DriverStanding): void => {
+    const reportWithPorts = (fingerprint: DriverFingerprint): void => {
       const moved = relays?.moved.size ? { moved_ports: formatMovedPorts(relays.moved) } : {};
-      tell({ ...standing, attributes: { ...standing.attributes, ...moved } });
-      if (relays !== undefined) relays.onMoved = () => report(standing);
+      report({ ...fingerprint, attributes: { ...fingerprint.attributes, ...moved } });
+      if (relays !== undefined) relays.onMoved = () => reportWithPorts(fingerprint);
     };
-    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, report, signal);
+    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, reportWithPorts, signal);
     this.removeDangling(signal);
   }
 
@@ -182,9 +182,9 @@ export class DockerDriver implements Driver {
   }
 
   /** As in Nomad, services have the container's address by default unless it is on Docker's own bridge. */
-  async #place(container: string, task: ContainerTask): Promise<HandleState> {
+  async #networkState(container: string, task: ContainerTask): Promise<HandleState> {
     // The container is already running, so a failed inspection must not fail the start.
-    const facts = await this.engine.get<ContainerFacts>(`/containers/${container}/json`).catch(() => undefined);
+    const facts = await this.engine.get<ContainerInfo>(`/containers/${container}/json`).catch(() => undefined);
     const address = facts === undefined ? "" : this.#host.addressOf(facts, task.advertise_ipv6_address);
     const isOnBridge = task.podman === undefined && ["bridge", "default"].includes(task.network_mode || "bridge");
     return { address, advertised: isOnBridge && !task.advertise_ipv6_address ? "no" : "yes" };
@@ -225,7 +225,7 @@ export class DockerDriver implements Driver {
     }
     if (guard === undefined) return;
     try {
-      const { Pid } = (await this.engine.get<ContainerFacts>(`/containers/${container}/json`)).State;
+      const { Pid } = (await this.engine.get<ContainerInfo>(`/containers/${container}/json`)).State;
       // If the engine runs in a VM or another PID namespace, this PID belongs to an unrelated process here.
       if (readIfThere(`/proc/${Pid}/cgroup`)?.includes(container)) await guard({ ...target, init: identityOf(Pid) });
     } catch {
@@ -251,14 +251,14 @@ export class DockerDriver implements Driver {
       else this.#allocations.delete(context.allocId);
     };
     count(1);
-    const left = new AbortController();
+    const detached = new AbortController();
     const output = this.#output(context, container, tty);
-    output?.follow(left.signal);
-    const exited = this.#untilEnd(container, left.signal).then(async (result) => {
+    output?.follow(detached.signal);
+    const exited = this.#waitForExit(container, detached.signal).then(async (result) => {
       this.#host.relays?.close(container);
       await output?.drained();
       // The agent has detached. The next agent process copies the remaining output, so do not report the exit yet.
-      if (left.signal.aborted) return new Promise<never>(() => {});
+      if (detached.signal.aborted) return new Promise<never>(() => {});
       return result;
     });
     return {
@@ -274,9 +274,9 @@ export class DockerDriver implements Driver {
         await this.#kill(container, known);
       },
       usage: () => this.#usage(container),
-      detach: () => left.abort(),
+      detach: () => detached.abort(),
       discard: () => {
-        left.abort();
+        detached.abort();
         output?.discard();
         count(-1);
         this.#images.release(image, containerName(context));
@@ -288,19 +288,19 @@ export class DockerDriver implements Driver {
   }
 
   /** Waits for the container to exit. Never resolves once the agent has detached from the task. */
-  async #untilEnd(container: string, left: AbortSignal): Promise<ExitResult> {
+  async #waitForExit(container: string, detached: AbortSignal): Promise<ExitResult> {
     for (;;) {
       try {
-        await this.engine.post(`/containers/${container}/wait`, { signal: left, timeoutMs: WAIT_MS });
-        const { State } = await this.engine.get<ExitFacts>(`/containers/${container}/json`);
+        await this.engine.post(`/containers/${container}/wait`, { signal: detached, timeoutMs: WAIT_MS });
+        const { State } = await this.engine.get<ExitInfo>(`/containers/${container}/json`);
         if (!State.Running) return exitOf(State);
       } catch (error) {
-        if (left.aborted) return new Promise(() => {});
+        if (detached.aborted) return new Promise(() => {});
         if (error instanceof EngineError && error.status === 404) {
           return { exitCode: 137, signal: 0, message: "Docker container was removed outside of Steppe" };
         }
       }
-      await pause(this.#parts.clock, RETRY_MS, left);
+      await pause(this.#parts.clock, RETRY_MS, detached);
     }
   }
 
@@ -386,7 +386,7 @@ interface Stats {
   };
 }
 
-function exitOf({ ExitCode, OOMKilled }: ExitFacts["State"]): ExitResult {
+function exitOf({ ExitCode, OOMKilled }: ExitInfo["State"]): ExitResult {
   if (OOMKilled) return { exitCode: ExitCode, signal: 0, message: "OOM Killed", oomKilled: true };
   const message = ExitCode === 0 ? "" : `Docker container exited with non-zero exit code: ${ExitCode}`;
   return { exitCode: ExitCode, signal: 0, message };
@@ -396,6 +396,6 @@ function exitOf({ ExitCode, OOMKilled }: ExitFacts["State"]): ExitResult {
 function failure(what: string, error: unknown): DriverError {
   const { message } = error as Error;
   const isRefused = error instanceof EngineError && error.status >= 400 && error.status < 500;
-  const isHopeless = /executable file not found|no such file or directory|permission denied/i.test(message);
-  return new DriverError(`${what}: ${message}`, !isRefused && !isHopeless, { cause: error });
+  const isPermanent = /executable file not found|no such file or directory|permission denied/i.test(message);
+  return new DriverError(`${what}: ${message}`, !isRefused && !isPermanent, { cause: error });
 }

@@ -89,14 +89,14 @@ export class Engine {
   async upload(path: string, content: Readable): Promise<string> {
     const headers = { "Content-Type": "application/x-tar" };
     const request = await this.#request("POST", path, { headers }, AbortSignal.timeout(UPLOAD_TIMEOUT_MS));
-    const [answer] = await Promise.all([answerTo(request, undefined, this.endpoint), pipeline(content, request)]);
-    return textOf(answer, this.endpoint);
+    const [response] = await Promise.all([responseTo(request, undefined, this.endpoint), pipeline(content, request)]);
+    return textOf(response, this.endpoint);
   }
 
   /** Resolves with a streaming response. It has no timeout: cancel it with `call.signal`. */
   async stream(method: string, path: string, call: EngineCall = {}): Promise<IncomingMessage> {
     const request = await this.#request(method, path, call, call.signal);
-    return answerTo(request, call.body ?? null, this.endpoint);
+    return responseTo(request, call.body ?? null, this.endpoint);
   }
 
   /** Upgrades the connection to a raw stream for the input and output of a container or command. */
@@ -114,8 +114,8 @@ export class Engine {
         if (head.length > 0) socket.unshift(head);
         resolve(socket);
       });
-      answerTo(request, body, this.endpoint).then((answer) => {
-        answer.destroy();
+      responseTo(request, body, this.endpoint).then((response) => {
+        response.destroy();
         reject(new EngineError(0, "the Docker engine did not upgrade the connection to a stream"));
       }, reject);
     }).finally(() => limit.removeEventListener("abort", giveUp));
@@ -124,8 +124,12 @@ export class Engine {
   async #json(method: string, path: string, call: EngineCall): Promise<unknown> {
     const limit = AbortSignal.timeout(call.timeoutMs ?? CALL_TIMEOUT_MS);
     const signal = call.signal === undefined ? limit : AbortSignal.any([limit, call.signal]);
-    const answer = await answerTo(await this.#request(method, path, call, signal), call.body ?? null, this.endpoint);
-    const text = await textOf(answer, this.endpoint);
+    const response = await responseTo(
+      await this.#request(method, path, call, signal),
+      call.body ?? null,
+      this.endpoint,
+    );
+    const text = await textOf(response, this.endpoint);
     try {
       return replyShape(method, path)(parseJson(text));
     } catch (error) {
@@ -171,25 +175,25 @@ export class Engine {
  * Sends the request and resolves when the response headers arrive. `body` is null if there is none, and undefined if
  * the caller writes it. Throws `EngineError` for a failed connection or an error status.
  */
-async function answerTo(
+async function responseTo(
   request: ClientRequest,
   body: object | null | undefined,
   endpoint: string,
 ): Promise<IncomingMessage> {
   if (body !== undefined) request.end(body === null ? undefined : JSON.stringify(body));
-  const answer = await replyTo(request).catch((error: unknown) => {
+  const response = await replyTo(request).catch((error: unknown) => {
     throw unreachable(endpoint, error);
   });
-  const status = answer.statusCode ?? 0;
-  if ((status >= 200 && status < 300) || status === NOT_MODIFIED) return answer;
-  const text = await textOf(answer, endpoint);
+  const status = response.statusCode ?? 0;
+  if ((status >= 200 && status < 300) || status === NOT_MODIFIED) return response;
+  const text = await textOf(response, endpoint);
   if (status < 400) throw unreachable(endpoint, `unexpected status ${status}; redirects are not followed`);
   throw new EngineError(status, excerpt(messageIn(text)) || `status ${status}`);
 }
 
-async function textOf(answer: IncomingMessage, endpoint: string): Promise<string> {
+async function textOf(response: IncomingMessage, endpoint: string): Promise<string> {
   try {
-    return (await readBody(answer, REPLY_BYTES_MAX)).toString();
+    return (await readBody(response, REPLY_BYTES_MAX)).toString();
   } catch (error) {
     throw unreachable(endpoint, error);
   }

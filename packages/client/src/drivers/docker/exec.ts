@@ -19,7 +19,7 @@ export function execInContainer(
   tty: boolean,
 ): ExecProcess {
   type Listener = Parameters<ExecProcess["output"]>[0];
-  let tell: Listener = () => undefined;
+  let emit: Listener = () => undefined;
   const created = engine.post<{ readonly Id: string }>(`/containers/${container}/exec`, {
     body: { AttachStdin: true, AttachStdout: true, AttachStderr: true, Tty: tty, Cmd: command },
   });
@@ -28,15 +28,15 @@ export function execInContainer(
     try {
       // Awaited together: if `created` rejects, so does `connected`, and an unhandled rejection crashes the agent.
       const [{ Id }, socket] = await Promise.all([created, connected]);
-      await relay(socket, tty, (stream, data) => tell(stream, data));
+      await relay(socket, tty, (stream, data) => emit(stream, data));
       const { ExitCode } = await engine.get<{ readonly ExitCode: number | null }>(`/exec/${Id}/json`);
       return { exitCode: ExitCode ?? NOT_RUN };
     } catch (error) {
-      tell("stderr", Buffer.from(`${(error as Error).message}\n`));
+      emit("stderr", Buffer.from(`${(error as Error).message}\n`));
       return { exitCode: NOT_RUN };
     } finally {
-      tell("stdout", undefined);
-      tell("stderr", undefined);
+      emit("stdout", undefined);
+      emit("stderr", undefined);
     }
   };
   const withInput = (use: (socket: Duplex) => void) => {
@@ -46,7 +46,7 @@ export function execInContainer(
   return {
     exited: follow(),
     output: (listener) => {
-      tell = listener;
+      emit = listener;
     },
     write: (data, taken) => withInput((socket) => socket.write(data, taken)),
     closeInput: () => withInput((socket) => socket.end()),
@@ -72,11 +72,11 @@ async function setSize(engine: Engine, id: string, rows: number, columns: number
   }
 }
 
-async function relay(socket: Duplex, tty: boolean, tell: Parameters<ExecProcess["output"]>[0]): Promise<void> {
+async function relay(socket: Duplex, tty: boolean, emit: Parameters<ExecProcess["output"]>[0]): Promise<void> {
   const frames = new FrameReader();
-  for await (const piece of socket as AsyncIterable<Buffer>) {
-    if (tty) await tell("stdout", piece);
-    else for (const { stream, data } of frames.read(piece)) await tell(stream, data);
+  for await (const chunk of socket as AsyncIterable<Buffer>) {
+    if (tty) await emit("stdout", chunk);
+    else for (const { stream, data } of frames.read(chunk)) await emit(stream, data);
   }
 }
 

@@ -5,7 +5,7 @@ export interface Frame {
   readonly data: Buffer;
 }
 
-export const HEAD_BYTES = 8;
+export const HEADER_BYTES = 8;
 const STDERR = 2;
 /** Stream 3 carries the engine's own errors, which are no output of the container. */
 const ENGINE_ERROR = 3;
@@ -15,18 +15,18 @@ export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
   /** Returns the frames that this chunk completes. Throws for a malformed header. */
-  read(piece: Buffer): Frame[] {
-    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+  read(chunk: Buffer): Frame[] {
+    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     const frames: Frame[] = [];
     let at = 0;
-    while (bytes.length - at >= HEAD_BYTES) {
+    while (bytes.length - at >= HEADER_BYTES) {
       const [stream, length] = [bytes.readUInt8(at), bytes.readUInt32BE(at + 4)];
       if (stream > ENGINE_ERROR || length > FRAME_BYTES_MAX) {
         throw new Error(`the Docker engine sent a malformed output frame (stream ${stream}, ${length} bytes)`);
       }
-      const end = at + HEAD_BYTES + length;
+      const end = at + HEADER_BYTES + length;
       if (end > bytes.length) break;
-      const data = bytes.subarray(at + HEAD_BYTES, end);
+      const data = bytes.subarray(at + HEADER_BYTES, end);
       if (stream !== ENGINE_ERROR) frames.push({ stream: stream === STDERR ? "stderr" : "stdout", data });
       at = end;
     }

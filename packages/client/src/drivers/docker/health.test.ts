@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createStepClock } from "../../testing/step-clock.ts";
-import type { DriverStanding } from "../driver.ts";
+import type { DriverFingerprint } from "../driver.ts";
 import { Engine } from "./engine.ts";
 import { watchEngine } from "./health.ts";
 import { compileDockerOptions } from "./plugin-options.ts";
@@ -25,25 +25,25 @@ afterEach(() => {
 
 /** Starts a fake engine that responds to the fingerprint requests. */
 async function startEngine(path: string): Promise<void> {
-  const answers = new Map<string | undefined, object>([
+  const responses = new Map<string | undefined, object>([
     ["/version", { Version: "28.1" }],
     ["/info", { OSType: "linux", Runtimes: { runc: {} } }],
     ["/networks/bridge", { IPAM: { Config: [{ Gateway: "172.17.0.1" }] } }],
   ]);
-  server = createServer((request, response) => response.end(JSON.stringify(answers.get(request.url) ?? {})));
+  server = createServer((request, response) => response.end(JSON.stringify(responses.get(request.url) ?? {})));
   await new Promise<void>((listening) => server?.listen(path, listening));
 }
 
 test("docker health: undetected at first, well while an engine answers, ill when it has stopped, well again", async () => {
   const clock = createStepClock();
   const path = join(dir, "docker.sock");
-  const told: DriverStanding[] = [];
+  const reported: DriverFingerprint[] = [];
   const options = compileDockerOptions({ endpoint: `unix://${path}` });
-  void watchEngine(new Engine(options.endpoint, {}), options, clock, (it) => told.push(it), closing.signal);
+  void watchEngine(new Engine(options.endpoint, {}), options, clock, (it) => reported.push(it), closing.signal);
   const until = (count: number) =>
     eventually(async () => {
       await clock.advance(3000);
-      expect(told).toHaveLength(count);
+      expect(reported).toHaveLength(count);
     });
   await until(1);
   await startEngine(path);
@@ -53,13 +53,13 @@ test("docker health: undetected at first, well while an engine answers, ill when
   await until(3);
   await startEngine(path);
   await until(4);
-  expect(told.map(({ detected, healthy }) => [detected, healthy])).toEqual([
+  expect(reported.map(({ detected, healthy }) => [detected, healthy])).toEqual([
     [false, false],
     [true, true],
     [true, false],
     [true, true],
   ]);
-  expect(told[1]?.attributes).toEqual({
+  expect(reported[1]?.attributes).toEqual({
     version: "28.1",
     os_type: "linux",
     runtimes: "runc",

@@ -1,40 +1,40 @@
 // Fingerprints the Docker engine periodically, and reports changes in its health and attributes.
 import { type Clock, pause } from "@steppe/model";
 import { excerpt } from "../../http-reply.ts";
-import type { DriverStanding } from "../driver.ts";
+import type { DriverFingerprint } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 
 const EVERY_MS = 3000;
 /** Generous, because a healthy engine may respond slowly while it starts many containers. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 export async function watchEngine(
   engine: Engine,
   options: DockerOptions,
   clock: Clock,
-  tell: (standing: DriverStanding) => void,
+  report: (fingerprint: DriverFingerprint) => void,
   signal: AbortSignal,
 ): Promise<void> {
   let last = "";
   let detected = false;
   while (!signal.aborted) {
-    const standing = await standingOf(engine, options, detected);
-    detected = standing.detected;
-    const text = JSON.stringify(standing);
-    if (text !== last && !signal.aborted) tell(standing);
+    const fingerprint = await fingerprintOf(engine, options, detected);
+    detected = fingerprint.detected;
+    const text = JSON.stringify(fingerprint);
+    if (text !== last && !signal.aborted) report(fingerprint);
     last = text;
     await pause(clock, EVERY_MS, signal);
   }
 }
 
-async function standingOf(engine: Engine, options: DockerOptions, wasDetected: boolean): Promise<DriverStanding> {
+async function fingerprintOf(engine: Engine, options: DockerOptions, wasDetected: boolean): Promise<DriverFingerprint> {
   try {
-    const call = { timeoutMs: PATIENCE_MS };
+    const call = { timeoutMs: TIMEOUT_MS };
     const [version, info, bridge] = await Promise.all([
       engine.get<{ readonly Version: string }>("/version", call),
       engine.get<{ readonly OSType: string; readonly Runtimes?: object }>("/info", call),
-      engine.get<BridgeFacts>("/networks/bridge", call).catch(unlessMissing),
+      engine.get<BridgeInfo>("/networks/bridge", call).catch(unlessMissing),
     ]);
     const attributes: Record<string, string> = {
       version: version.Version,
@@ -58,7 +58,7 @@ async function standingOf(engine: Engine, options: DockerOptions, wasDetected: b
   }
 }
 
-interface BridgeFacts {
+interface BridgeInfo {
   readonly IPAM?: { readonly Config?: readonly { readonly Gateway?: string }[] };
 }
 

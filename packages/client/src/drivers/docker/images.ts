@@ -15,7 +15,7 @@ import { PulledImages } from "./pulled-images.ts";
 import { credentialsFor } from "./registry-auth.ts";
 import type { ContainerTask } from "./task-options.ts";
 
-interface ImageFacts {
+interface ImageInfo {
   readonly Id: string;
   readonly RepoTags?: readonly string[] | null;
 }
@@ -124,9 +124,9 @@ export class Images {
     this.#logger.info({ image: name }, "removed an unused image");
   }
 
-  async #find(name: string): Promise<ImageFacts | undefined> {
+  async #find(name: string): Promise<ImageInfo | undefined> {
     try {
-      return await this.#engine.get<ImageFacts>(`/images/${encodeURIComponent(name)}/json`);
+      return await this.#engine.get<ImageInfo>(`/images/${encodeURIComponent(name)}/json`);
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return undefined;
       throw new DriverError((error as Error).message, true, { cause: error });
@@ -181,10 +181,10 @@ export class Images {
         task.image_pull_timeout === undefined ? timeoutMs : durationMs(task.image_pull_timeout, "image_pull_timeout"),
       silentMs,
     };
-    const tell = (message: string) => {
+    const report = (message: string) => {
       for (const note of listeners) note(message);
     };
-    const done = pullImage(this.#engine, image, credentials, limits, this.#clock, tell, stop.signal);
+    const done = pullImage(this.#engine, image, credentials, limits, this.#clock, report, stop.signal);
     const pull = { done: done.finally(() => this.#pulls.delete(key)), listeners, stop };
     this.#pulls.set(key, pull);
     return pull;

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { Readable } from "node:stream";
 import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkMaker } from "../driver.ts";
 import { LABELS } from "./container.ts";
-import type { ContainerFacts, ContainerHost } from "./container-host.ts";
+import type { ContainerHost, ContainerInfo } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { Images } from "./images.ts";
 import type { DockerOptions } from "./plugin-options.ts";
@@ -41,13 +41,13 @@ export class DockerNetworks implements NetworkMaker {
 
   async open(request: GroupNetworkRequest): Promise<GroupNetwork> {
     this.#held.add(request.allocId);
-    const name = holderName(request.allocId);
+    const name = infraName(request.allocId);
     try {
       const known = await this.#find(name);
-      const holder = known?.State.Running === true ? known : await this.#start(name, request);
-      if (holder === known) await this.#host.adopt(name);
+      const infra = known?.State.Running === true ? known : await this.#start(name, request);
+      if (infra === known) await this.#host.adopt(name);
       await this.#host.relays?.open(name);
-      const network = networkOf(holder, this.#host.addressOf(holder));
+      const network = networkOf(infra, this.#host.addressOf(infra));
       // The engine's PIDs mean nothing inside the agent's container.
       return this.#options.publishAddress === undefined ? network : { ...network, namespace: "" };
     } catch (error) {
@@ -59,19 +59,19 @@ export class DockerNetworks implements NetworkMaker {
 
   async close(allocId: string): Promise<void> {
     this.#held.delete(allocId);
-    this.#host.relays?.close(holderName(allocId));
+    this.#host.relays?.close(infraName(allocId));
     try {
-      await this.#engine.delete(`/containers/${holderName(allocId)}`, { query: { force: true } });
+      await this.#engine.delete(`/containers/${infraName(allocId)}`, { query: { force: true } });
     } catch (error) {
       if (!(error instanceof EngineError) || error.status !== 404) throw error;
     }
   }
 
-  async #start(name: string, request: GroupNetworkRequest): Promise<ContainerFacts> {
-    const holder = await this.#holder(request);
+  async #start(name: string, request: GroupNetworkRequest): Promise<ContainerInfo> {
+    const infra = await this.#infraRequest(request);
     await this.#host.withFreePorts(async (moved) => {
       if (await this.#find(name)) await this.#engine.delete(`/containers/${name}`, { query: { force: true } });
-      await this.#host.create(name, holder, moved);
+      await this.#host.create(name, infra, moved);
       await this.#engine.post(`/containers/${name}/start`);
     });
     const made = await this.#find(name);
@@ -111,7 +111,7 @@ export class DockerNetworks implements NetworkMaker {
     }
   }
 
-  async #holder({ allocId, nodeId, mode, ports, hostname, dns }: GroupNetworkRequest): Promise<object> {
+  async #infraRequest({ allocId, nodeId, mode, ports, hostname, dns }: GroupNetworkRequest): Promise<object> {
     const [program, hostPaths] = await this.#program();
     const bindings = mode === "none" ? {} : bindingsOf(ports.map((port) => [port, 0] as const));
     return {
@@ -143,9 +143,9 @@ export class DockerNetworks implements NetworkMaker {
     return name;
   }
 
-  async #find(name: string): Promise<ContainerFacts | undefined> {
+  async #find(name: string): Promise<ContainerInfo | undefined> {
     try {
-      return await this.#engine.get<ContainerFacts>(`/containers/${name}/json`);
+      return await this.#engine.get<ContainerInfo>(`/containers/${name}/json`);
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return undefined;
       throw error;
@@ -153,7 +153,7 @@ export class DockerNetworks implements NetworkMaker {
   }
 }
 
-const holderName = (allocId: string): string => `nomad_init_${allocId}`;
+const infraName = (allocId: string): string => `nomad_init_${allocId}`;
 
 const hostPrograms = (): string[] => HOST_PROGRAMS.filter((path) => existsSync(path));
 
@@ -161,7 +161,7 @@ function readOnlyMounts(paths: readonly string[]): object[] {
   return paths.map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true }));
 }
 
-function networkOf({ Id, State, Config }: ContainerFacts, address: string): GroupNetwork {
+function networkOf({ Id, State, Config }: ContainerInfo, address: string): GroupNetwork {
   const hostname = Config?.Hostname ?? "";
   return { namespace: `/proc/${State.Pid}/ns/net`, container: Id, address, hostname };
 }

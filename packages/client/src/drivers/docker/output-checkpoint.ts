@@ -55,8 +55,8 @@ export class CheckpointedLog {
   }
 
   /** `cursor` is the position in the source after these chunks. After a failure, close this log and reopen it. */
-  append(pieces: readonly Buffer[], cursor: Cursor): void {
-    const data = Buffer.concat(pieces);
+  append(chunks: readonly Buffer[], cursor: Cursor): void {
+    const data = Buffer.concat(chunks);
     this.#log.append(data.subarray(this.#skipBytes));
     this.#skipBytes = Math.max(0, this.#skipBytes - data.length);
     this.cursor = cursor;

@@ -34,16 +34,16 @@ export async function copyEngineLog(
   let [timeNs, count, isNew] = [0n, 0, false];
   for await (const records of tty ? terminalRecords(reply) : framedRecords(reply, stream)) {
     signal.throwIfAborted();
-    const pieces: Buffer[] = [];
+    const chunks: Buffer[] = [];
     for (const record of records) {
       const stamp = readStamp(record) ?? { timeNs, length: 0 };
       const data = record.subarray(stamp.length);
       count = stamp.timeNs === timeNs ? count + 1 : 1;
       timeNs = stamp.timeNs;
       isNew ||= (timeNs > fromNs || (timeNs === fromNs && count > from.count)) && !isRepeat(timeNs, data);
-      if (isNew) pieces.push(data);
+      if (isNew) chunks.push(data);
     }
-    if (isNew) log.append(pieces, { kind: "engine", timeNs: String(timeNs), count });
+    if (isNew) log.append(chunks, { kind: "engine", timeNs: String(timeNs), count });
   }
 }
 
@@ -57,14 +57,14 @@ export function readStamp(record: Buffer): { timeNs: bigint; length: number } | 
 
 async function* framedRecords(reply: AsyncIterable<Buffer>, stream: LogStream): AsyncGenerator<Buffer[]> {
   const frames = new FrameReader();
-  for await (const piece of reply) yield frames.read(piece).flatMap((it) => (it.stream === stream ? [it.data] : []));
+  for await (const chunk of reply) yield frames.read(chunk).flatMap((it) => (it.stream === stream ? [it.data] : []));
 }
 
 /** A terminal's output has no frames. */
 async function* terminalRecords(reply: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]> {
   let rest: Buffer = Buffer.alloc(0);
-  for await (const piece of reply) {
-    rest = Buffer.concat([rest, piece]);
+  for await (const chunk of reply) {
+    rest = Buffer.concat([rest, chunk]);
     const records: Buffer[] = [];
     for (let end = recordEnd(rest); end > 0; end = recordEnd(rest)) {
       records.push(rest.subarray(0, end));

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { pause } from "@steppe/model";
 import { type LogFiles, logNumbers, readRange, removeLogsBefore } from "../output/log-files.ts";
 import type { LogWriter } from "../output/log-writer.ts";
-import { HEAD_BYTES } from "./frames.ts";
+import { HEADER_BYTES } from "./frames.ts";
 import type { OutputSource } from "./output.ts";
 import type { CheckpointedLog, SpoolCursor } from "./output-checkpoint.ts";
 
@@ -55,12 +55,12 @@ function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log
   const { offset, frameLeft } = log.cursor as SpoolCursor;
   const number = Math.floor(offset / SEGMENT_BYTES);
   let bytes = readRange(spool, number, offset % SEGMENT_BYTES, SEGMENT_BYTES);
-  if (bytes.length < HEAD_BYTES && offset + bytes.length === (number + 1) * SEGMENT_BYTES) {
-    bytes = Buffer.concat([bytes, readRange(spool, number + 1, 0, HEAD_BYTES)]);
+  if (bytes.length < HEADER_BYTES && offset + bytes.length === (number + 1) * SEGMENT_BYTES) {
+    bytes = Buffer.concat([bytes, readRange(spool, number + 1, 0, HEADER_BYTES)]);
   }
-  const { pieces, used, left } = tty ? { pieces: [bytes], used: bytes.length, left: 0 } : unframe(bytes, frameLeft);
+  const { chunks, used, left } = tty ? { chunks: [bytes], used: bytes.length, left: 0 } : unframe(bytes, frameLeft);
   if (used > 0) {
-    log.append(pieces, { kind: "spool", offset: offset + used, frameLeft: left });
+    log.append(chunks, { kind: "spool", offset: offset + used, frameLeft: left });
     removeLogsBefore(spool, number);
     return true;
   }
@@ -72,23 +72,23 @@ function copyNext({ tty, logger, container }: OutputSource, spool: LogFiles, log
 }
 
 /** Strips frame headers. Leaves an incomplete header unconsumed, and skips to the next header after a spool gap. */
-function unframe(bytes: Buffer, frameLeft: number): { pieces: Buffer[]; used: number; left: number } {
-  const pieces: Buffer[] = [];
+function unframe(bytes: Buffer, frameLeft: number): { chunks: Buffer[]; used: number; left: number } {
+  const chunks: Buffer[] = [];
   let [used, left] = [0, frameLeft];
-  while (bytes.length - used >= (left > 0 ? 1 : HEAD_BYTES)) {
+  while (bytes.length - used >= (left > 0 ? 1 : HEADER_BYTES)) {
     if (left > 0) {
-      const piece = bytes.subarray(used, used + left);
-      pieces.push(piece);
-      used += piece.length;
-      left -= piece.length;
+      const chunk = bytes.subarray(used, used + left);
+      chunks.push(chunk);
+      used += chunk.length;
+      left -= chunk.length;
       continue;
     }
     const [stream, length] = [bytes.readUInt32LE(used), bytes.readUInt32BE(used + 4)];
     const isHeader = (stream === 1 || stream === 2) && length <= FRAME_BYTES_MAX;
-    used += isHeader ? HEAD_BYTES : 1;
+    used += isHeader ? HEADER_BYTES : 1;
     left = isHeader ? length : 0;
   }
-  return { pieces, used, left };
+  return { chunks, used, left };
 }
 
 function tryToWatch(dir: string, changed: () => void): FSWatcher | undefined {

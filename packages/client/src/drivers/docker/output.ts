@@ -30,7 +30,7 @@ import { copySpool, spoolFiles } from "./output-spool.ts";
 
 const RETRY_MS = 1000;
 /** HTTP statuses that are not retried: the container is gone, or its logging driver cannot be read. */
-const REFUSALS = [400, 403, 404, 409, 501];
+const PERMANENT_STATUSES = [400, 403, 404, 409, 501];
 /** After the container exits, its remaining output is abandoned if copying makes no progress for this long. */
 const STALL_MS = 10_000;
 /** How far the engine's time for an event may be from the time at which the writer saw it. */
@@ -131,7 +131,7 @@ export class ContainerOutput {
     const copy = () => this.#copy(channel, signal);
     await retry(clock, signal, copy, (err) => {
       // An engine restart or a full disk may be transient, but a rejected request is permanent.
-      if (err instanceof EngineError && REFUSALS.includes(err.status)) throw err;
+      if (err instanceof EngineError && PERMANENT_STATUSES.includes(err.status)) throw err;
       logger.warn({ err, container }, "container output interrupted; retrying");
       return RETRY_MS;
     }).catch((err: unknown) =>

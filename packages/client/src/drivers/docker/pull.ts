@@ -25,23 +25,23 @@ const LINE_CHARS_MAX = 2 ** 20;
 const LAYERS_MAX = 10_000;
 
 /** Progress is reported rarely, because a task keeps only its last ten events. */
-const TELL_EVERY_MS = 60_000;
+const REPORT_EVERY_MS = 60_000;
 const FIRST_AFTER_MS = 10_000;
 
-/** Calls `tell` periodically with the progress of a slow pull. Throws `EngineError`. */
+/** Calls `report` periodically with the progress of a slow pull. Throws `EngineError`. */
 export async function pullImage(
   engine: Engine,
   image: ImageName,
   credentials: object | undefined,
   limits: PullLimits,
   clock: Clock,
-  tell: (message: string) => void,
+  report: (message: string) => void,
   stop: AbortSignal,
 ): Promise<void> {
-  const given = new AbortController();
-  const signal = AbortSignal.any([stop, given.signal]);
+  const cancel = new AbortController();
+  const signal = AbortSignal.any([stop, cancel.signal]);
   const beganMs = clock.monotonicMs();
-  let heardMs = beganMs;
+  let lastActivityMs = beganMs;
   const isPodman = image.podman !== undefined;
   const progress = isPodman ? new PodmanProgress() : new DockerProgress();
   const add = (line: string) => {
@@ -50,40 +50,40 @@ export async function pullImage(
     progress.add(step);
   };
   const watch = async () => {
-    for (let toldMs = beganMs + FIRST_AFTER_MS - TELL_EVERY_MS; !signal.aborted; ) {
+    for (let reportedMs = beganMs + FIRST_AFTER_MS - REPORT_EVERY_MS; !signal.aborted; ) {
       await pause(clock, 1000, signal);
       const nowMs = clock.monotonicMs();
       if (nowMs - beganMs >= limits.timeoutMs)
-        given.abort(new Error(`pull timed out after ${limits.timeoutMs / 1000} s`));
-      if (!isPodman && nowMs - heardMs >= limits.silentMs)
-        given.abort(new Error(`no progress for ${limits.silentMs / 1000} s`));
-      if (nowMs - toldMs < TELL_EVERY_MS || signal.aborted) continue;
-      toldMs = nowMs;
-      tell(`${isPodman ? "Podman" : "Docker"} image pull progress: ${progress}`);
+        cancel.abort(new Error(`pull timed out after ${limits.timeoutMs / 1000} s`));
+      if (!isPodman && nowMs - lastActivityMs >= limits.silentMs)
+        cancel.abort(new Error(`no progress for ${limits.silentMs / 1000} s`));
+      if (nowMs - reportedMs < REPORT_EVERY_MS || signal.aborted) continue;
+      reportedMs = nowMs;
+      report(`${isPodman ? "Podman" : "Docker"} image pull progress: ${progress}`);
     }
   };
   void watch();
   try {
     const [path, query] = pullCall(image);
-    const answer = await engine.stream("POST", path, {
+    const response = await engine.stream("POST", path, {
       query,
       ...(credentials !== undefined && { headers: { "X-Registry-Auth": base64url(credentials) } }),
       signal,
     });
     let rest = "";
-    for await (const piece of answer as AsyncIterable<Buffer>) {
-      heardMs = clock.monotonicMs();
-      const lines = (rest + piece.toString("utf8")).split("\n");
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      lastActivityMs = clock.monotonicMs();
+      const lines = (rest + chunk.toString("utf8")).split("\n");
       rest = lines.pop() ?? "";
       if (rest.length > LINE_CHARS_MAX) throw new Error(`a progress line is longer than ${LINE_CHARS_MAX} characters`);
       for (const line of lines) if (line.trim() !== "") add(line);
     }
     if (rest.trim() !== "") add(rest);
   } catch (error) {
-    const why = given.signal.aborted ? (given.signal.reason as Error).message : (error as Error).message;
-    throw error instanceof EngineError && !given.signal.aborted ? error : new EngineError(0, why, { cause: error });
+    const why = cancel.signal.aborted ? (cancel.signal.reason as Error).message : (error as Error).message;
+    throw error instanceof EngineError && !cancel.signal.aborted ? error : new EngineError(0, why, { cause: error });
   } finally {
-    given.abort();
+    cancel.abort();
   }
 }
 

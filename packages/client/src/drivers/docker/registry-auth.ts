@@ -71,8 +71,8 @@ const hostOf = (address: string): string => address.replace(/^https?:\/\//, "").
 async function fromHelper(name: string, registry: string): Promise<Credentials | undefined> {
   const run = promisify(execFile)(`docker-credential-${name}`, ["get"], { timeout: 30_000 });
   run.child.stdin?.end(registry);
-  const answer = JSON.parse((await run).stdout) as { readonly Username?: string; readonly Secret?: string };
-  if (answer.Username === undefined && answer.Secret === undefined) return undefined;
-  if (answer.Username === "<token>") return { username: "", password: "", identitytoken: answer.Secret ?? "" };
-  return { username: answer.Username ?? "", password: answer.Secret ?? "" };
+  const response = JSON.parse((await run).stdout) as { readonly Username?: string; readonly Secret?: string };
+  if (response.Username === undefined && response.Secret === undefined) return undefined;
+  if (response.Username === "<token>") return { username: "", password: "", identitytoken: response.Secret ?? "" };
+  return { username: response.Username ?? "", password: response.Secret ?? "" };
 }

@@ -66,9 +66,9 @@ describe("exec", () => {
     handles.push(handle);
     expect(await handle.exited).toMatchObject({ exitCode: 0 });
     expect(output().trim().split("\n")).toEqual(expect.arrayContaining(["a.b=it's", "LD_PRELOAD=/local/none.so"]));
-    const told = readFileSync(join(dir, "alloc/logs/t.stderr.0"), "utf8").trim().split("\n");
+    const warnings = readFileSync(join(dir, "alloc/logs/t.stderr.0"), "utf8").trim().split("\n");
     // One warning from the command, and one from the env(1) that starts it.
-    expect(told).toHaveLength(2);
+    expect(warnings).toHaveLength(2);
     await expect(sh("id", { user: "root" })).rejects.toThrow('user "root" is not allowed');
   });
 

@@ -5,12 +5,12 @@ import { quote } from "@steppe/model";
 import { makeExecutableInside } from "../../inside-dir.ts";
 import { accountOf } from "../../users.ts";
 import { capabilitiesOf } from "../capabilities.ts";
-import { heldBy, inGroups, taskGroups } from "../cgroups.ts";
+import { inCgroups, taskCgroups, withCgroups } from "../cgroups.ts";
 import { DENIED_USERS, userCheck } from "../denied-users.ts";
 import {
   type Driver,
   DriverError,
-  type DriverStanding,
+  type DriverFingerprint,
   type ExecProcess,
   type Filesystem,
   type HandleState,
@@ -23,7 +23,7 @@ import { pinOwnDirectory, prepareOwnDirectories } from "../own-directories.ts";
 import { descendant } from "../process-table.ts";
 import { type Options, readOptions } from "../read-options.ts";
 import { type ProcessContext, recoverProcess, startProcess } from "../supervised-process.ts";
-import { CLEAN, ENTER, prepareRoot } from "./own-root.ts";
+import { ENTER, PRIVILEGED_ENV, prepareRoot } from "./own-root.ts";
 
 export const ISOLATED_PLUGIN = {
   ...DENIED_USERS,
@@ -90,9 +90,9 @@ export class ExecDriver implements Driver {
     // The task may switch users, so its root should be world-readable. That is safe only if the allocation directory
     // already keeps the host's other users out.
     if ((statSync(dirname(context.taskDir)).mode & 0o001) === 0) chmodSync(taskDir.handle, 0o755);
-    const groups = taskGroups(context);
+    const groups = taskCgroups(context);
     const mounts = [...resolverMounts(context), ...context.mounts];
-    const line = inGroups(groups, [
+    const line = inCgroups(groups, [
       // Close descriptor 9 (see group-record.ts), so that the task inherits no open host file.
       ...["/bin/sh", "-c", 'exec "$@" 9>&-', "sh"],
       ...["/usr/bin/unshare", "--mount", "--propagation=slave", ...namespaces, "--fork", "--kill-child=KILL"],
@@ -100,13 +100,13 @@ export class ExecDriver implements Driver {
       ...command,
     ]);
     const placed = { depth: COMMAND_DEPTH, cgroupProcs: groups.procsFile };
-    const handle = await startProcess(this.#parts, { ...context, env: CLEAN }, line, placed);
-    return heldBy(groups, this.#remember(context, handle), this.#parts.clock);
+    const handle = await startProcess(this.#parts, { ...context, env: PRIVILEGED_ENV }, line, placed);
+    return withCgroups(groups, this.#remember(context, handle), this.#parts.clock);
   }
 
   async recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined> {
     const handle = recoverProcess(this.#parts, context, { ...state, depth: COMMAND_DEPTH });
-    return handle && heldBy(taskGroups(context), this.#remember(context, handle), this.#parts.clock);
+    return handle && withCgroups(taskCgroups(context), this.#remember(context, handle), this.#parts.clock);
   }
 
   canFence(): boolean {
@@ -124,18 +124,18 @@ export class ExecDriver implements Driver {
     const first = supervisor === undefined ? undefined : descendant(supervisor, COMMAND_DEPTH - 1);
     if (first === undefined) throw new DriverError("Task not running", false);
     const [name = "", ...rest] = command;
-    const [program = "", ...args] = inGroups(taskGroups(context), [
+    const [program = "", ...args] = inCgroups(taskCgroups(context), [
       ...["/usr/bin/nsenter", "--target", String(first), "--mount", "--pid", "--ipc", "--net", "--root", "--wd", "--"],
       ...["/bin/sh", "-c", ENTER, "sh", context.user || DEFAULT_USER],
       ...[(name.includes("/") && ownCommand(name, context, "/")) || name, ...rest],
     ]);
-    return execProcess({ ...context, env: CLEAN }, program, args, tty);
+    return execProcess({ ...context, env: PRIVILEGED_ENV }, program, args, tty);
   }
 
-  watch(tell: (standing: DriverStanding) => void): void {
+  watch(report: (fingerprint: DriverFingerprint) => void): void {
     const isRoot = process.platform === "linux" && process.getuid?.() === 0;
     const description = isRoot ? "Healthy" : "Driver must run as root";
-    tell({ detected: isRoot, healthy: isRoot, description, attributes: {} });
+    report({ detected: isRoot, healthy: isRoot, description, attributes: {} });
   }
 }
 

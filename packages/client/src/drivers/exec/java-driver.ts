@@ -5,7 +5,7 @@ import { realpath } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { readIfThere } from "../../durable-files.ts";
-import { DriverError, type DriverStanding, type TaskContext, type TaskHandle } from "../driver.ts";
+import { DriverError, type DriverFingerprint, type TaskContext, type TaskHandle } from "../driver.ts";
 import { readOptions } from "../read-options.ts";
 import { ExecDriver, ISOLATED_TASK } from "./exec-driver.ts";
 
@@ -22,10 +22,10 @@ export class JavaDriver extends ExecDriver {
 
   override async start(context: TaskContext): Promise<TaskHandle> {
     const options = readOptions(context.config, TASK_OPTIONS, "config");
-    const { jar_path: jar, class_path: path, class: main, jvm_options: ofMachine = [], args = [] } = options;
+    const { jar_path: jar, class_path: path, class: main, jvm_options: jvmOptions = [], args = [] } = options;
     if (jar === undefined && main === undefined) throw new DriverError("jar_path or class must be specified", false);
     const line = [
-      ...ofMachine,
+      ...jvmOptions,
       ...(path === undefined ? [] : ["-cp", path]),
       ...(jar === undefined ? [] : ["-jar", jar]),
       ...(main === undefined ? [] : [main]),
@@ -36,12 +36,12 @@ export class JavaDriver extends ExecDriver {
     return this.startIsolated({ ...context, env }, ["java", ...line], options);
   }
 
-  override watch(tell: (standing: DriverStanding) => void): void {
-    super.watch((standing) => {
-      if (!standing.detected) return tell(standing);
+  override watch(report: (fingerprint: DriverFingerprint) => void): void {
+    super.watch((fingerprint) => {
+      if (!fingerprint.detected) return report(fingerprint);
       versionOf().then(
-        (attributes) => tell({ ...standing, attributes }),
-        () => tell({ detected: false, healthy: false, description: "java is not installed", attributes: {} }),
+        (attributes) => report({ ...fingerprint, attributes }),
+        () => report({ detected: false, healthy: false, description: "java is not installed", attributes: {} }),
       );
     });
   }
@@ -49,21 +49,21 @@ export class JavaDriver extends ExecDriver {
 
 /** Prefers the `release` file of Java 9 and later, because `java -version` takes longer than the agent's startup. */
 async function versionOf(): Promise<Record<string, string>> {
-  const program = await firstThere((process.env.PATH ?? "").split(delimiter).map((dir) => join(dir, "java")));
+  const program = await firstExisting((process.env.PATH ?? "").split(delimiter).map((dir) => join(dir, "java")));
   const release = readIfThere(join(dirname(dirname(program)), "release"));
-  if (release === undefined) return ask(program);
+  if (release === undefined) return queryVersion(program);
   const value = (name: string) => new RegExp(`^${name}="(.*)"$`, "m").exec(release)?.[1] ?? "";
   return { version: value("JAVA_VERSION"), runtime: value("JAVA_RUNTIME_VERSION") };
 }
 
 /** The real path of the first of `paths` that exists. Throws if none does. */
-async function firstThere(paths: readonly string[]): Promise<string> {
+async function firstExisting(paths: readonly string[]): Promise<string> {
   for (const path of paths) if (existsSync(path)) return realpath(path);
   throw new Error("not found");
 }
 
 /** `java -version` prints three lines: the versions of Java, of the runtime and of the VM. */
-async function ask(program: string): Promise<Record<string, string>> {
+async function queryVersion(program: string): Promise<Record<string, string>> {
   const { stderr } = await promisify(execFile)(program, ["-version"], { timeout: 30_000 });
   const [first = "", runtime = "", vm = ""] = stderr.split("\n").filter((line) => !line.startsWith("Picked up"));
   return { version: /"([^"]+)"/.exec(first)?.[1] ?? "", runtime: runtime.trim(), vm: vm.trim() };

@@ -18,7 +18,7 @@ import { isShellName, shellQuote } from "../shell.ts";
 import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 
 /** The environment of the steps that run as root. It contains none of the task's variables. */
-export const CLEAN = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" } as const;
+export const PRIVILEGED_ENV = { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" } as const;
 
 export interface Identity {
   readonly account: Account;
@@ -41,7 +41,7 @@ const READ_ONLY_PROC = ["sys", "sysrq-trigger", "irq", "bus", "fs"];
  * after `pivot_root`, when the host is out of reach: each is opened, checked, and mounted by its descriptor. A missing
  * destination is created without the capabilities that following a symlink through /proc/PID/root would need.
  */
-const FIRST_PROCESS = `set -eu
+const INIT_SCRIPT = `set -eu
 fail() { echo "$1" >&2; exit 1; }
 mount --all --no-mtab --fstab "$1/fstab"
 cd "$1"
@@ -89,7 +89,7 @@ export function prepareRoot(context: TaskContext, identity: Identity): string[] 
   stage.file("host/environment", environmentScript({ ...identity.account.env, ...context.env }));
   stage.file("enter", enterScript(identity));
   stage.file("fstab", stage.fstab);
-  return ["/bin/sh", "-c", FIRST_PROCESS, "steppe-task", stage.at(""), inodes.join("\n"), ...stage.attachments, "--"];
+  return ["/bin/sh", "-c", INIT_SCRIPT, "steppe-task", stage.at(""), inodes.join("\n"), ...stage.attachments, "--"];
 }
 
 class Stage {

@@ -72,9 +72,9 @@ describe.each(["sh", "bash", "busybox"])("log writer under %s", (shell) => {
   test("does not hold back an unfinished line near the limit", async () => {
     const child = startWriter(shell, { filesMax: 1, lineBytesMax: 100 });
     let written = "";
-    for (const piece of ["x".repeat(910), "password: ", "\n"]) {
-      child.stdin?.write(piece);
-      written += piece;
+    for (const chunk of ["x".repeat(910), "password: ", "\n"]) {
+      child.stdin?.write(chunk);
+      written += chunk;
       await eventually(() => expect(kept()).toEqual([[0, Buffer.from(written)]]));
     }
     child.stdin?.end("next\n");

@@ -6,7 +6,7 @@ import { compileDockerOptions } from "../docker/plugin-options.ts";
 import {
   type Driver,
   DriverError,
-  type DriverStanding,
+  type DriverFingerprint,
   type ExecProcess,
   type HandleState,
   type StartRequest,
@@ -101,12 +101,12 @@ export class PodmanDriver implements Driver {
     await Promise.all(this.#sockets.map(({ driver }) => driver.close()));
   }
 
-  watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): void {
+  watch(report: (fingerprint: DriverFingerprint) => void, signal: AbortSignal): void {
     for (const { driver } of this.#sockets) driver.removeDangling(signal);
-    void this.#watch(tell, signal);
+    void this.#watch(report, signal);
   }
 
-  async #watch(tell: (standing: DriverStanding) => void, signal: AbortSignal): Promise<void> {
+  async #watch(report: (fingerprint: DriverFingerprint) => void, signal: AbortSignal): Promise<void> {
     let [last, detected] = ["", false];
     do {
       for (const socket of this.#sockets) socket.attributes = await attributesOf(socket).catch(() => undefined);
@@ -116,9 +116,9 @@ export class PodmanDriver implements Driver {
         Object.entries(attributes).map(([key, value]) => [name === "default" ? key : `${name}.${key}`, value]),
       );
       const description = healthy ? "Healthy" : "Failed to connect to the Podman service";
-      const standing = { detected, healthy, description, attributes: Object.fromEntries(entries) };
-      if (JSON.stringify(standing) !== last && !signal.aborted) tell(standing);
-      last = JSON.stringify(standing);
+      const fingerprint = { detected, healthy, description, attributes: Object.fromEntries(entries) };
+      if (JSON.stringify(fingerprint) !== last && !signal.aborted) report(fingerprint);
+      last = JSON.stringify(fingerprint);
     } while (await pause(this.#clock, HEALTH_EVERY_MS, signal));
   }
 
