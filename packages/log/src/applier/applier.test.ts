@@ -7,7 +7,7 @@ import { encodeCommand, encodeEntry } from "../proposer/entry-bytes.ts";
 import { TallyMachine } from "../testing/tally-machine.ts";
 import { type Applied, createApplier } from "./applier.ts";
 
-/** An applier over a log whose deliveries the test makes. */
+/** An applier over a fake log whose records the test delivers. */
 function world(machine = new TallyMachine(), clock = createStepClock()) {
   let deliver: Parameters<ReplicatedLog["tail"]>[1] = () => undefined;
   let after = -1;

@@ -1,19 +1,19 @@
 /**
- * The loop that keeps a replica: reads the log in order and hands each entry to the state machine.
+ * Keeps a replica up to date: reads the log in order and passes each entry to the state machine.
  *
- * Its duties, for each record, in this order:
- * 1. Decode the entry. A record that does not decode, or a command this version does not know,
- *    stops the replica: skipping it would make this replica's state differ from the others'.
- * 2. Apply it, all commands at once; nothing can run between two commands of an entry.
- * 3. Tell the listeners of `onApplied`, in the order in which they came: those who decide what goes into the log
- *    next. They run before the next entry is applied, and must not throw.
- * 4. When the log says that the records are kept on the own disk too, and not before, tell the listeners of
- *    `onDurable`: what leaves this process follows from there. The proposer answers its callers, watchers wake.
- *    Then resolve the waits for the index. Nothing more is applied before that.
- * 5. In a long catch-up, give the event loop a turn between entries.
+ * For each record, in this order:
+ * 1. Decode the entry. An undecodable record or an unknown command stops the replica, because skipping either would
+ *    make its state diverge from the other replicas.
+ * 2. Apply all commands of the entry synchronously, so that nothing runs between two of them.
+ * 3. Call the `onApplied` listeners in registration order. These listeners decide what to write to the log next. They
+ *    run before the next entry is applied, and must not throw.
+ * 4. Wait until the records are durable on the local disk. Only then call the `onDurable` listeners, which cause the
+ *    externally visible effects: the proposer responds to its callers, and watchers wake. Then resolve the `waitFor`
+ *    calls. The next batch of records is not applied until this step is done.
+ * 5. During a long catch-up, yield to the event loop between entries.
  *
- * Whatever fails stops the loop for good: `onFatal` listeners are told once, and every waiter is
- * rejected. The process should end and start again from a snapshot.
+ * Any failure stops the loop permanently: the `onFatal` listeners are called once, and every waiter is rejected. The
+ * process should then restart from a snapshot.
  */
 import type { Clock, Logger } from "@steppe/model";
 import { Entry, type Outcome } from "@steppe/proto";
@@ -25,53 +25,49 @@ import { IndexWaiters } from "./index-waiters.ts";
 export interface StateMachine<Changes> {
   /** Index of the last applied entry; 0 for a fresh state. */
   readonly index: number;
-  /**
-   * Moves the state on by one entry. Pure and synchronous; throws only when an invariant is broken,
-   * and then the replica must stop.
-   */
+  /** Applies one entry. Pure and synchronous. Throws only on a broken invariant, and then the replica must stop. */
   apply(index: number, entry: Entry): AppliedEntry<Changes>;
 }
 
 export interface AppliedEntry<Changes> {
-  /** What was applied: a command that came in pieces is whole in the last one's entry. */
+  /** The entry as applied. A command that was split into chunks appears reassembled in its last chunk's entry. */
   readonly entry: Entry;
-  /** One for each command, in order. */
+  /** One outcome for each command, in order. */
   readonly outcomes: readonly Outcome[];
   readonly changes: Changes;
 }
 
 export interface Applied<Changes> extends AppliedEntry<Changes> {
   readonly index: number;
-  /** Of the entry in the log. */
+  /** Encoded size of the entry in the log. */
   readonly bytes: number;
 }
 
 export interface Applier<Changes> {
   /** Index of the last entry applied here. */
   readonly appliedIndex: number;
-  /** Index of the last entry that is applied, and on the own disk where one is kept there. */
+  /** Index of the last entry that is applied and, if this replica has a journal, synced to the journal. */
   readonly durableIndex: number;
-  /** What stopped the replica, if anything did. */
+  /** The error that stopped the replica, if any. */
   readonly failure: Error | undefined;
-  /** Begins to read, after the state machine's index. Listeners added before hear every entry. */
+  /** Starts reading the log after the state machine's index. Listeners added before this call see every entry. */
   start(): void;
-  /** Resolves once entry `index` is applied and kept here. Rejects when the signal aborts or the replica stops. */
+  /** Resolves once entry `index` is applied and durable. Rejects when the signal aborts or the replica stops. */
   waitFor(index: number, signal?: AbortSignal): Promise<void>;
-  /** As `waitFor`, but does not wait until it is kept: for callers that tell nobody but the log. */
+  /** Like `waitFor`, but does not wait for durability. For callers whose only effect is to write to the log. */
   waitForApplied(index: number, signal?: AbortSignal): Promise<void>;
-  /** Calls `listener` for every entry, synchronously, in order, as it is applied; returns the way to stop that. */
+  /** Calls `listener` synchronously as each entry is applied. Returns a function that unsubscribes. */
   onApplied(listener: (applied: Applied<Changes>) => void): () => void;
-  /** The same once it is kept too. The state may be further by the other entries of one delivery. */
+  /** Like `onApplied`, but once the entry is durable. The state may already include later entries of its batch. */
   onDurable(listener: (applied: Applied<Changes>) => void): () => void;
-  /** Calls `listener` once when the replica has stopped for good, at once if it has. */
+  /** Calls `listener` once when the replica fails, or immediately if the replica has already failed. */
   onFatal(listener: (error: Error) => void): void;
   /**
-   * Applies nothing while `work` runs, so that what it reads stays as it is over many turns of the event loop. One at a
-   * time; between two of them, entries that came earlier than the second one are applied. `work` must not wait for an
-   * entry.
+   * Pauses applying while `work` runs, so that `work` reads a stable state across event loop turns. Holds run one at a
+   * time, and entries that arrived before a waiting hold are applied first. `work` must not wait for an entry.
    */
   hold<T>(work: () => Promise<T>): Promise<T>;
-  /** Stops reading; resolves when the last entry begun is applied. The log stays open. */
+  /** Stops reading, and resolves once the entry in progress is applied. The log stays open. */
   close(): Promise<void>;
 }
 
@@ -82,9 +78,9 @@ export interface ApplierOptions<Changes> {
   readonly logger: Logger;
 }
 
-/** Longest stretch of applying without a turn for requests and timers. */
+/** Longest time spent applying entries before yielding to requests and timers. */
 const SLICE_MS = 8;
-/** To decode a larger record and to apply it each take long enough that others get a turn in between. */
+/** Above this record size, decoding and applying are each slow enough to warrant a yield between them. */
 const LARGE_BYTES = 64 * 1024;
 
 export function createApplier<Changes>(options: ApplierOptions<Changes>): Applier<Changes> {
@@ -102,7 +98,7 @@ class LogApplier<Changes> implements Applier<Changes> {
   readonly #keptListeners = new Set<(applied: Applied<Changes>) => void>();
   readonly #fatalListeners: ((error: Error) => void)[] = [];
   readonly #stop = new AbortController();
-  /** Resolves when who holds it has ended. */
+  /** Set while a `hold` is running; resolves when that hold ends. */
   #held: Promise<void> | undefined;
   #durableIndex: number;
   #running: Promise<void> | undefined;
@@ -199,7 +195,7 @@ class LogApplier<Changes> implements Applier<Changes> {
     for (const applied of ahead) this.#keep(applied);
   }
 
-  /** `decoded`: the entry of the record at `from`. */
+  /** Applies the records from position `from` on. `decoded` is the entry at that position, if already decoded. */
   #take(
     records: readonly LogRecord[],
     done: (applied: Applied<Changes>) => void,
@@ -209,7 +205,7 @@ class LogApplier<Changes> implements Applier<Changes> {
     if (this.#held !== undefined) return this.#held.then(() => this.#take(records, done, from, decoded));
     const sliceEnd = this.#clock.monotonicMs() + SLICE_MS;
     for (let i = from; i < records.length; i++) {
-      // After `close`, only the entry begun is finished.
+      // After `close`, no further entry is started.
       if (this.#stop.signal.aborted) return;
       const record = records[i] as LogRecord;
       const entry = i === from ? decoded : undefined;

@@ -2,7 +2,7 @@ import { settle } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { createFreshness } from "./freshness.ts";
 
-/** Questions to a log, answered by the test. An append would get index 100. */
+/** A fake log whose `lastIndex` calls the test resolves. A barrier gets index 100. */
 function world() {
   const questions: PromiseWithResolvers<number | undefined>[] = [];
   const log = {

@@ -3,9 +3,9 @@ import type { Proposer } from "../proposer/proposer.ts";
 import { orAborted } from "../waiting.ts";
 
 /**
- * The log's last index for any number of readers. One question is under way at a time. Readers that
- * arrive meanwhile share the next one: the answer under way may have been given before they arrived.
- * When the log's leader cannot answer for certain, an append does.
+ * Shares queries for the log's last index among concurrent readers, with one query in flight at a time. Readers that
+ * arrive during a query share the next query, because the current result may predate their arrival. If the log's leader
+ * cannot give a reliable index, a barrier entry is appended instead.
  */
 export interface Freshness {
   /** Index of the newest record at some moment after the call. The signal ends the wait only. */

@@ -4,9 +4,9 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-/** Who waits for which index, in the order of the indexes. */
+/** Promises that each wait for a log index to be reached. */
 export class IndexWaiters {
-  // Ascending. Most arrive with the newest index, so that adding is a push.
+  // Sorted by index. Most new waiters have the highest index, so inserting is usually a push.
   readonly #waiters: Waiter[] = [];
 
   /** Resolves when `reached` is called with `index` or more. */
@@ -43,7 +43,7 @@ export class IndexWaiters {
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
   }
 
-  /** Position behind the last waiter for `index` or less. */
+  /** Binary search for the position after the last waiter whose index is at most `index`. */
   #after(index: number): number {
     let low = 0;
     let high = this.#waiters.length;

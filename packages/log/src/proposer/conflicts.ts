@@ -10,12 +10,12 @@ import type { Command } from "@steppe/proto";
 /** The objects that a command may give a new index. */
 export interface Conflicts {
   readonly keys: readonly string[];
-  /** `unnamed`: only the state knows which job, so the command conflicts with all that name one. */
+  /** `unnamed`: the affected job depends on the state, so the command conflicts with all commands that name a job. */
   readonly job?: "named" | "unnamed";
 }
 
 const NONE: Conflicts = { keys: [] };
-/** Two of these never write the same job: it has one active deployment, and a launch takes an ID that is free. */
+/** Two such commands never write the same job: a job has one active deployment, and a launch uses an unused ID. */
 const UNNAMED_JOB: Conflicts = { keys: [], job: "unnamed" };
 
 /** The switch has no default, so a new command does not compile until it is listed. */
@@ -31,7 +31,7 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
       return job(kind.value.Namespace, kind.value.JobID);
     case "StopCopy":
       return job(kind.value.Deregister?.Namespace, kind.value.Deregister?.JobID);
-    // A failed deployment may roll its job back, and a launch makes a job whose ID can be foreseen.
+    // A failed deployment may roll its job back, and a periodic launch creates a job with a predictable ID.
     case "FailDeployment":
     case "SetAllocationHealth":
     case "LaunchPeriodic":
@@ -56,7 +56,7 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "CollectGarbage":
     case "Barrier":
       return NONE;
-    // A piece has an entry to itself.
+    // A chunk of a split command always has its own entry.
     case "CommandPiece":
       return NONE;
     // These write only objects whose index no client can check.
@@ -111,12 +111,12 @@ function variableKey(variable: { readonly Namespace: string; readonly Path: stri
   return `variable\0${variable?.Namespace}\0${variable?.Path}`;
 }
 
-/** Those of the commands that are in an entry so far. */
+/** Accumulates the conflicts of the commands added to one entry. */
 export class EntryConflicts {
   readonly #keys: Set<string> = new Set();
   #job: Conflicts["job"];
 
-  /** False, and nothing is added, if the command has to wait for the next entry. */
+  /** Adds a command's conflicts. Returns false, adding nothing, if the command must wait for the next entry. */
   tryAdd({ keys, job = this.#job }: Conflicts): boolean {
     if (this.#job !== undefined && job !== this.#job) return false;
     if (keys.some((key) => this.#keys.has(key))) return false;

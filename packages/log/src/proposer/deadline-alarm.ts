@@ -1,28 +1,27 @@
 import { type Clock, timer } from "@steppe/model";
 
-/** Timers overflow at 2^31 ms; a later deadline is looked at again after an hour. */
+/** Timers overflow at 2^31 ms, so a distant deadline is rechecked every hour. */
 const ALARM_MAX_MS = 3_600_000;
 
-/** Shorter waits end no sooner, and where the clock runs slower than timers, ever shorter ones would never end. */
+/** The timer resolution. Without this floor, a clock slower than the timers would cause endless, ever shorter waits. */
 const ALARM_MIN_MS = 1;
 
 /**
- * One timer for all who wait until a deadline of their own, set to the earliest one that was known when it was
- * set. Whoever is answered in time leaves it running: to wake for nothing once in a while costs less than a
- * timer for each.
+ * One timer shared by many deadlines, set to the earliest. A waiter that finishes in time does not cancel the timer,
+ * because an occasional spurious wake-up is cheaper than a timer per waiter.
  */
 export class DeadlineAlarm {
   readonly #clock: Clock;
   readonly #expire: (nowMs: number) => number;
   #set: { readonly at: number; readonly stop: () => void } | undefined;
 
-  /** `expire` lets go whose time is up and returns the earliest deadline that is left, infinite when there is none. */
+  /** `expire` times out the overdue waiters, and returns the earliest remaining deadline, or infinity. */
   constructor(clock: Clock, expire: (nowMs: number) => number) {
     this.#clock = clock;
     this.#expire = expire;
   }
 
-  /** `deadline`: on the clock's monotonic milliseconds. */
+  /** Makes the alarm fire by `deadline`, a monotonic time in milliseconds. */
   watch(deadline: number): void {
     if (this.#set !== undefined && this.#set.at <= deadline) return;
     this.stop();

@@ -1,19 +1,19 @@
 import { Command, Entry } from "@steppe/proto";
 import { VERSION_MARKER } from "./version-marker.ts";
 
-// An entry on the wire is its time and then its commands, each with a tag and a length. So the
-// bytes of an entry are put together from commands that were encoded, once, when they arrived.
+// An encoded entry is its time followed by its commands, each with a protobuf tag and length. So each command is
+// encoded only once, on arrival, and entries are assembled by concatenation.
 
 const COMMANDS_TAG = (2 << 3) | 2;
 /** Tag and ten bytes of a 64-bit varint. */
 const TIME_BYTES_MAX = 11;
 
-/** Most bytes that an entry of this one command takes, with room for the version marker. */
+/** Maximum size of an entry that holds only this command, with room for the version marker. */
 export function entrySizeOf(command: Uint8Array): number {
   return TIME_BYTES_MAX + framedSizeOf(command) + framedSizeOf(VERSION_MARKER);
 }
 
-/** What a command adds to an entry, bytes. */
+/** Size of a command within an entry, including its tag and length. */
 export function framedSizeOf(command: Uint8Array): number {
   return 1 + varintSize(command.length) + command.length;
 }
@@ -46,13 +46,13 @@ export function encodeCommand(
   return Command.encode({ ...names, IDSeed: seed, Kind: kind }).finishShared();
 }
 
-/** Beside the bytes of a command's piece and its names. */
+/** Room for a chunk's encoding overhead, beyond its data and its two IDs. */
 const PIECE_HEADROOM = 64;
 const NO_SEED = new Uint8Array(0);
 
 /**
- * An encoded command as pieces that fit into an entry of `payloadMax` bytes each, and are commands themselves. `cut`
- * names them; with the last one, the state machine has them all and applies the command.
+ * Splits an encoded command into `CommandPiece` commands that each fit an entry of `payloadMax` bytes. `cut` is the ID
+ * that the chunks share. The state machine reassembles and applies the command when the last chunk arrives.
  */
 export function cutCommand(
   command: Uint8Array,

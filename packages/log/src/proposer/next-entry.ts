@@ -1,16 +1,16 @@
 /**
- * Decides what goes into the next entry of the log, and when. Pure. An entry costs the same however few commands are in
- * it, so commands are gathered while others are under way.
+ * Decides which commands go into the next log entry, and when to send it. Pure. An entry has a fixed cost however few
+ * commands it holds, so commands are batched while earlier entries are in flight.
  */
 import { type Conflicts, EntryConflicts } from "./conflicts.ts";
 import { entrySizeOf, framedSizeOf } from "./entry-bytes.ts";
 import type { CommandKind } from "./proposals.ts";
 
-/** A command that waits. */
+/** A command waiting to be sent. */
 export interface Queued {
   readonly bytes: Uint8Array;
   readonly conflicts: Conflicts;
-  /** It may wait for others to go with; see `isDeferrable`. */
+  /** Whether the command may be delayed to share an entry; see `isDeferrable`. */
   readonly deferrable: boolean;
 }
 
@@ -18,13 +18,13 @@ export interface Queued {
 export interface Ahead {
   readonly sinceMs: number;
   readonly commands: number;
-  /** The log did not take it at once. */
+  /** Whether an attempt to append the entry has failed. */
   readonly failed: boolean;
 }
 
-/** Many callers whose commands were in the last entry. Most of them write again as soon as they are answered. */
+/** The burst of writes expected after an entry with many callers, most of whom write again right after the response. */
 export interface Crowd {
-  /** The next entry waits for as many commands, but no longer than this. */
+  /** The next entry waits until this many commands are queued, or until `untilMs`. */
   readonly commands: number;
   readonly untilMs: number;
 }
@@ -36,27 +36,27 @@ export interface Standing {
   /** When the last entry was sent. */
   readonly sentMs: number;
   /**
-   * Other loops that send entries, and the entry of the first one: undefined while that one probes the log, or
-   * pauses.
+   * Number of other running send loops. `ahead` is the oldest entry in flight, and is undefined while the other loop
+   * probes the log or backs off.
    */
   readonly senders: number;
   readonly ahead: Ahead | undefined;
 }
 
 export interface EntryOptions {
-  /** Most commands in one entry: more would hold up the event loop of every replica. */
+  /** Maximum commands per entry. More would block the event loop of every replica. */
   readonly commandsMax: number;
-  /** Age of an entry from which on no other is sent behind it. */
+  /** Once an entry has been in flight for this long, no second entry is pipelined behind it. */
   readonly slowMs: number;
-  /** How long after an entry what is deferrable waits for another to go with, and how many bytes of it wait. */
+  /** Deferrable commands wait until `gatherMs` after the previous entry, or until they exceed `gatherBytes`. */
   readonly gatherMs: number;
   readonly gatherBytes: number;
-  /** So many callers in one entry are a crowd, and so long after their answers they are waited for. */
+  /** After responding to at least `crowdMin` callers of one entry, wait up to `lingerMs` for their next writes. */
   readonly crowdMin: number;
   readonly lingerMs: number;
 }
 
-/** When the next entry is to be sent; infinite when something else has to happen first. */
+/** When to send the next entry. Infinite if the queue is empty or must wait for an entry in flight. */
 export function nextEntryMs({ queue, crowd, nowMs, sentMs, senders, ahead }: Standing, options: EntryOptions): number {
   if (queue.length === 0 || senders > 1) return Number.POSITIVE_INFINITY;
   if (senders === 1) {
@@ -72,7 +72,7 @@ export function nextEntryMs({ queue, crowd, nowMs, sentMs, senders, ahead }: Sta
   return sentMs + options.gatherMs;
 }
 
-/** How many commands from the front of the queue go into it: one at least, and no two that conflict. */
+/** Number of commands from the front of the queue for the next entry: at least one, and no two that conflict. */
 export function nextEntryLength(queue: readonly Queued[], payloadMax: number, commandsMax: number): number {
   const taken = new EntryConflicts();
   let size = 0;
@@ -87,10 +87,10 @@ export function nextEntryLength(queue: readonly Queued[], payloadMax: number, co
 }
 
 /**
- * Whether a command may wait a little for others, to share their entry. An entry costs each replica and each NATS
- * node a message, a sync and a few wake-ups, whatever is in it; and while it is under way, what a client waits for
- * waits behind it. So what agents report and what the leader notes goes with what somebody waits for, where
- * there is such. (Nomad gathers such reports for 50 ms always, and its agents for 200.)
+ * Whether a command may be delayed briefly to share an entry. Every entry costs each replica and NATS node a message, a
+ * sync and a few wake-ups, and delays the client writes queued behind it. So node agents' reports and the leader's
+ * bookkeeping share an entry with urgent commands where possible. (Nomad always batches such reports for 50 ms on
+ * servers, and for 200 ms on clients.)
  */
 export function isDeferrable(kind: CommandKind): boolean {
   switch (kind.$case) {
@@ -99,14 +99,14 @@ export function isDeferrable(kind: CommandKind): boolean {
     case "AdvanceDeployments":
       return true;
     case "ClaimLease":
-      // A renewal. The claim of a lease that has run out is urgent: until then nobody leads.
+      // Only a renewal can wait. Claiming an expired lease is urgent, because the region has no leader until then.
       return kind.value.Term > 0;
     default:
       return false;
   }
 }
 
-/** Whether the answer to a command is likely to bring another one. Plans and reports come when there is work. */
+/** Whether the caller is likely to write again right after the response. Plans and reports come only with new work. */
 export function isRecurring(kind: CommandKind): boolean {
   return kind.$case !== "ApplyPlan" && !isDeferrable(kind);
 }

@@ -1,18 +1,15 @@
 /**
- * Who waits for which command, and until when. The proposer sends; this keeps the promises.
+ * Tracks which callers wait for which command, and their deadlines. `proposer.ts` does the sending.
  *
  * 1. A proposal is one command under one request ID; several callers may wait for it.
- * 2. A proposal is `queued` (nothing of it was ever stored), `sent`, `stored` (acknowledged), or
- *    `applied` here.
- * 3. A caller is answered once: by the outcome, by its deadline, by its signal, or by a failure.
- *    What its deadline says depends on the state: a queued or refused command did not and will
- *    not happen; of a sent one nobody can tell.
- * 4. A proposal without callers is forgotten; if it was queued it will never be sent.
+ * 2. A proposal is `queued` (certainly not stored), `sent`, `stored` (acknowledged), or `applied` on this replica.
+ * 3. A caller's promise settles once: by the outcome, the deadline, the abort signal, or a failure. The error at the
+ *    deadline depends on the state: a queued or refused command never takes effect, whereas a sent command may.
+ * 4. A proposal without callers is dropped. If it was still queued, it is never sent.
  *
- * Tens of thousands come and go in a second. Those that were not named by their callers are told by the entry that
- * they were sent in, and none is kept in a `Map`: looking up a new text there is expensive, and the tables that V8
- * leaves behind as such a map is written to are garbage of the old generation, which holds what was in them until
- * that is collected.
+ * There are tens of thousands of proposals per second, so only those with a caller-supplied request ID are kept in a
+ * `Map`. The rest are found through the batch in which they were sent. Looking up new strings in a `Map` is expensive,
+ * and the tables that V8 discards as the map changes keep their contents alive until the next major garbage collection.
  */
 import { type Clock, SteppeError } from "@steppe/model";
 import type { Command, Outcome } from "@steppe/proto";
@@ -21,14 +18,14 @@ import { DeadlineAlarm } from "./deadline-alarm.ts";
 
 export type CommandKind = NonNullable<Command["Kind"]>;
 
-/** What a caller gets: the outcome, and the index of the entry that it came with. */
+/** The result for a caller: the command's outcome, and the index of the entry that delivered the outcome. */
 export interface Answer {
   readonly index: number;
   readonly outcome: Outcome;
 }
 
 export interface Caller {
-  /** On the clock's monotonic milliseconds. */
+  /** Monotonic time, in milliseconds. */
   readonly deadline: number;
   resolve(answer: Answer): void;
   reject(error: unknown): void;
@@ -36,20 +33,20 @@ export interface Caller {
 
 export interface Proposal {
   readonly requestId: string;
-  /** Its caller gave the ID, and others may come with the same. */
+  /** Whether the caller supplied the request ID, in which case other callers may join with the same ID. */
   readonly isNamed: boolean;
-  /** The encoded command; let go with the proposal. */
+  /** The encoded command. Released when the proposal is dropped. */
   bytes: Uint8Array;
   readonly conflicts: Conflicts;
-  /** It may wait for others to go with. */
+  /** Whether the command may be delayed to share an entry. */
   readonly deferrable: boolean;
-  /** Its caller may well write again as soon as it is answered. */
+  /** Whether the caller is likely to write again right after the response. */
   readonly recurring: boolean;
-  /** Its entry ends with the version marker. */
+  /** Whether the command's entry must end with the version marker. */
   readonly marked: boolean;
   readonly callers: Caller[];
   state: "queued" | "sent" | "stored" | "applied";
-  /** Its place among the open ones. */
+  /** Position in the array of open proposals, for constant-time removal. */
   place: number;
 }
 
@@ -63,14 +60,14 @@ const NO_BYTES = new Uint8Array();
 export class Proposals {
   readonly #clock: Clock;
   readonly #named = new Map<string, Proposal>();
-  /** The first `#count` are those that somebody waits for. */
+  /** The proposals that callers still wait for, in the first `#count` slots. */
   readonly #open: (Proposal | undefined)[] = [];
   #count = 0;
   readonly #sent: Batch[] = [];
   readonly #alarm: DeadlineAlarm;
-  /** Each call of `close` waits: a server may be told to stop while it closes to start again. */
+  /** Resolvers of the pending `close` calls. There can be several: a server may be stopped while it restarts. */
   readonly #closing: (() => void)[] = [];
-  /** Why the log takes nothing, where it says so. */
+  /** Why the log rejects appends, if it gave a reason that an operator must act on. */
   obstacle: string | undefined;
 
   constructor(clock: Clock) {
@@ -78,7 +75,7 @@ export class Proposals {
     this.#alarm = new DeadlineAlarm(clock, (nowMs) => this.#expire(nowMs));
   }
 
-  /** The one that a caller named so. */
+  /** Finds the open proposal with this caller-supplied request ID. */
   find(requestId: string): Proposal | undefined {
     return this.#named.get(requestId);
   }
@@ -103,7 +100,7 @@ export class Proposals {
     return proposal;
   }
 
-  /** Resolves or rejects as rule 3 says. */
+  /** Adds a caller to the proposal. Resolves with the outcome, or rejects on timeout, abort or failure (rule 3). */
   join(proposal: Proposal, timeoutMs: number, signal?: AbortSignal): Promise<Answer> {
     const deadline = this.#clock.monotonicMs() + timeoutMs;
     return new Promise((resolve, reject) => {
@@ -128,21 +125,21 @@ export class Proposals {
     });
   }
 
-  /** They go to the log as one entry. */
+  /** Marks the proposals as sent in one entry. */
   send(batch: Batch): void {
     for (const proposal of batch) proposal.state = "sent";
     this.#sent.push(batch);
   }
 
-  /** That entry will not come up, or nobody waits for it. */
+  /** Stops tracking a sent batch, because its entry was applied, was rejected, or has no callers left. */
   forgetSent(batch: Batch): void {
     const at = this.#sent.indexOf(batch);
     if (at >= 0) this.#sent.splice(at, 1);
   }
 
   /**
-   * An entry was applied here. Answers the callers of its commands, and of commands with the same name. Returns its
-   * batch, if it was sent from here.
+   * Handles an applied entry: resolves the callers of its commands, including callers that proposed the same request
+   * ID. Returns the entry's batch if this proposer sent the entry.
    */
   applied(commands: readonly CommandNames[], index: number, outcomes: readonly Outcome[]): Batch | undefined {
     const batch = this.#sent.find((sent) => isBatchOf(commands, sent));
@@ -171,12 +168,12 @@ export class Proposals {
     for (const proposal of this.#all()) this.fail(proposal, errorOf(proposal));
   }
 
-  /** Whether anybody still waits for it. */
+  /** Whether any caller still waits for the proposal. */
   isWanted(proposal: Proposal): boolean {
     return proposal.callers.length > 0;
   }
 
-  /** Resolves when nobody waits for anything; nothing may be added after the call. */
+  /** Resolves once no proposal is open. No proposal may be added after this call. */
   async close(): Promise<void> {
     if (this.#count > 0) {
       await new Promise<void>((resolve) => {
@@ -229,12 +226,12 @@ function isBatchOf(commands: readonly CommandNames[], batch: Batch): boolean {
   // The version marker has no request ID.
   const count =
     commands.at(-1)?.RequestID === "" && batch.some((it) => it.marked) ? commands.length - 1 : commands.length;
-  // Nor has a barrier, whose ID is in its fingerprint.
+  // A barrier has no request ID either; its ID is in the fingerprint.
   const idAt = (i: number): string | undefined => commands[i]?.RequestID || commands[i]?.Fingerprint;
   return batch.length === count && batch.every(({ requestId }, i) => requestId === idAt(i));
 }
 
-/** The region's log cannot be asked, or told, from here. `obstacle`: what an operator should know of it. */
+/** The error for a log that this server cannot read or write. `obstacle` is a cause that an operator must fix. */
 export function noQuorum(cause?: unknown, obstacle?: string): SteppeError {
   const text = obstacle === undefined ? "No cluster leader" : `No cluster leader: ${obstacle}`;
   return new SteppeError("no-quorum", text, cause === undefined ? undefined : { cause });

@@ -16,7 +16,7 @@ import { createProposer, type ProposerOptions } from "./proposer.ts";
 
 const logger = silentLogger;
 
-/** Ids r1, r2, …; seeds of the count; no jitter. */
+/** Deterministic randomness: IDs r1, r2, …, seeds from a counter, and no jitter. */
 function countedRandom(): Random {
   let count = 0;
   return { bytes: (length) => new Uint8Array(length).fill(count), id: () => `r${++count}`, fraction: () => 0 };
@@ -48,7 +48,7 @@ function report(id: string): CommandKind {
   return { $case: "UpdateAllocations", value: { Updates: [AllocationUpdate.create({ ID: id })] } };
 }
 
-/** Allocations reported in it. */
+/** The allocations reported in the appended entry. */
 function reports(append: HandAppend | undefined): string[] {
   const commands = append?.entry.Commands ?? [];
   return commands.flatMap(({ Kind }) =>
@@ -767,7 +767,7 @@ describe("proposer over the embedded log", () => {
     const ids = Array.from({ length: 2000 }, (_, i) => `request ${i % 1500}`);
     const outcomes = await Promise.all(ids.map((requestId) => before.proposer.propose(kind(), { requestId })));
     const barrier = await before.proposer.barrier();
-    // And the barrier.
+    // The count includes one barrier.
     expect(before.machine.counted.length).toBe(1501);
     expect(new Set(before.machine.counted).size).toBe(1501);
     expect(Math.max(...outcomes.map(({ Index }) => Index))).toBeLessThan(barrier);

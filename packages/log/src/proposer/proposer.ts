@@ -1,26 +1,24 @@
 /**
- * Puts commands into the log, many in one entry, and answers each with its outcome.
+ * Batches commands into log entries, and resolves each command with its outcome.
  *
- * 1. Two entries are on their way at most. What arrives meanwhile gathers into the next one, up to the log's
- *    payload limit (group commit). Behind an entry that is slow or was not taken none is sent, and behind any other
- *    one only at least half as many commands: an entry costs the same however few are in it. Two
- *    commands that set the same thing never share one. All this is decided in `next-entry.ts`.
- * 2. A caller is answered when this replica has applied and kept its command, whichever copy of it. The
- *    state machine tells copies by the request ID, so the outcome is the first one's.
- * 3. An entry whose acknowledgement did not come is sent again, the same bytes, for as long as
- *    somebody waits for one of its commands that was not seen applied.
- * 4. Nothing is sent for a caller that gave up or whose deadline has passed.
- * 5. When the log is in doubt (an entry's fate stayed unknown) a barrier goes first, and commands
- *    only after it was acknowledged. So when a log stops taking writes, the commands of two entries at most
- *    have an unknown outcome; all later ones are refused for certain, and none of them comes up by
- *    surprise when the log is back.
- * 6. What is deferrable (see `isDeferrable`) goes with the next entry, or once the last entry is `gatherMs` old,
- *    or there is much of it.
- * 7. While nothing is heard of the log, what was not sent is refused at once, and not at its deadline: this
- *    process may be cut off alone, and another server take it in time.
- * 8. A command that is too large for an entry is cut into pieces, each an entry. Nothing is done before the last one.
- * 9. After the entry of a crowd, the next one waits until it is as large: for `gatherMs` from when that entry was sent,
- *    or `lingerMs` from when its callers were answered. Otherwise the first to come back would each take an entry.
+ * 1. At most two entries are in flight. Commands that arrive meanwhile are batched into the next entry, up to the log's
+ *    payload limit (group commit). A second entry is sent only if the first is neither slow nor failing, and only with
+ *    at least half as many commands, because each entry has a fixed cost. Conflicting commands never share an entry.
+ *    `next-entry.ts` makes these decisions.
+ * 2. A caller gets its response once its command, or a duplicate, is applied and durable on this replica. The state
+ *    machine detects duplicates by request ID and returns the first outcome.
+ * 3. An unacknowledged entry is resent, byte for byte, as long as a caller still waits for one of its commands.
+ * 4. A command is not sent once all its callers have aborted or timed out.
+ * 5. After an entry is abandoned with an unknown outcome, a barrier probes the log, and commands wait until the barrier
+ *    is acknowledged. So when the log stops accepting writes, at most two entries have an unknown outcome. All later
+ *    commands fail definitely, and cannot appear unexpectedly when the log recovers.
+ * 6. Deferrable commands (see `isDeferrable`) wait for an urgent command, until the last entry is `gatherMs` old, or
+ *    until they exceed `gatherBytes`.
+ * 7. While the log is unreachable, unsent commands fail immediately instead of at their deadline. This process may be
+ *    the only one partitioned, and another server could still accept the write in time.
+ * 8. A command too large for one entry is split into chunks, one per entry. It takes effect with the last chunk.
+ * 9. After an entry with many callers, the next entry waits for as many commands: up to `gatherMs` after the send, or
+ *    `lingerMs` after the responses. Otherwise the first callers to write again would each use a whole entry.
  */
 
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -43,37 +41,36 @@ import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from
 import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
 
 export interface ProposeOptions {
-  /** Names the request over retries; by default each proposal is a request of its own. */
+  /** Idempotency key that identifies the request across retries. By default, each proposal gets a new ID. */
   readonly requestId?: string | undefined;
-  /** Of what was asked for under that ID; the outcome tells that of the first request. */
+  /** Fingerprint of the request's content. The outcome carries the fingerprint of the first request with this ID. */
   readonly fingerprint?: string | undefined;
-  /** It may come again after a long time. */
+  /** Retain the outcome for longer than usual, because the request may be retried much later. */
   readonly rememberLong?: boolean | undefined;
   /** Ends the wait. A command that was sent may still take effect. */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds until the caller wants an answer, whatever it is. */
+  /** How long to wait for the outcome before rejecting. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface Proposer {
   /**
-   * Resolves with the outcome, which may be a refusal of the state machine. Rejects with
-   * `SteppeError`: "too-large"; "no-quorum", when the command did not and will not take effect;
-   * "outcome-unknown", when it may.
+   * Resolves with the outcome, which may be a rejection by the state machine. Rejects with a `SteppeError`:
+   * "too-large", "no-quorum" if the command will never take effect, or "outcome-unknown" if it still may.
    */
   propose(kind: CommandKind, options?: ProposeOptions): Promise<Outcome>;
-  /** Resolves with the index of an entry that was appended after the call and is applied here. Rejects with "no-quorum". */
+  /** Resolves with the index of an entry appended after the call, once applied here. Rejects with "no-quorum". */
   barrier(signal?: AbortSignal): Promise<number>;
-  /** Takes no more; resolves when everyone who waits was answered. */
+  /** Rejects new proposals, and resolves once all waiting callers have a response. */
   close(): Promise<void>;
 }
 
 export interface ProposerOptions extends EntryOptions {
   /** Default for `timeoutMs`. */
   readonly timeoutMs: number;
-  /** Largest command, bytes. */
+  /** Maximum size of an encoded command. */
   readonly commandBytesMax: number;
-  /** Silence of the log after which this process counts as cut off. */
+  /** This process counts as partitioned once the log has been silent for this long. */
   readonly silenceMaxMs: number;
   /** Pause before the first retry; doubles up to the maximum. Up to half of it is jitter. */
   readonly retryMinMs: number;
@@ -82,7 +79,7 @@ export interface ProposerOptions extends EntryOptions {
 
 const DEFAULTS: ProposerOptions = {
   timeoutMs: 10_000,
-  // Three times what a request may have, in the API's JSON: every replica holds it, and six versions of a job.
+  // About three times the API's JSON body limit. Every replica holds the data, and keeps six versions of each job.
   commandBytesMax: 16 * 1024 * 1024,
   commandsMax: 4096,
   slowMs: 250,
@@ -92,18 +89,18 @@ const DEFAULTS: ProposerOptions = {
   lingerMs: 10,
   silenceMaxMs: SILENCE_MAX_MS,
   retryMinMs: 20,
-  // A NATS cluster elects a stream leader in a few seconds; this is not to add to it.
+  // Short, so that backoff adds little to the few seconds that a NATS leader election takes.
   retryMaxMs: 100,
 };
 
 export interface ProposerDependencies {
   readonly log: ReplicatedLog;
-  /** Of this replica; listening begins at once. */
+  /** This replica's applier. The proposer subscribes to it on construction. */
   readonly applier: Pick<Applier<unknown>, "onDurable" | "onFatal">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Whether all who read the log know commands that come in pieces (rule 8); default: they do. */
+  /** Whether all readers of the log support commands split into chunks (rule 8). Defaults to true. */
   readonly mayCut?: () => boolean;
   readonly options?: Partial<ProposerOptions>;
 }
@@ -116,11 +113,11 @@ const BARRIER: CommandKind = { $case: "Barrier", value: { Keys: undefined } };
 const SEED_BYTES = 16;
 const WARN_EVERY_MS = 2000;
 
-/** An entry that was sent, until the log has it or it is given up. */
+/** An entry in flight: sent, but not yet stored or abandoned. */
 interface UnderWay extends Ahead {
   readonly batch: Batch;
   failed: boolean;
-  /** To be called when a record with it comes up here. */
+  /** Called when this replica has applied the entry, which may happen before the acknowledgement arrives. */
   seenApplied: () => void;
 }
 
@@ -133,13 +130,13 @@ class LogProposer implements Proposer {
   readonly #mayCut: () => boolean;
   readonly #proposals: Proposals;
   readonly #stopListening: () => void;
-  /** Rings when what is deferrable has waited long enough. */
+  /** Fires when commands that were held back for batching are due. */
   readonly #gathered: DeadlineAlarm;
   #queue: Proposal[] = [];
   #queuedBarrier: Proposal | undefined;
-  /** Loops that send one entry after the other, two at most. */
+  /** Number of running send loops, at most two. Each loop sends one entry at a time. */
   #senders = 0;
-  /** One is about to begin. */
+  /** Whether a send loop is scheduled but has not started yet. */
   #beginning = false;
   /** When the last entry was sent, on the monotonic clock. */
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -204,7 +201,7 @@ class LogProposer implements Proposer {
     if (this.#queue.length > 0) this.#go();
   }
 
-  /** Rule 9. `others` wait already, and go with those who come back. */
+  /** Holds the next entry up to `ms` for this batch's callers to write again (rule 9). `others` are already queued. */
   #expectAgain(batch: Batch, others: Batch, ms: number): void {
     const callers = batch.filter(({ recurring }) => recurring).length;
     if (callers < this.#options.crowdMin) return;
@@ -237,7 +234,7 @@ class LogProposer implements Proposer {
     if (bytes.length > max) throw tooLarge(bytes.length, `the limit is ${max} bytes`);
     if (entrySizeOf(bytes) > this.#log.payloadMax) {
       const limit = `the limit is ${this.#log.payloadMax} bytes`;
-      // Its worker makes several of it: applied in one go, it would hold up every replica.
+      // The worker splits an oversized plan into several plans, because applying it at once would stall every replica.
       if (kind.$case === "ApplyPlan") throw tooLarge(bytes.length, `${limit} for a plan`);
       if (!this.#mayCut()) throw tooLarge(bytes.length, `${limit} until all servers of the region are upgraded`);
     }
@@ -255,7 +252,7 @@ class LogProposer implements Proposer {
     return proposal;
   }
 
-  /** Sends what is queued once it is due, unless it has to wait for an entry that is under way. */
+  /** Starts a send loop once the queued commands are due, unless they must wait for an entry in flight. */
   #go(): void {
     if (this.#beginning) return;
     const dueMs = this.#dueMs(this.#senders);
@@ -264,7 +261,7 @@ class LogProposer implements Proposer {
       return;
     }
     this.#beginning = true;
-    // Not at once: requests that the event loop found at the same time go into the same entry.
+    // Defer the start, so that requests from the same event loop turn share an entry.
     const begin = () => {
       this.#beginning = false;
       void this.#run();
@@ -273,7 +270,7 @@ class LogProposer implements Proposer {
     else this.#clock.afterTurn(begin);
   }
 
-  /** When the next entry is due, on the monotonic clock, for a sender beside that many others. */
+  /** The monotonic time at which the next entry is due, given the number of other running send loops. */
   #dueMs(senders: number): number {
     const nowMs = this.#clock.monotonicMs();
     const [ahead] = this.#underWay;
@@ -303,8 +300,8 @@ class LogProposer implements Proposer {
   }
 
   /**
-   * Drops what nobody waits for any more (rule 4), and refuses the rest while cut off (rule 7); false when nothing is
-   * left.
+   * Drops queued proposals without callers (rule 4), and fails all queued proposals while the log is unreachable (rule
+   * 7). Returns whether any proposal remains queued.
    */
   #dropUnwanted(): boolean {
     if (this.#isCutOff()) for (const proposal of this.#queue) this.#proposals.fail(proposal, noQuorum());
@@ -327,7 +324,7 @@ class LogProposer implements Proposer {
     return batch;
   }
 
-  /** False when it should be tried again, or something else first, after a pause. */
+  /** Sends a batch, splitting an oversized command. Returns false if the send loop should back off and retry. */
   async #sendBatch(batch: Batch): Promise<boolean> {
     const [first] = batch;
     const payloadMax = this.#log.payloadMax;
@@ -344,7 +341,10 @@ class LogProposer implements Proposer {
     return await this.#sendEntry(batch, pieces.slice(-1));
   }
 
-  /** Rule 3. As `#sendBatch`; a `piece` does not yet do anything. */
+  /**
+   * Sends one entry, with retries (rule 3), and returns false if the send loop should back off. `piece` marks a chunk
+   * other than the last, which cannot make the command take effect.
+   */
   async #sendEntry(batch: Batch, commands: readonly Uint8Array[], piece?: "piece"): Promise<boolean> {
     const payload = encodeEntry(this.#clock.wallNs(), commands);
     if (piece === undefined) this.#proposals.send(batch);
@@ -399,7 +399,7 @@ class LogProposer implements Proposer {
       await this.#pause(failures);
       this.#dropUnwanted();
       if (!batch.some((proposal) => this.#proposals.isWanted(proposal))) {
-        // Either it came up, and the log is well, or all gave up, and nobody knows.
+        // No caller is left: either the entry was applied, or all callers gave up and its outcome is unknown.
         this.#inDoubt ||= !batch.some((proposal) => proposal.state === "applied");
         this.#proposals.forgetSent(batch);
         return true;
@@ -407,7 +407,7 @@ class LogProposer implements Proposer {
     }
   }
 
-  /** Until the log has it: it was acknowledged, or came up here, whichever is first. */
+  /** Resolves when the log acknowledges the entry or this replica applies it, whichever happens first. */
   async #append(payload: Uint8Array, entry: UnderWay): Promise<void> {
     const seenApplied = new Promise<void>((resolve) => {
       entry.seenApplied = resolve;
@@ -418,7 +418,7 @@ class LogProposer implements Proposer {
     await Promise.race([acknowledged, seenApplied]);
   }
 
-  /** Rule 5. */
+  /** Appends a barrier to test whether the log accepts writes again (rule 5). */
   async #probe(): Promise<boolean> {
     const command = encodeBarrier(this.#random.id(), this.#random.bytes(SEED_BYTES));
     try {
@@ -432,7 +432,7 @@ class LogProposer implements Proposer {
     }
   }
 
-  /** An outage is many failures; the rest of them are for debugging. */
+  /** Rate-limits warnings during an outage, and logs the suppressed ones at debug level. */
   #warn(fields: object, message: string): void {
     const nowMs = this.#clock.monotonicMs();
     const isDue = nowMs - this.#warnedMs >= WARN_EVERY_MS;
@@ -440,17 +440,17 @@ class LogProposer implements Proposer {
     this.#logger[isDue ? "warn" : "debug"](fields, message);
   }
 
-  // In front: they came first.
+  // Requeues at the front, to preserve the order of arrival.
   #requeue(batch: Batch): void {
     for (const proposal of batch) proposal.state = "queued";
     this.#queue = [...batch, ...this.#queue];
   }
 
-  /** The log's limit became smaller since they were gathered: each goes on its own. */
+  /** Sends each command in its own entry, because the log's payload limit shrank after the batch was formed. */
   async #sendSingly(batch: Batch, error: PayloadTooLargeError): Promise<boolean> {
     const [first, ...others] = batch;
     if (first !== undefined && others.length === 0) {
-      // Now it can be cut, or cut smaller.
+      // Requeue the command, so that the next attempt splits it to fit the new limit.
       if (entrySizeOf(first.bytes) > this.#log.payloadMax) {
         this.#requeue(batch);
         return false;
@@ -473,8 +473,8 @@ class LogProposer implements Proposer {
 }
 
 /**
- * The ID goes in the fingerprint. Replicas remember a limited number of request IDs, so with one each, reads would displace
- * the idempotency keys of writes.
+ * A barrier carries its ID in the fingerprint. Replicas remember a limited number of request IDs, so if barriers had
+ * request IDs, reads would evict the idempotency keys of writes.
  */
 function encodeBarrier(id: string, seed: Uint8Array): Uint8Array {
   return encodeCommand("", seed, BARRIER, id);

@@ -1,9 +1,9 @@
-// A replica of log version 1 skips fields that it does not know, and would apply some commands without their keys or
-// ciphertext. It does stop at an entry with an unknown command, so such entries end with one that does nothing.
+// A replica of log version 1 skips unknown fields, so it would apply some commands without their keys or ciphertext. An
+// unknown command does stop such a replica, so entries with those fields end with a newer no-op command: the marker.
 import { Command } from "@steppe/proto";
 import type { CommandKind } from "./proposals.ts";
 
-/** Known since log version 4. It has no request ID, so no outcome is remembered. */
+/** A no-op command introduced in log version 4. It has no request ID, so no outcome is stored. */
 export const VERSION_MARKER: Uint8Array = Command.encode(
   Command.create({ Kind: { $case: "RefuseQueuedWrite", value: {} } }),
 ).finish();
