@@ -1,8 +1,8 @@
 /**
- * Messages between the servers and workers of one region: at most once, no order between
- * subjects, nothing kept. What must not be lost goes through the log instead.
+ * Messaging between the servers and workers of one region: at-most-once delivery, no ordering across subjects, no
+ * persistence. Data that must not be lost goes through the log instead.
  *
- * Subjects are relative (`broker.dequeue`); the bus puts the region's prefix before them.
+ * Subjects are relative (`broker.dequeue`); the bus adds the region's prefix.
  */
 export interface RegionBus {
   publish(subject: string, payload: Uint8Array): void;
@@ -10,7 +10,7 @@ export interface RegionBus {
   request(subject: string, payload: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array>;
   /** `handle` sees every message until the signal aborts. */
   subscribe(subject: string, handle: (payload: Uint8Array) => void, signal: AbortSignal): void;
-  /** Answers requests until the signal aborts. A handler that rejects leaves the caller to its timeout. */
+  /** Serves requests until the signal aborts. If `handle` rejects, no response is sent and the caller times out. */
   serve(subject: string, handle: (payload: Uint8Array) => Promise<Uint8Array>, signal: AbortSignal): void;
   close(): Promise<void>;
 }
@@ -25,7 +25,7 @@ export class BusError extends Error {
   }
 }
 
-/** Throws unless `subject` is one that both buses take: words with single dots between them, no wildcards. */
+/** Throws unless `subject` is valid on both the local and the NATS bus: dot-separated tokens, no wildcards. */
 export function checkSubject(subject: string): void {
   if (!/^[^\s.*>]+(\.[^\s.*>]+)*$/.test(subject)) throw new Error(`invalid bus subject: ${JSON.stringify(subject)}`);
 }

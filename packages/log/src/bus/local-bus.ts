@@ -3,7 +3,7 @@ import { PayloadTooLargeError } from "../log.ts";
 import { DeadlineAlarm } from "../proposer/deadline-alarm.ts";
 import { BusError, checkSubject, type RegionBus } from "./bus.ts";
 
-/** As NATS has it by default, so that what works here works there. */
+/** NATS's default limit, so that a payload that works on the local bus also works over NATS. */
 const PAYLOAD_MAX = 1024 * 1024;
 
 type Handle = (payload: Uint8Array) => void;
@@ -15,13 +15,13 @@ interface Listeners {
 }
 
 interface Asking {
-  /** On the clock's monotonic milliseconds. */
+  /** Monotonic time, in milliseconds. */
   readonly deadline: number;
   readonly reject: (error: unknown) => void;
   readonly late: () => BusError;
 }
 
-/** The bus of a region that is one process. Like over NATS, nothing is delivered before the sender's turn is over. */
+/** The in-process bus of a single-process region. As with NATS, messages are never delivered synchronously. */
 export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
   const subjects = new Map<string, Listeners>();
   const closing = new AbortController();
@@ -57,14 +57,14 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
     }
   };
 
-  /** One of those that serve the subject, each in its turn. */
+  /** Picks one of the subject's request handlers, round-robin. */
   const nextServer = ({ servers }: Listeners) => {
     const server = servers.shift();
     if (server !== undefined) servers.push(server);
     return server;
   };
 
-  /** To all subscribers and one server, as they are now. Undefined when no server answers. */
+  /** Delivers to all current subscribers and to one request handler. Resolves with the response, if any. */
   const deliver = async (subject: string, payload: Uint8Array) => {
     const listeners = listenersOf(subject);
     for (const handle of [...listeners.subscribers]) tell(subject, handle, payload);
@@ -103,7 +103,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
       const copy = new Uint8Array(payload);
       const { subscribers, servers } = listenersOf(subject);
       await Promise.resolve();
-      // As in NATS, somebody who only listens counts as a responder.
+      // As in NATS, a plain subscriber counts as a responder.
       if (servers.length === 0 && subscribers.size === 0)
         throw new BusError("no-responders", `no responders on ${subject}`);
       signal?.throwIfAborted();
@@ -135,7 +135,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
 
     subscribe(subject, handle, signal) {
       whileOpen(subject, signal, () => {
-        // A function of its own for each subscription: the same handler may subscribe twice.
+        // The wrapper gives each subscription its own identity, because the same handler may subscribe twice.
         const own: Handle = (payload) => handle(payload);
         const { subscribers } = listenersOf(subject);
         subscribers.add(own);

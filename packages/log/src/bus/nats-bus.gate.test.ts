@@ -33,7 +33,7 @@ describeBusContract("NATS", async () => {
   return {
     here: createNatsBus(one, region, { clock, logger }),
     there: createNatsBus(two, region, { clock, logger }),
-    // Each round trip proves that the server has taken what that connection sent before.
+    // Each round trip proves that the server has processed that connection's earlier messages.
     async settled() {
       await one.flush();
       await two.flush();

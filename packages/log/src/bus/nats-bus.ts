@@ -6,18 +6,18 @@ import { PayloadTooLargeError } from "../log.ts";
 import { BusError, checkSubject, type RegionBus } from "./bus.ts";
 import { createLocalBus } from "./local-bus.ts";
 
-/** Of all that serve a subject, one gets each request. */
+/** The NATS queue group of request handlers, so that each request goes to only one of them. */
 const QUEUE = "serve";
 
 /**
- * The bus of a region over NATS. The connection stays the caller's. Payloads are limited as NATS
- * limits them; a larger one throws, or rejects with, `PayloadTooLargeError`.
+ * The bus of a region over NATS. The caller owns the connection. A payload above the NATS limit fails with
+ * `PayloadTooLargeError`.
  *
- * A request for what this process serves itself does not leave it: mostly it is the leader's own worker that
- * waits for its broker, and an evaluation would spend more time on the way to NATS and back than it is thought about.
+ * A request for a subject that this process serves bypasses NATS. The usual case is the leader's own worker calling the
+ * broker, where the round trip to NATS would take longer than scheduling the evaluation.
  *
- * When this process begins to serve a subject, its pending requests for it fail, so that the callers ask again. They went to
- * the previous leader, which stays subscribed if it hangs.
+ * When this process starts serving a subject, its pending requests for that subject fail, so that the callers retry.
+ * Those requests went to the previous leader, which stays subscribed if it hangs.
  */
 export function createNatsBus(
   connection: NatsConnection,
@@ -27,9 +27,9 @@ export function createNatsBus(
   const { busPrefix } = regionNames(region);
   const closing = new AbortController();
   const here = createLocalBus(clock, logger);
-  /** How often this process serves each subject. */
+  /** Number of request handlers in this process, by subject. */
   const servedHere = new Map<string, number>();
-  /** Each is told of a subject that this process begins to serve. */
+  /** One callback for each pending request, called whenever this process starts serving a subject. */
   const pending = new Set<(subject: string) => void>();
   const count = (subject: string, by: 1 | -1) => servedHere.set(subject, (servedHere.get(subject) ?? 0) + by);
 
@@ -74,7 +74,7 @@ export function createNatsBus(
       signal?.throwIfAborted();
       if (closing.signal.aborted || connection.isClosed()) throw closed();
       if ((servedHere.get(subject) ?? 0) > 0) return await here.request(subject, payload, timeoutMs, signal);
-      // Listened to one by one: a composite signal for each request costs more than the request.
+      // Listen to each signal separately: `AbortSignal.any` would cost more than the request itself.
       const stops = signal === undefined ? [closing.signal] : [signal, closing.signal];
       return await new Promise<Uint8Array>((resolve, reject) => {
         const abort = () => reject(signal?.aborted ? signal.reason : closed());
@@ -139,6 +139,6 @@ function busError(error: unknown, subject: string, timeoutMs: number): Error {
   }
   if (error instanceof errors.NoRespondersError)
     return new BusError("no-responders", `no responders on ${subject}`, options);
-  // What is left comes from a connection that is closed or draining.
+  // Any other error comes from a connection that is closed or draining.
   return new BusError("closed", error instanceof Error ? error.message : String(error), options);
 }

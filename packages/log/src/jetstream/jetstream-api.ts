@@ -3,14 +3,13 @@ import type { LogReplica } from "../log.ts";
 import { type Answer, type NatsRequests, RequestError } from "./nats-requests.ts";
 import { majorityHeardMs } from "./stream-leader.ts";
 
-// The few calls of the JetStream API that a log makes while it runs. Those that set things up
-// go through the client library; these must know whether they were sent, and end at once when
-// the connection breaks.
+// The JetStream API calls that an open log makes. Unlike setup calls, these bypass the client library, because they
+// must report whether the request was sent, and fail immediately when the connection breaks.
 
-/** An answer of the JetStream API that says no. `code` is one of its error codes (`err_code`). */
+/** An error response of the JetStream API. `code` is the response's `err_code`. */
 export class JetStreamRefusal extends Error {
   readonly code: number;
-  /** Another copy of the request may have been taken. */
+  /** True if the request was sent more than once, so another attempt may have succeeded. */
   readonly repeated: boolean;
 
   constructor(code: number, description: string, repeated: boolean) {
@@ -42,15 +41,15 @@ export const ERR = {
   sealed: 10109,
 } as const;
 
-/** Before a stream's name: the subject on which its new leaders are announced. */
+/** Subject prefix of the advisories that announce a stream's new leader. The stream's name follows. */
 export const LEADER_ELECTED = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.";
 
 export interface StreamState {
-  /** Tells one stream from another of the same name. */
+  /** Creation time, which distinguishes the stream from a recreated stream of the same name. */
   readonly created: string;
   readonly replicas: number;
   readonly description: string;
-  /** It takes no more records. */
+  /** A sealed stream accepts no more records. */
   readonly sealed: boolean;
   readonly firstSeq: number;
   readonly lastSeq: number;
@@ -60,12 +59,12 @@ export interface StreamState {
 }
 
 const EMPTY = new Uint8Array(0);
-/** While a stream has no leader, nobody may answer; the next one was not asked yet. */
+/** Resend interval. A request that arrives while the stream has no leader may never get a response. */
 const ASK_AGAIN_MS = 500;
 
 /**
- * What the stream's leader says. Rejects with `RequestError` when a copy answers that may not know all
- * (`stream-leader.ts`).
+ * Fetches the stream's state from its leader. Rejects with `RequestError` if the response comes from a replica that may
+ * be stale (see `stream-leader.ts`).
  */
 export async function streamState(
   requests: NatsRequests,
@@ -97,7 +96,7 @@ export async function streamState(
   };
 }
 
-/** As JetStream tells it; a single server that is in no cluster tells nothing, or only itself. */
+/** A Raft group as JetStream reports it. An unclustered server omits the group, or lists only itself. */
 export interface ClusterInfo {
   readonly raft_group?: string;
   readonly leader?: string;
@@ -115,11 +114,11 @@ export function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
   const { leader = "", replicas = [] } = cluster ?? {};
   const leading = { name: leader || "nats", leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
   const others = replicas.map(({ name, current, offline = false, lag = 0, active }) => {
-    // Of a node that was not seen since the leader started, NATS gives a sentence with its peer ID.
+    // For a node not seen since the leader started, NATS reports a sentence with the peer ID instead of a name.
     const known = /\(peerID: (\w+)\)$/.exec(name)?.[1] ?? name;
     return { name: known, leader: false, current, offline, lag, silentMs: active / 1e6 };
   });
-  // Between two elections there are only followers.
+  // While no leader is elected, there are only followers.
   return leader === "" && others.length > 0 ? others : [leading, ...others];
 }
 
@@ -140,12 +139,12 @@ export async function createPushConsumer(
     replay_policy: "instant",
     flow_control: true,
     idle_heartbeat: options.heartbeatMs * 1e6,
-    // Gone this long after its reader: a crashed server cannot clean up.
+    // NATS deletes the consumer after 10 s without a subscriber, since a crashed server cannot clean up.
     inactive_threshold: 10e9,
-    // Where a tail is up to is known here, not there.
+    // The tail tracks its own position, so the consumer's state need not be durable or replicated.
     mem_storage: true,
     num_replicas: 1,
-    // As NATS's own mirrors read: made by the stream's leader alone, where others wait for the cluster's leader.
+    // A direct consumer, as NATS mirrors use, needs only the stream's leader. Other kinds wait for the metadata leader.
     direct: true,
   };
   const body = new TextEncoder().encode(JSON.stringify({ stream_name: stream, config }));
@@ -174,10 +173,11 @@ const NEVER_LAST = headers();
 NEVER_LAST.set("Nats-Expected-Last-Sequence", String(Number.MAX_SAFE_INTEGER));
 
 /**
- * The last sequence that the stream's leader has given out, committed or not; undefined when it says anything else.
+ * The last sequence that the stream's leader has assigned, committed or not. Undefined on an unexpected response.
  *
- * This publishes on a condition that never holds, and reads the refusal. It costs a fraction of `streamState`, which
- * every node of the cluster parses. Before nats-server 2.12 the refusal may be replicated like a record.
+ * Publishes with a precondition that never holds, and parses the sequence from the rejection. This costs a fraction of
+ * a `streamState` request, which every node of the cluster parses. Before nats-server 2.12, the rejected message may be
+ * replicated like a record.
  */
 export async function lastSequence(requests: NatsRequests, subject: string): Promise<number | undefined> {
   const { message } = await requests.request(subject, EMPTY, ASK_AGAIN_MS, undefined, undefined, NEVER_LAST);
@@ -186,7 +186,7 @@ export async function lastSequence(requests: NatsRequests, subject: string): Pro
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** The JSON of an answer. Throws `JetStreamRefusal` when it says no. */
+/** Parses a JetStream API response. Throws `JetStreamRefusal` for an error response. */
 export function parse<T>({ message, repeated }: Answer): T {
   const body = message.json<T & { error?: { code: number; err_code?: number; description?: string } }>();
   if (body.error !== undefined) {

@@ -10,12 +10,12 @@ export interface GapContext {
 }
 
 /**
- * How long a state that says "records are gone" must last before it is believed: a stream leader
- * that was just elected may answer before it has applied everything that is committed.
+ * How long records must appear to be missing before they count as lost. A newly elected stream leader may respond
+ * before it has applied all committed records.
  */
 const DOUBT_MS = 5000;
 
-/** Decides, with patience, that records are gone. Each method throws `LogGapError` once it is sure. */
+/** Distinguishes lost records from transient gaps. Each method throws `LogGapError` once a loss is confirmed. */
 export class GapJudge {
   readonly #context: GapContext;
   #doubtSince: number | undefined;
@@ -26,7 +26,7 @@ export class GapJudge {
     this.#context = context;
   }
 
-  /** False: ask again in a moment. */
+  /** Whether the stream can be read from index `next`. On false, the caller should retry shortly. */
   seemsWhole(state: Pick<StreamState, "created" | "sealed" | "firstSeq" | "lastSeq">, next: number): boolean {
     const { base, created, stream } = this.#context;
     if (state.created !== created) throw new LogGapError(`stream ${stream} was deleted and recreated`);
@@ -45,7 +45,7 @@ export class GapJudge {
     this.#doubt(`stream ${this.#context.stream} no longer exists`);
   }
 
-  /** A session went from the record before `next` straight to `to`, past records the stream should have. */
+  /** Notes that a consumer delivered index `to` instead of `next`. The third skip at one index confirms a gap. */
   skipped(next: number, to: number | undefined): void {
     if (to === undefined) return;
     this.#holeSeen = this.#hole === next ? this.#holeSeen + 1 : 1;

@@ -27,14 +27,14 @@ import { regionNames } from "./region-name.ts";
 
 const logger = silentLogger;
 const clock = createClock();
-/** An append that is sent again is stored twice, so a stall of the machine would shift the indexes that tests expect. */
+/** Long timeouts: a resent append is stored twice, so a machine stall would shift the indexes that tests expect. */
 const PATIENT = { logger, clock, ackTimeoutMs: DEADLINE_MS, resendMs: 15_000 };
 
 async function connectTo(urls: readonly string[]): Promise<NatsConnection> {
   return connectNats({ servers: urls, name: "test", logger, connectTimeoutMs: DEADLINE_MS });
 }
 
-/** One region after another on the same servers: a stream of its own for each test. */
+/** Tests share the NATS servers, so each test uses a new region to get its own stream. */
 let regions = 0;
 
 function worldOn(servers: readonly NatsServer[], replicas: number): () => Promise<LogWorld> {
@@ -44,7 +44,7 @@ function worldOn(servers: readonly NatsServer[], replicas: number): () => Promis
     return {
       open: ({ base } = {}) =>
         openJetStreamLog({ connection, region, replicas, ...PATIENT, ...(base !== undefined && { base }) }),
-      // All at once, as when the power fails.
+      // Kills all servers at once, as in a power failure.
       async crash() {
         await Promise.all(servers.map((server) => server.kill()));
         await Promise.all(servers.map((server) => server.restart()));
@@ -71,7 +71,7 @@ describe("JetStream", () => {
   describeLogContract("JetStream, 3 servers", worldOn(three, 3));
 });
 
-/** A server, a connection and an open log of its own, all ended with the test. */
+/** Starts a dedicated NATS server with a connection and an open log, all closed when the test finishes. */
 async function alone(options: Partial<JetStreamLogOptions> = {}, args: readonly string[] = []) {
   const server = await startNats({ args });
   onTestFinished(() => server[Symbol.asyncDispose]());
@@ -84,7 +84,7 @@ async function alone(options: Partial<JetStreamLogOptions> = {}, args: readonly 
   return { server, connection, log, open };
 }
 
-/** The numbers in the order in which each first came up. */
+/** The records' numbers without duplicates, in order of first appearance. */
 function firstOfEach(log: { readonly records: readonly Parameters<typeof numberOf>[0][] }): number[] {
   return [...new Set(log.records.map(numberOf))];
 }
@@ -141,7 +141,7 @@ describe("JetStream log under faults (1 server)", () => {
     const manager = await jetstreamManager(connection);
     await manager.streams.update("STEPPE_eu", { no_ack: true });
     const refusal = { error: { code: 503, err_code: 10023, description: "insufficient resources" } };
-    // As a server whose storage filled up in between.
+    // Simulates a server whose storage fills up between an append and its resend.
     let copies = 0;
     connection.subscribe("steppe.eu.log", {
       callback: (_, message) => {
@@ -324,7 +324,7 @@ async function snapshotBuckets(connection: NatsConnection): Promise<string[]> {
   return names;
 }
 
-/** A cluster and an open log on all of it, both ended with the test. */
+/** Starts a three-node cluster with a replicated log, both closed when the test finishes. */
 async function onThree(more: Partial<JetStreamLogOptions> = {}) {
   const cluster = await startNatsCluster(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
@@ -363,10 +363,10 @@ describe("JetStream log under faults (3 servers)", () => {
     for (let n = 1; n <= 50; n++) {
       const ack = await other.request(regionNames("eu").logSubject, payload(n), { timeout: DEADLINE_MS });
       last = ack.json<{ seq: number }>().seq;
-      // A read lease lapses while the machine stalls, and then there is no index.
+      // A machine stall can expire a read lease, and `lastIndex` then returns undefined.
       expect(await until("a last index", () => log.lastIndex())).toBe(last);
     }
-    // Before nats-server 2.12 the state is the cheapest thing to ask for.
+    // Before nats-server 2.12, every read has to fetch the stream's state.
     expect(asked.getReceived() < 25).toBe(!/^2\.(\d|10|11)\./.test(other.info?.version ?? ""));
     expect(await endOf(log)).toBe(last);
   });
@@ -381,8 +381,7 @@ describe("JetStream log under faults (3 servers)", () => {
       await server.kill();
       for (let i = 0; i < 10; i++) await appendSurely(log, ++n);
       await server.restart();
-      // Without this one, the next one's end would leave no majority that has all of it, for as long as it takes to
-      // catch up.
+      // Let the restarted node catch up, or killing the next node would leave no majority with all records.
       await allCurrent(log);
     }
     const last = await endOf(log);
@@ -437,7 +436,7 @@ describe("JetStream log under faults (3 servers)", () => {
 });
 
 describe("JetStream log whose copies differ (3 servers)", () => {
-  // nats-server before 2.10.23, its pull request 5957.
+  // Covers a bug in nats-server before 2.10.23 (its pull request 5957).
   test("tail: the killed leader's node keeps what nobody acknowledged, every reader gets what was acknowledged", async () => {
     const { cluster, log } = await onThree();
     const before = follow(log, 0);
@@ -486,7 +485,7 @@ async function bytesIn(folder: string): Promise<number> {
 }
 
 describe("NATS connection", () => {
-  /** Servers that know nothing of each other, and a way to wait until the connection is at one of them. */
+  /** Starts unclustered servers, with a helper that waits until the client is connected to a given server. */
   async function apart(count: number) {
     const some = await Promise.all(Array.from({ length: count }, () => startNats()));
     onTestFinished(async () => {

@@ -24,43 +24,43 @@ import type { HoldsReadLeases } from "./stream-leader.ts";
 import { StreamWatch } from "./stream-watch.ts";
 
 export interface JetStreamLogOptions {
-  /** Stays the caller's; closing the log leaves it open. */
+  /** Owned by the caller: closing the log leaves the connection open. */
   readonly connection: NatsConnection;
   readonly region: string;
-  /** Of a stream that has to be made: 1, 3 or 5. */
+  /** Replica count if the stream has to be created: 1, 3 or 5. */
   readonly replicas: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Index before the first record of a stream that has to be made; default 0. */
+  /** Index before the first record if the stream has to be created. Default 0. */
   readonly base?: number;
-  /** The log to open, which has to be there. By default the region's newest, made when there is none. */
+  /** An existing log to open. Defaults to the region's newest log. */
   readonly identity?: LogIdentity;
-  /** Whether a region without a log gets one; default true. Else it is waited for. */
+  /** Whether to create a log if the region has none (the default), or to wait for a log to appear. */
   readonly create?: boolean;
   /** How long an append waits for its acknowledgement, milliseconds; default 5 s. */
   readonly ackTimeoutMs?: number;
-  /** After how long an append without an acknowledgement is sent again. Default: 1 s. */
+  /** Interval at which an unacknowledged append is resent. Default 1 s. */
   readonly resendMs?: number;
   /** How long to wait for a cluster that is still coming up, milliseconds; default 30 s. */
   readonly openTimeoutMs?: number;
-  /** Absent with an outside NATS: `lastIndex` is then undefined for a stream of several replicas. */
+  /** Absent with an outside NATS. `lastIndex` then returns undefined for a replicated stream. */
   readonly holdsReadLeases?: HoldsReadLeases | undefined;
 }
 
 const ACK_TIMEOUT_MS = 5000;
 const OPEN_TIMEOUT_MS = 30_000;
-/** Of one JetStream API request; a cluster without a leader answers none. */
+/** Timeout of one JetStream API request. A cluster without a leader does not respond at all. */
 const REQUEST_TIMEOUT_MS = 2000;
 const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 /**
- * An append that is not acknowledged by then is sent again: while the stream's leader hangs, nobody says that
- * there is a new one. Longer than a disk takes that syncs each record.
+ * Interval at which an unacknowledged append is resent, because a hung stream leader may be replaced without notice.
+ * Longer than a write takes on a disk that syncs every record.
  */
 const RESEND_MS = 1000;
-/** Room for the subject and headers that the server counts into a message. */
+/** Room for the subject and headers, which nats-server counts towards the message size. */
 const PAYLOAD_HEADROOM = 4096;
 
-/** Limits of the NATS servers, or of the account, on what is stored. */
+/** Error codes for an exceeded storage limit of the NATS servers or the account. */
 const NO_ROOM: ReadonlySet<number> = new Set([
   ERR.accountResources,
   ERR.insufficientResources,
@@ -68,7 +68,7 @@ const NO_ROOM: ReadonlySet<number> = new Set([
   ERR.storageResources,
 ]);
 
-/** The server says these before it stores anything. */
+/** Error codes that guarantee that the message was not stored. */
 const NOT_STORED: ReadonlySet<number> = new Set([
   ...NO_ROOM,
   ERR.notEnabledForAccount,
@@ -231,7 +231,7 @@ class JetStreamLog implements RegionLog {
     const askedMs = clock.monotonicMs();
     const state = await this.#watch.state(this.#timeoutMs, signal);
     if (!leader.knowsEnd(state)) return undefined;
-    // Older servers cannot be asked by `lastSequence`.
+    // Before nats-server 2.12, `lastSequence` is not usable, so every read fetches the stream's state.
     if (isAtLeast(connection.info?.version ?? "", "2.12")) leader.believe(state, askedMs);
     return state.lastSeq;
   }
@@ -265,7 +265,7 @@ class JetStreamLog implements RegionLog {
     const { connection } = this.#options;
     const { firstSeq, lastSeq, replicas } = await this.#watch.state(this.#timeoutMs);
     const { base } = this.identity;
-    // Purging beyond the end would move the sequence on.
+    // Purging beyond the end would advance the stream's sequence.
     if (index > base + lastSeq) throw new RangeError(`cannot truncate to ${index}: the log ends at ${base + lastSeq}`);
     const last = index - base;
     if (last < firstSeq) return;
@@ -301,7 +301,7 @@ class JetStreamLog implements RegionLog {
     this.#link.close();
   }
 
-  /** Of an append, and of a question that is asked again until the leader answers. */
+  /** Timeout of an append, and of a stream state query including its retries. */
   get #timeoutMs(): number {
     return this.#options.ackTimeoutMs ?? ACK_TIMEOUT_MS;
   }
@@ -310,7 +310,7 @@ class JetStreamLog implements RegionLog {
     if (index > this.#highest) this.#highest = index;
   }
 
-  // A stream that was lost and made again acknowledges indexes that were given out before.
+  // Validates an acknowledgement: a stream that was lost and recreated acknowledges indexes that were already used.
   #acknowledged(stream: string, index: number, before: number): number {
     const { stream: expected } = this.#names;
     if (stream !== expected)
@@ -335,7 +335,7 @@ function appendError(error: unknown): AppendError {
 function certainlyNotStored(error: unknown): boolean {
   if (error instanceof RequestError) return error.reason !== "no-answer";
   if (!(error instanceof JetStreamRefusal) || error.repeated) return false;
-  // One code stands for a full stream, which is certain, and for a disk that failed, which is not.
+  // `storeFailed` means either a full stream (certainly not stored) or a disk failure (outcome unknown).
   if (error.code === ERR.storeFailed) return /^maximum (messages|bytes)/.test(error.message);
   return NOT_STORED.has(error.code);
 }

@@ -7,18 +7,17 @@ import type { SnapshotData } from "../log.ts";
 import { SnapshotFileError } from "../snapshots/snapshot-file.ts";
 
 /**
- * Snapshots in object-store buckets of the region. Each has a bucket of its own, named by its
- * index, that holds one object; an object is listed only when all of it is there. The largest
- * index with an object is the snapshot, and the buckets below it are removed, so two servers that
- * save at the same time cannot replace a newer one by an older one.
+ * Stores a region's snapshots in the NATS object store. Each snapshot is the only object in a bucket named after its
+ * index, and an object is listed only once it is complete. The highest bucket with an object holds the current
+ * snapshot. A save deletes only lower buckets, so concurrent saves cannot replace a newer snapshot with an older one.
  *
- * One bucket for all would be tidier. But removing an object purges its part of the bucket's
- * stream, and nats-server before 2.10 may purge the whole stream when it replays that after a
- * restart (nats-server issue 4196). Removing a bucket is safe.
+ * A single bucket would be simpler. But deleting an object purges part of the bucket's stream, and nats-server before
+ * 2.10 may purge the whole stream when it replays the purge after a restart (nats-server issue 4196). Deleting a bucket
+ * is safe.
  */
 export interface SnapshotStore {
   save(index: number, data: SnapshotData): Promise<void>;
-  /** The largest index of any, whether whole or not; 0 = there is none. */
+  /** The highest index of any snapshot, complete or not; 0 if there is no snapshot. */
   newest(): Promise<number>;
   load(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined>;
 }
@@ -27,20 +26,20 @@ export interface SnapshotStoreOptions {
   readonly connection: NatsConnection;
   readonly manager: JetStreamManager;
   readonly clock: Clock;
-  /** What the buckets' names begin with. */
+  /** Prefix of the bucket names. */
   readonly prefix: string;
   /** A new bucket gets as many replicas as this stream has, or `replicas` while the stream does not exist. */
   readonly logStream: string;
   readonly replicas: number;
-  /** Longest that one attempt to read a snapshot may take, milliseconds. */
+  /** Timeout of one attempt to read a snapshot. */
   readonly loadTimeoutMs: number;
-  /** How long to go on trying while the NATS cluster elects leaders, milliseconds. */
+  /** How long to keep retrying while the NATS cluster elects leaders. */
   readonly retryTimeoutMs: number;
 }
 
 /** Digits of the largest safe integer, so that names sort as their numbers. */
 const INDEX_DIGITS = 16;
-/** The object store puts this before a bucket's name to make its stream's. */
+/** The object store names a bucket's stream with this prefix followed by the bucket's name. */
 export const SNAPSHOT_STREAM_PREFIX = "OBJ_";
 const RETRY_MS = 250;
 
@@ -49,7 +48,7 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
   const client = jetstream(connection);
   const bucketOf = (index: number) => prefix + String(index).padStart(INDEX_DIGITS, "0");
 
-  /** Indexes that have a bucket, ascending; what is in it may be nothing yet. */
+  /** The snapshot indexes that have a bucket, ascending. A bucket may still be empty. */
   const indexes = async () => {
     const found: number[] = [];
     for await (const name of manager.streams.names()) {
@@ -61,7 +60,7 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     return found.sort((a, b) => a - b);
   };
 
-  /** Name of the object in a bucket; undefined when none was written to its end. */
+  /** Name of the bucket's object; undefined if no upload has completed. */
   const objectIn = async (bucket: string) => {
     const filter = `$O.${bucket}.M.>`;
     const info = await manager.streams.info(SNAPSHOT_STREAM_PREFIX + bucket, { subjects_filter: filter });
@@ -69,8 +68,8 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
     return subject === undefined ? undefined : Buffer.from(subject.slice(filter.length - 1), "base64url").toString();
   };
 
-  // A leader that was just elected may answer for the bucket as it was before the last writes. It
-  // acknowledges a write of its own only after it has taken in all of those.
+  // A newly elected leader may report a stale view of the bucket. An empty write acts as a barrier: the leader
+  // acknowledges it only after applying all earlier writes.
   const caughtUp = async (bucket: string) => {
     await client.publish(`$O.${bucket}.C.catch-up`, new Uint8Array(0));
     return await objectIn(bucket);
@@ -93,13 +92,13 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
       () => options.replicas,
     );
     const store = await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
-    // A name of its own for each attempt: one that was used before would be purged.
+    // Each attempt uses a new object name, because reusing a name would trigger a purge.
     if ((await caughtUp(bucket)) === undefined) {
       const meta = { name: nuid.next() };
       if (typeof data === "function") await store.put(meta, ReadableStream.from(data()) as globalThis.ReadableStream);
       else await store.putBlob(meta, data);
     }
-    // Of a newer one, only its own writer knows whether it is complete.
+    // Delete only older buckets. A newer snapshot may be incomplete, so it does not make this snapshot obsolete.
     for (const older of (await indexes()).filter((other) => other < index)) {
       await manager.streams.delete(SNAPSHOT_STREAM_PREFIX + bucketOf(older));
     }
@@ -124,8 +123,8 @@ export function createSnapshotStore(options: SnapshotStoreOptions): SnapshotStor
 }
 
 /**
- * Both are harmless to repeat. A cluster that elects a leader answers with all kinds of errors,
- * and another server may remove a bucket while it is read here.
+ * Retries an idempotent operation until `retryTimeoutMs` has passed. Nearly any error may be transient: a cluster
+ * returns many kinds during an election, and another server may delete a bucket that is being read.
  */
 async function persistently<T>(options: SnapshotStoreOptions, attempt: () => Promise<T>): Promise<T> {
   const { clock, retryTimeoutMs } = options;
@@ -134,7 +133,7 @@ async function persistently<T>(options: SnapshotStoreOptions, attempt: () => Pro
     try {
       return await attempt();
     } catch (error) {
-      // Read again, a damaged file is no better.
+      // Retrying cannot fix a damaged file.
       if (error instanceof SnapshotFileError || clock.monotonicMs() >= deadline) throw error;
       await clock.after(RETRY_MS);
     }
@@ -143,7 +142,7 @@ async function persistently<T>(options: SnapshotStoreOptions, attempt: () => Pro
 
 function withTimeout<T>(value: Promise<T>, { clock, loadTimeoutMs }: SnapshotStoreOptions): Promise<T> {
   const late = () => new Error(`reading a snapshot took longer than ${loadTimeoutMs} ms`);
-  // What reads it takes no signal.
+  // The object store's read accepts no abort signal, so it is raced against a timer.
   return new Promise((resolve, reject) => {
     const stop = timer(clock, loadTimeoutMs, () => reject(late()));
     value.then(resolve, reject).finally(stop);

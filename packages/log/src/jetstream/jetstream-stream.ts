@@ -10,9 +10,9 @@ import { logNames, type RegionNames } from "./region-name.ts";
 export interface StreamOptions {
   readonly names: RegionNames;
   readonly replicas: number;
-  /** Base of a first log that has to be made. */
+  /** Base index to use if the region's first log has to be created. */
   readonly base: number;
-  /** The log to open, which is there. Undefined: the newest, made when there is none. */
+  /** An existing log to open. Undefined selects the region's newest log. */
   readonly identity: LogIdentity | undefined;
   readonly create: boolean;
   readonly openTimeoutMs: number;
@@ -24,14 +24,14 @@ export interface OpenedStream {
   readonly identity: LogIdentity;
 }
 
-/** Between two attempts while the NATS cluster is still coming up. */
+/** Retry interval while the NATS cluster is starting. */
 const RETRY_MS = 200;
-/** A worker waits without limit, so it has to say what for. */
+/** Interval between warnings. A worker waits for the stream indefinitely, so it must log the reason. */
 const REMIND_MS = 5000;
 
 /**
- * The region's stream, made when it is absent. Any number of servers may do this at once. A
- * cluster that has no leader yet is waited for.
+ * Opens the region's stream, creating it if necessary and allowed. Safe to call on many servers concurrently. Retries
+ * while the cluster has no leader.
  */
 export async function openStream(
   requests: NatsRequests,
@@ -72,13 +72,13 @@ async function findOrCreate(
     const absent = error instanceof JetStreamRefusal && error.code === ERR.streamNotFound;
     if (!absent || !create || stream !== names.stream || identity !== undefined) throw error;
   }
-  // A race with another server is settled by NATS: the later one is told that the name is in use,
-  // or that it made the same stream, and looks again.
+  // NATS resolves a race between servers: the later request either succeeds as a duplicate, or fails with "name in use"
+  // and is retried by `openStream`.
   await addStream(manager, streamConfig(names, { epoch: 0, id: "", base }, replicas));
   return { stream, state: await streamState(requests, stream, requestTimeoutMs) };
 }
 
-/** The stream of the largest epoch; the first one's name when there is none. */
+/** Name of the log stream with the highest epoch, or the name for epoch 0 if the region has no stream. */
 async function newestStream(manager: JetStreamManager, names: RegionNames): Promise<string> {
   return logStreams(await streamNames(manager), names).at(-1) ?? names.stream;
 }
@@ -91,13 +91,13 @@ function warnOfOtherReplicas(state: StreamState, logger: Logger, options: Stream
   );
 }
 
-/** nats-server 2.9 has no stream metadata, so the identity stands in the description. */
+/** Parses the log's identity from the stream's description; nats-server 2.9 has no stream metadata to hold it. */
 export function identityOf(description: string, stream: string): LogIdentity {
   try {
     const { base, epoch = 0, id = "" } = JSON.parse(description) as Partial<Record<keyof LogIdentity, unknown>>;
     if (isCount(base) && isCount(epoch) && typeof id === "string") return { epoch, id, base };
   } catch {
-    // Said below: whatever is wrong with the description, the stream is not ours.
+    // An unparsable description also means a foreign stream, so fall through to the error below.
   }
   throw new BadStreamError(`stream ${stream} is not a Steppe log: its description is ${JSON.stringify(description)}`);
 }

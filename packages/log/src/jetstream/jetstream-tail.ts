@@ -1,17 +1,18 @@
 /**
- * Reading a stream in order: a push consumer, followed by hand, thrown away and made again at the
- * next record whenever anything is in doubt (the ordered consumer of NATS ADR-17).
+ * Reads a stream in order through a push consumer, which is recreated at the next record after any irregularity (the
+ * ordered consumer of NATS ADR-17).
  *
- * 1. A session is one consumer. It ends when a delivery is missing, a heartbeat is overdue or
- *    tells of deliveries that never came, the connection breaks, or the server says that the
- *    consumer is gone. Ending a session is never an error: the next one starts where it was.
- * 2. Only the stream's own state, asked for before each session, decides that records are gone.
- * 3. A session begins with the last record that was delivered, where the log still has it, and that
- *    has to be the same one: a log that lost its tail and grew again holds other records there.
- * 4. Flow control is answered when everything before it was delivered, so a slow reader slows
- *    the server down, and memory stays bounded.
- * 5. The consumer is on the stream's leader, and a session ends when another one leads. A follower learns late of what
- *    is committed, and before nats-server 2.10.23 may keep records that never were.
+ * 1. A session is the lifetime of one consumer. It ends when a delivery is missing, a heartbeat is overdue or reports
+ *    deliveries that never arrived, the connection breaks, or NATS reports the consumer gone. The end of a session is
+ *    never an error: the next session resumes at the same position.
+ * 2. Records count as lost only if the stream's state, fetched before each session, shows the loss, or if sessions
+ *    repeatedly skip the same index.
+ * 3. A session first rereads the last delivered record, if the log still has that index, and compares checksums. A log
+ *    that lost its tail and grew again has a different record there.
+ * 4. A flow control request is answered only once all earlier records are delivered, so a slow reader applies
+ *    backpressure and memory stays bounded.
+ * 5. The consumer runs on the stream's leader, and a leader change ends the session. A follower learns of commits late,
+ *    and before nats-server 2.10.23 may keep records that were never committed.
  */
 
 import { createInbox, type Msg, type NatsConnection, type Subscription } from "@nats-io/nats-core";
@@ -33,7 +34,7 @@ export interface TailContext {
   readonly created: string;
   readonly base: number;
   readonly requestTimeoutMs: number;
-  /** Told of every record, before it is delivered. */
+  /** Called for every record before it is delivered. */
   received(index: number): void;
   /** Aborts when the connection breaks or another node leads the stream. */
   untilBreak(): AbortSignal;
@@ -44,10 +45,10 @@ export type Deliver = (records: readonly LogRecord[]) => void | Promise<void>;
 const HEARTBEAT_MS = 1000;
 /** Silence after which a consumer counts as dead: two heartbeats, and half of one for delays. */
 const OVERDUE_MS = 2.5 * HEARTBEAT_MS;
-/** What one delivery holds at most, so that the reader can yield in between. */
+/** Maximum number of records per delivery, so that the reader can yield between batches. */
 const BATCH_MAX = 1024;
 const RETRY_MIN_MS = 50;
-// A cluster elects a leader in a few seconds; this is not to add to it.
+// Short, so that backoff adds little to the few seconds that a leader election takes.
 const RETRY_MAX_MS = 100;
 
 /** Delivers every record after index `after`; see `ReplicatedLog.tail`. */
@@ -89,10 +90,10 @@ export async function tailStream(
   }
 }
 
-/** What `deliver` threw, as against what the stream did. */
+/** Wraps an error thrown by `deliver`, to distinguish it from stream errors, which are retried. */
 class DeliverError extends Error {}
 
-/** Resolves with the last of them, once they are delivered. */
+/** Delivers the records, and resolves with the last record's mark. */
 async function handOver(
   context: TailContext,
   records: readonly LogRecord[],
@@ -113,7 +114,7 @@ async function handOver(
 interface SessionStart {
   /** Index of the first record to deliver. */
   readonly from: number;
-  /** What the record before it has to be; undefined when the log need not have it. */
+  /** Expected mark of the record before `from`. Undefined if that record is unknown or was compacted. */
   readonly mark: RecordMark | undefined;
   readonly broken: AbortSignal;
 }
@@ -150,7 +151,7 @@ async function runSession(
 
 class Session {
   readonly #context: TailContext;
-  /** Index of the first record to come: the mark's, if there is one. */
+  /** Index at which the consumer starts. With a mark, this is the marked record, which is reread (rule 3). */
   readonly #from: number;
   readonly #mark: RecordMark | undefined;
   readonly #subject = createInbox();
@@ -183,7 +184,7 @@ class Session {
     this.#watch();
   }
 
-  /** Until the session ends. Resolves with how many records were delivered. */
+  /** Delivers records until the session ends. */
   async run(deliver: Deliver, signal: AbortSignal): Promise<SessionEnd> {
     let count = 0;
     let last: RecordMark | undefined;
@@ -227,7 +228,7 @@ class Session {
     if (why !== undefined) this.end(why);
   }
 
-  /** Why the session must end, if it must. */
+  /** Handles a heartbeat, flow control or error status. Returns a reason if the session must end. */
   #takeStatus(status: number, message: Msg): string | undefined {
     if (status !== 100) return message.headers?.description ?? `status ${status}`;
     if (message.reply) {
@@ -242,7 +243,7 @@ class Session {
     return undefined;
   }
 
-  /** Why the session must end, if it must. */
+  /** Checks a record's sequence numbers and buffers it. Returns a reason if the session must end. */
   #takeRecord(message: Msg): string | undefined {
     const delivery = parseAckSubject(message.reply ?? "");
     if (delivery === undefined) return `a message without its place in the stream: ${message.reply}`;
@@ -260,7 +261,7 @@ class Session {
     return undefined;
   }
 
-  /** Why the session must end, if it must: record `mark` is not the one that was delivered before. */
+  /** Returns a reason to end the session if the reread record differs from the record delivered earlier. */
   #compare(record: LogRecord): string | undefined {
     if (markOf(record).crc === this.#mark?.crc) return undefined;
     this.#otherRecord = new LogGapError(`log entry ${record.index} differs from the one that this server applied`);
@@ -273,8 +274,8 @@ class Session {
     this.#flowControl = undefined;
   }
 
-  // The server goes quiet on purpose while it waits for an answer to flow control, but its
-  // heartbeats go on; so silence always means trouble, however slow the reader is.
+  // NATS pauses deliveries while it awaits a flow control response, but keeps sending heartbeats. Silence therefore
+  // always indicates a failure, however slow the reader is.
   async #watch(): Promise<void> {
     const { clock } = this.#context;
     while (!this.#ended) {

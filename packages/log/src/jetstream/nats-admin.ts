@@ -1,5 +1,5 @@
-// What the operator of a NATS cluster does by hand, for servers that run their own. The connection to the system account
-// is called `system`; the other one is to the account that has the region's streams.
+// NATS cluster administration, for servers that run their own NATS nodes. In this file, `system` is a connection to the
+// system account, and `connection` is a connection to the account that owns the region's streams.
 import { jetstreamManager } from "@nats-io/jetstream";
 import { errors, headers, type NatsConnection } from "@nats-io/nats-core";
 import type { RaftGroup } from "../log.ts";
@@ -9,11 +9,11 @@ import { identityOf } from "./jetstream-stream.ts";
 import { epochOf, logStreams, streamNames } from "./region-logs.ts";
 import { logNames, regionNames } from "./region-name.ts";
 
-/** A group without a leader answers nothing, and nobody who asks can wait for an election. */
+/** Query timeout. A group without a leader does not respond, and no caller can afford to wait for an election. */
 const ASK_MS = 1000;
 const CHANGE_MS = 5000;
 const NOT_A_MEMBER = 10044;
-/** No stream can have this name, so a leader refuses the message without replicating it. */
+/** Expects a stream name that cannot exist, so the leader rejects the message without replicating it. */
 const NEVER_STORED = headers();
 NEVER_STORED.set("Nats-Expected-Stream", "*");
 
@@ -25,16 +25,16 @@ export interface NodeState {
   readonly clusterSize: number;
   /** The first failure of NATS's own health check, and the stream that it is about. */
   readonly failure: { readonly text: string; readonly stream: string | undefined } | undefined;
-  /** Its own replicas. */
+  /** The stream replicas stored on this node. */
   readonly streams: readonly { readonly name: string; readonly last: number; readonly missing: number }[];
-  /** Its replica of the region's newest log, while that has a leader. */
+  /** This node's replica of the region's newest log. Undefined if there is none, or the stream has no leader. */
   readonly log: LogReplicaState | undefined;
 }
 
 export interface LogReplicaState {
   readonly stream: string;
   readonly epoch: number;
-  /** The name of its Raft group. */
+  /** Name of the stream's Raft group. */
   readonly group: string;
   /** The nodes that have a replica, sorted. */
   readonly members: readonly string[];
@@ -61,7 +61,7 @@ interface StreamInfo {
   readonly cluster?: ClusterInfo;
 }
 
-/** `subject`: of writes to the log; absent from a snapshot's group. */
+/** A stream's Raft group. `subject` is where log records are published; a snapshot stream has none. */
 export type StreamGroup = RaftGroup & { readonly subject?: string };
 
 export async function inspectNode(system: NatsConnection, region: string): Promise<NodeState> {
@@ -95,15 +95,15 @@ export async function inspectNode(system: NatsConnection, region: string): Promi
   };
 }
 
-/** The group that assigns streams to nodes, as its leader sees it. Every node is a member. Rejects while it has no leader. */
+/** The Raft group of all nodes, which places streams, as its leader sees it. Rejects while there is no leader. */
 export async function metadataGroup(system: NatsConnection): Promise<RaftGroup> {
   const { data } = await request<{ data: JetStreamReport }>(system, "$SYS.REQ.SERVER.PING.JSZ", { leader_only: true });
   return { name: "metadata", size: data.meta_cluster?.cluster_size ?? 0, members: copiesOf(data.meta_cluster) };
 }
 
 /**
- * The groups of the region's newest log and of its snapshots, the log first; none before the region has a log. Rejects
- * while the log or the metadata group has no leader. A snapshot without a leader has no members.
+ * The Raft groups of the region's newest log (first) and of its snapshots; empty if the region has no log. Rejects
+ * while the log or the metadata group has no leader. A snapshot's group without a leader is listed with no members.
  */
 export async function streamGroups(connection: NatsConnection, region: string): Promise<StreamGroup[]> {
   const names = regionNames(region);
@@ -131,8 +131,8 @@ export async function streamGroups(connection: NatsConnection, region: string): 
 }
 
 /**
- * Whether the connection's node has nowhere to send a stream's writes, although the stream has a leader. Raft and the JetStream
- * API use the route of the system account, so both can work meanwhile. A leader that is only slow does not count.
+ * Whether the connected node has no route for a stream's writes, although the stream has a leader. Raft and the
+ * JetStream API can still work then, because they use the system account's route. A merely slow leader gives false.
  */
 export async function isUnrouted(connection: NatsConnection, subject: string): Promise<boolean> {
   try {
@@ -148,7 +148,7 @@ export async function setReplicas(connection: NatsConnection, stream: string, co
   await manager.streams.update(stream, { num_replicas: count });
 }
 
-/** Has other nodes lead the streams that the connection's own node leads. Resolves with the log's new leader, if any. */
+/** Makes the connected node step down from the streams that it leads. Resolves with the log's new leader, if any. */
 export async function stepDownFromStreams(connection: NatsConnection, region: string): Promise<string | undefined> {
   const stepDown = async ({ name, members }: RaftGroup) => {
     if (members.find(({ leader }) => leader)?.name !== connection.info?.server_name) return undefined;
@@ -161,7 +161,7 @@ export async function stepDownFromStreams(connection: NatsConnection, region: st
   return log;
 }
 
-/** Has another node lead the cluster itself, if the connection's own node does. */
+/** Makes the connected node step down if it leads the metadata group. */
 export async function stepDownFromCluster(system: NatsConnection): Promise<void> {
   const { server_id: id, server_name: name } = system.info ?? {};
   const { data } = await request<{ data?: JetStreamReport }>(system, `$SYS.REQ.SERVER.${id}.JSZ`);
@@ -169,8 +169,9 @@ export async function stepDownFromCluster(system: NatsConnection): Promise<void>
 }
 
 /**
- * Has one of the candidates lead each group that the connection's own node leads, if one is a current member. Resolves with the
- * names of those groups. Unlike `stepDownFromStreams`, this needs no answer from another node. Requires nats-server 2.11.
+ * Transfers each group that the connected node leads to a candidate that is an up-to-date member, if there is one.
+ * Resolves with the names of the transferred groups. Unlike `stepDownFromStreams`, this needs no response from another
+ * node. Requires nats-server 2.11.
  */
 export async function transferLeadership(
   system: NatsConnection,
@@ -197,8 +198,8 @@ export async function transferLeadership(
 }
 
 /**
- * Removes a node from the cluster; NATS then moves its replicas to another. False when there is no such node. `node` is
- * its name, or its peer ID: nodes that have restarted since it died know it only by that.
+ * Removes a node from the cluster; NATS then reassigns its replicas. Returns false if there is no such node. `node` is
+ * a name or a peer ID, because restarted nodes know a dead node only by its peer ID.
  */
 export async function removeNode(system: NatsConnection, node: string): Promise<boolean> {
   for (const body of [{ peer: node }, { peer_id: node }]) {

@@ -23,27 +23,26 @@ export interface NatsOptions {
   /** Shown by the NATS server's monitoring. */
   readonly name: string;
   readonly logger: Logger;
-  /** How long to go on trying at first, milliseconds; default 10 s. Later, it tries for ever. */
+  /** How long to retry the initial connection; default 10 s. Reconnection is retried forever. */
   readonly connectTimeoutMs?: number;
 }
 
 const DEFAULTS = {
   connectTimeoutMs: 10_000,
-  /** One dial may take this long: a host that drops packets must not hold up the next server. */
+  /** Timeout of one dial, so that a host that drops packets does not delay trying the next server. */
   dialTimeoutMs: 2000,
   /** Three unanswered pings mean a dead server: noticed after 3 to 4 s where TCP would take minutes. */
   pingIntervalMs: 1000,
   pingsOut: 3,
-  /** A server that reloads its configuration refuses those who are just connecting, whatever their credentials. */
+  /** Attempts on authorization errors: during a configuration reload, nats-server rejects even valid credentials. */
   refusalsMax: 3,
   reconnectMinMs: 100,
   reconnectMaxMs: 250,
 } as const;
 
 /**
- * Connects, and from then on reconnects for ever, to the servers given and those they tell of.
- * Rejects with "cannot reach NATS at …" when none was reached in time, and within a second when the
- * credentials are refused. The caller closes the connection.
+ * Connects to NATS, and then reconnects forever to the given and the discovered servers. Rejects with "cannot reach
+ * NATS at …" after the timeout, or within a second if the credentials are rejected. The caller closes the connection.
  */
 export async function connectNats(options: NatsOptions): Promise<NatsConnection> {
   const deadline = performance.now() + (options.connectTimeoutMs ?? DEFAULTS.connectTimeoutMs);
@@ -67,7 +66,7 @@ export async function connectNats(options: NatsOptions): Promise<NatsConnection>
   }
 }
 
-/** The client forgets each server that it cannot reach at first, unless the cluster tells of it. */
+/** Restores configured servers. The client drops any that is unreachable at first and not advertised by the cluster. */
 function keepAll(connection: NatsConnection, given: readonly string[]): void {
   const known = connection.getServers().map(({ listen }) => listen);
   const forgotten = given.filter((url) => !known.includes(addressOf(url)));
@@ -75,8 +74,8 @@ function keepAll(connection: NatsConnection, given: readonly string[]): void {
 }
 
 /**
- * The client also forgets each server that its node stops telling of. A node that is cut off from the others does that as
- * soon as it closes its routes, which is just when the client needs them. Servers that are set explicitly stay.
+ * Pins discovered servers by setting them explicitly. Otherwise the client drops a server once the connected node stops
+ * advertising it. A partitioned node does so when its routes close, just when the client needs another server.
  */
 async function keepDiscovered(connection: NatsConnection): Promise<void> {
   const keep = (): void => {
@@ -90,8 +89,9 @@ async function keepDiscovered(connection: NatsConnection): Promise<void> {
 }
 
 /**
- * A password may be changed on the servers one by one. The option cannot be set from the start: the nodes of a cluster
- * advertise each other before they refuse, so with a wrong password `connect` would go from one to the next for ever.
+ * Keeps reconnecting after authorization errors, since a password may be rotated one server at a time. The option
+ * cannot be set before connecting: nodes advertise each other before they reject a client, so with a wrong password
+ * `connect` would cycle through the nodes forever.
  */
 function outlastRefusals(connection: NatsConnection): void {
   (connection as NatsConnectionImpl).options.ignoreAuthErrorAbort = true;
@@ -103,8 +103,8 @@ function addressOf(url: string): string {
 }
 
 /**
- * Tells the largest payload that the connection's server takes: each server of a cluster has a limit of its own. While
- * the connection is being made again, it is that of the last one.
+ * Returns a getter for the payload limit of the connected server, since each server has its own limit. During a
+ * reconnect, the getter returns the last known limit.
  */
 export function payloadLimit(connection: NatsConnection): () => number {
   let last = connection.info?.max_payload ?? 1024 * 1024;
@@ -114,7 +114,10 @@ export function payloadLimit(connection: NatsConnection): () => number {
   };
 }
 
-/** A server at an IP address may have a certificate for `localhost`. Node up to 26.10 checked only that name, and users rely on it. */
+/**
+ * Also accepts a `localhost` certificate from a server dialled by IP address. Node up to 26.10 checked only that name,
+ * and users rely on that behaviour.
+ */
 function checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   const error = checkServerIdentity(host, certificate);
   return isIP(host) !== 0 && checkServerIdentity("localhost", certificate) === undefined ? undefined : error;
@@ -132,7 +135,7 @@ async function connectionOptions(options: NatsOptions): Promise<ConnectionOption
     reconnectDelayHandler: () =>
       DEFAULTS.reconnectMinMs + Math.random() * (DEFAULTS.reconnectMaxMs - DEFAULTS.reconnectMinMs),
     ignoreClusterUpdates: false,
-    // By default the first one that it tries is the one it just lost, or left because it was cut off.
+    // Try the least recently used server. The default retries the server that was just lost, or left as partitioned.
     reconnectToServer: (servers) => servers.toSorted((a, b) => a.lastConnect - b.lastConnect)[0] ?? null,
     // A stack trace for every request costs more than the request.
     noAsyncTraces: true,
@@ -144,7 +147,7 @@ async function connectionOptions(options: NatsOptions): Promise<ConnectionOption
   };
 }
 
-/** Tells the logger what happens to the connection, until it is closed. */
+/** Logs the connection's status events until the connection closes. */
 async function report(connection: NatsConnection, logger: Logger): Promise<void> {
   for await (const status of connection.status()) {
     if (status.type === "disconnect") logger.warn({ server: status.server }, "lost the connection to NATS");

@@ -2,22 +2,22 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { type Clock, pause } from "@steppe/model";
 
 /**
- * What is known of the other end of a NATS connection: whether it is up, and when it was last
- * heard. One link per log; it pings when nothing else is being said.
+ * Tracks the liveness of a NATS connection: whether it is up, and when the last message arrived. Each log has one link,
+ * which pings the server while the connection is idle.
  */
 export interface NatsLink {
   readonly connected: boolean;
-  /** To be called for everything that arrives. */
+  /** Call for every incoming message. */
   heard(): void;
-  /** 0 while in touch. */
+  /** Time since the last incoming message, or 0 while the connection is healthy. */
   silenceMs(): number;
-  /** Calls `listener` whenever the connection is lost; returns the way to stop that. */
+  /** Calls `listener` whenever the connection is lost. Returns a function that unsubscribes. */
   onDown(listener: () => void): () => void;
   close(): void;
 }
 
 const PING_MS = 1000;
-/** Heard of within this time is in touch: one ping's period, and as long again for its answer. */
+/** Longest silence of a healthy connection: one ping interval, plus the same again for the response. */
 const IN_TOUCH_MS = 2 * PING_MS;
 
 export function createNatsLink(connection: NatsConnection, clock: Clock): NatsLink {

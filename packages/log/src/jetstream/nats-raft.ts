@@ -1,9 +1,9 @@
 /**
- * The Raft groups of a NATS node, through its system account.
+ * Inspects a NATS node's Raft groups and triggers early elections, through the system account.
  *
- * A follower campaigns 4 to 9 s after it last heard from its leader, and NATS has no request to do so sooner. But a node that
- * refuses its vote to a candidate with an older log campaigns within 0.8 s. So `startElection` asks for votes in the next
- * term with an empty log. That protocol is private, and used only with the versions that the tests run on.
+ * A follower campaigns 4 to 9 s after it last heard from its leader, and NATS has no API to campaign sooner. But a node
+ * that denies its vote to a candidate with an older log campaigns within 0.8 s. So `startElection` requests votes for
+ * the next term with an empty log. The vote protocol is private to NATS, so it is used only with tested versions.
  */
 import { createInbox, type NatsConnection, RequestError } from "@nats-io/nats-core";
 import { own } from "@steppe/model";
@@ -12,7 +12,7 @@ export const METADATA_GROUP = "_meta_";
 export const EARLY_ELECTIONS_VERSION = "2.15";
 const ASK_MS = 500;
 
-/** One node's view of a group. Nodes are named as NATS names them; the name of one that it has never seen is empty. */
+/** One node's view of a Raft group. Members appear by NATS server name, which is empty for a member never seen. */
 export interface RaftView {
   readonly group: string;
   /** The node's own peer ID. */
@@ -38,12 +38,12 @@ export function canStartElections({ info }: NatsConnection): boolean {
   return info?.version.startsWith(`${EARLY_ELECTIONS_VERSION}.`) ?? false;
 }
 
-/** For the log. */
+/** The message to log when early elections are disabled. */
 export function earlyElectionsOff(why: string): string {
   return `early elections are off, because ${why}: if the log's leader is lost, writes wait 4 to 9 s for NATS's own election`;
 }
 
-/** The groups of the connection's own node. `accounts`: the system account, and the one that has the streams. */
+/** The Raft groups of the connected node. `accounts` are the system account and the account that owns the streams. */
 export async function raftViews(system: NatsConnection, accounts: readonly string[]): Promise<RaftView[]> {
   const { server_id: serverId, server_name: self = "" } = system.info ?? {};
   const viewsOf = async (account: string): Promise<RaftView[]> => {
@@ -63,9 +63,9 @@ export async function raftViews(system: NatsConnection, accounts: readonly strin
   return (await Promise.all(accounts.map(viewsOf))).flat();
 }
 
-/** Has the group's members campaign. Resolves once the connection's own node has the request. */
+/** Makes the group's members campaign. Resolves once the connected node has received the vote request. */
 export async function startElection(system: NatsConnection, { group, peerId, term }: RaftView): Promise<void> {
-  // The term, the term and index of the candidate's last entry, and its ID.
+  // Four 8-byte fields: the new term, the term and index of the candidate's last entry (both 0), the candidate's ID.
   const voteRequest = Buffer.alloc(32);
   voteRequest.writeBigUInt64LE(BigInt(term + 1));
   voteRequest.write(peerId, 24);
@@ -73,7 +73,7 @@ export async function startElection(system: NatsConnection, { group, peerId, ter
   await system.flush();
 }
 
-/** `disconnected`: the connection's own node has no route to it, as when its process has ended. Never rejects. */
+/** Never rejects. `disconnected` means that there is no route to the pinged node, as after its process has exited. */
 export function pingNode(
   system: NatsConnection,
   serverId: string,

@@ -3,13 +3,12 @@ import { type Clock, timer } from "@steppe/model";
 import type { NatsLink } from "./nats-link.ts";
 
 /**
- * Requests that know whether they were sent. The client library's own keep what is written while
- * the connection is being made and send it then, and let a request wait for its timeout when
- * the connection breaks.
+ * A failed request, with whether it was sent. The client library's requests cannot report this: they are buffered
+ * during a reconnect and sent later, and they wait for their timeout when the connection breaks.
  *
- * - `not-sent`: the connection was down; the other end will never see it.
- * - `no-responders`: sent, and the server says that nobody took it.
- * - `no-answer`: sent, and then the connection broke or the time ran out.
+ * - `not-sent`: the request never left this process, for example because the connection was down.
+ * - `no-responders`: the request was sent, and NATS reported that nobody received it.
+ * - `no-answer`: the request was sent, and then the connection broke or the request timed out.
  */
 export class RequestError extends Error {
   readonly reason: "not-sent" | "no-responders" | "no-answer";
@@ -23,14 +22,14 @@ export class RequestError extends Error {
 
 export interface Answer {
   readonly message: Pick<Msg, "json">;
-  /** The request was sent more than once: a refusal of one copy says nothing of the others. */
+  /** True if the request was sent more than once. An error response then does not prove that all attempts failed. */
   readonly repeated: boolean;
 }
 
 export interface NatsRequests {
   /**
-   * Resolves with the first answer. While none comes it is sent again every `resendMs` (default: never),
-   * since the leader that should answer may have been replaced, and one that hangs says nothing.
+   * Resolves with the first response. Until then, resends the request every `resendMs` (default: never), because a hung
+   * leader stays silent and may have been replaced.
    */
   request(
     subject: string,
@@ -40,7 +39,7 @@ export interface NatsRequests {
     resendMs?: number,
     headers?: MsgHdrs,
   ): Promise<Answer>;
-  /** Rejects all that wait for an answer, with `no-answer`: what was sent may have arrived, and is not sent again. */
+  /** Rejects all pending requests with `no-answer` and stops resending them. The requests may still have arrived. */
   abandon(why: string): void;
   close(): void;
 }

@@ -1,4 +1,4 @@
-// A region's NATS that knows its servers and workers by their certificates, as deploy/ sets it up.
+// NATS with client certificates for a region's servers and workers, as deploy/ sets it up.
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

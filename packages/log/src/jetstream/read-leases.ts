@@ -1,28 +1,28 @@
 /**
- * What keeps default reads fresh where servers may start an election before NATS's timeout. Pure; times are on one
- * server's monotonic clock.
+ * Read leases keep default reads fresh although servers may start an election before NATS's election timeout. Pure; all
+ * times are on one server's monotonic clock.
  *
- * A read trusts the log's leader while no other can have been elected (`stream-leader.ts`), and that counts on NATS's timeout.
- * So servers grant each other read leases: "I start no election for `LEASE_MS`".
+ * A read trusts the log's leader while no other leader can have been elected (`stream-leader.ts`), which relies on that
+ * timeout. So servers grant each other read leases: promises to start no election for `LEASE_MS`.
  *
  * 1. A server trusts the leader only while it holds a lease from the server of every replica.
- * 2. The holder counts a lease from before it asked, and the grantor from when it answers. So the holder's ends first,
- *    however long a message takes or a process stands still.
+ * 2. The holder times a lease from before its request, and the grantor from its response. So the lease expires at the
+ *    holder first, regardless of message delays and process pauses.
  * 3. A server starts an election only once its last grant has expired.
- * 4. It then grants nothing until the old leader can no longer be trusted by NATS's own timeout either. A new process does
- *    the same, since the one before it may just have started an election.
- * 5. A lease counts only if its grantor has just had an answer from the server of every replica. A follower's answers to its
- *    leader are then not late, whichever node the holder is on.
+ * 4. After starting an election, a server grants no lease until trust in the old leader has also expired by NATS's own
+ *    timeout. A newly started process waits as long, since its predecessor may just have started an election.
+ * 5. A lease counts only if its grantor has just had a response from the server of every replica. This shows that the
+ *    followers' responses to their leader are not delayed, whichever node the holder is on.
  */
 
 const LEASE_MS = 500;
-/** A tenth more, for clocks that run at different rates. */
+/** The grantor honours a lease 10% longer than the holder uses it, to allow for clock drift. */
 const GRANT_MS = 1.1 * LEASE_MS;
-/** A leader is trusted for at most 4 s after a follower last answered it. One more is for the request to take effect. */
+/** A leader is trusted for at most 4 s after a follower's last response. The vote request gets 1 s to take effect. */
 const AFTER_ELECTION_MS = 5000;
 
 export class ReadLeases {
-  /** By the grantor's node. */
+  /** The leases that this server holds, by the grantor's NATS node. */
   readonly #held: Map<string, { readonly untilMs: number; readonly reached: readonly string[] }> = new Map();
   #grantedUntilMs: number;
   #refusingUntilMs: number;
@@ -32,7 +32,9 @@ export class ReadLeases {
     this.#refusingUntilMs = nowMs + AFTER_ELECTION_MS;
   }
 
-  /** `askedMs`: before the request that the grant answers was sent. `reached`: the nodes of rule 5. */
+  /**
+   * Records a lease from `node`, requested at `askedMs`. `reached` lists the nodes that the grantor reached (rule 5).
+   */
   received(node: string, askedMs: number, reached: readonly string[]): void {
     this.#held.set(node, { untilMs: askedMs + LEASE_MS, reached });
   }
@@ -44,14 +46,14 @@ export class ReadLeases {
     });
   }
 
-  /** False: it is refused. */
+  /** Grants a lease, or returns false if an election may have started recently (rule 4). */
   grant(nowMs: number): boolean {
     if (nowMs < this.#refusingUntilMs) return false;
     this.#grantedUntilMs = nowMs + GRANT_MS;
     return true;
   }
 
-  /** From then on this server may start an election, unless it grants another lease. */
+  /** When the last grant expires. This server must not start an election before then. */
   get grantedUntilMs(): number {
     return this.#grantedUntilMs;
   }

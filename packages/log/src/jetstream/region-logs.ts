@@ -24,25 +24,25 @@ export interface FoundLog {
   /** Index of the oldest record kept, and of the newest. */
   readonly first: number;
   readonly last: number;
-  /** It takes no more records: another has followed it, or is about to. */
+  /** A sealed log accepts no more records, because a newer log has replaced it or is about to. */
   readonly sealed: boolean;
   /** How many indexes an operator's rebuild left out between the entries that it kept and the base. */
   readonly skipped?: number | undefined;
 }
 
-/**
- * All logs that a region ever had and its NATS cluster still has. Every call rejects while the cluster has no leader.
- */
+/** The current and superseded logs of a region in NATS. Every call rejects while the cluster has no leader. */
 export interface RegionLogs {
-  /** Ascending by epoch. Leaves out a superseded log that does not answer; rejects with `LeaderlessLogError` for the newest. */
+  /**
+   * Lists the logs by ascending epoch, omitting superseded logs that do not respond. Rejects with `LeaderlessLogError`
+   * if the newest log does not respond.
+   */
   list(): Promise<FoundLog[]>;
-  /** The record at an index; undefined when the log does not have it. */
+  /** The mark of the record at `index`; undefined if the log has no such record. */
   markAt(log: LogIdentity, index: number): Promise<RecordMark | undefined>;
-  /** Makes a log. False when one of its epoch is there already, from somebody else. */
+  /** Creates a log. Returns false if another server has already created a log of that epoch. */
   create(identity: LogIdentity, skipped?: number): Promise<boolean>;
-  /** From now on it takes no records. */
+  /** Makes the log reject all further appends. */
   seal(log: LogIdentity): Promise<void>;
-  /** Where the snapshots of a log are. */
   snapshots(log: LogIdentity): SnapshotStore;
   close(): void;
 }
@@ -50,15 +50,15 @@ export interface RegionLogs {
 const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 const SNAPSHOT_RETRY_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 2000;
-/** A question that comes while the cluster elects its leader is never answered, and a server waits for this one to start. */
+/** Resend interval for listing streams. Short, since NATS drops requests during an election and startup is waiting. */
 const LIST_AGAIN_MS = 100;
 const LIST_TIMEOUT_MS = 1000;
 
 export interface RegionLogsOptions {
-  /** Stays the caller's. */
+  /** Owned by the caller. */
   readonly connection: NatsConnection;
   readonly region: string;
-  /** Of a log that is made. */
+  /** Replica count for newly created logs. */
   readonly replicas: number;
   readonly clock: Clock;
 }
@@ -74,7 +74,7 @@ export async function openRegionLogs({ connection, region, replicas, clock }: Re
       const find = async (stream: string) => {
         const state = await streamState(requests, stream, REQUEST_TIMEOUT_MS).catch((cause: unknown) => {
           const isGone = cause instanceof JetStreamRefusal && cause.code === ERR.streamNotFound;
-          // An older log was sealed before the next was created, which begins after its last index.
+          // An older log is safe to omit: it was sealed before its successor was created, which starts after its end.
           if (isGone || stream !== streams.at(-1)) return undefined;
           throw new LeaderlessLogError(stream, async () => void (await manager.streams.delete(stream)), { cause });
         });
@@ -141,7 +141,7 @@ async function streamNamesOnceElected(requests: NatsRequests): Promise<string[]>
   }
 }
 
-/** Those of the streams that are logs of the region, ascending by epoch. */
+/** Selects the region's log streams, sorted by ascending epoch. */
 export function logStreams(streams: readonly string[], names: RegionNames): string[] {
   return streams
     .filter((name) => name === names.stream || (name.startsWith(`${names.stream}@`) && /@\d+$/.test(name)))
@@ -167,13 +167,13 @@ export function streamConfig(names: RegionNames, identity: LogIdentity, replicas
     max_bytes: -1,
     max_age: 0,
     max_msg_size: -1,
-    // Truncation needs both; see `JetStreamLog.truncate`.
+    // Truncation needs both deleting and purging; see `JetStreamLog.truncate`.
     deny_delete: false,
     deny_purge: false,
   };
 }
 
-/** Rejects with the remedy where NATS cannot keep as many replicas as configured. */
+/** Creates a stream. If NATS cannot place the configured number of replicas, the error says how to fix that. */
 export async function addStream(manager: JetStreamManager, config: ReturnType<typeof streamConfig>): Promise<void> {
   try {
     await manager.streams.add(config);
@@ -181,7 +181,7 @@ export async function addStream(manager: JetStreamManager, config: ReturnType<ty
     const { code, message } = cause as { code?: number; message?: string };
     if (code === ERR.replicasNotSupported) throw new ReplicasError(config.num_replicas);
     if (code !== ERR.noPeers) throw cause;
-    // Not final: the missing nodes may still be starting.
+    // This error is retryable: the missing nodes may still be starting.
     const remedy = `nats.replicas is ${config.num_replicas}: start that many JetStream nodes, or lower it`;
     throw new Error(`${message}; ${remedy}`, { cause });
   }

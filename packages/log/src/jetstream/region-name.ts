@@ -18,10 +18,10 @@ export function regionToken(region: string): string {
 export interface RegionNames {
   /** Stream of the first log. */
   readonly stream: string;
-  /** Before the index in the name of a snapshot's bucket. */
+  /** A snapshot's bucket is named with this prefix followed by the snapshot's index. */
   readonly snapshotPrefix: string;
   readonly logSubject: string;
-  /** Before every subject of the region's bus; ends in a dot. */
+  /** Prefix of every subject on the region's bus; ends in a dot. */
   readonly busPrefix: string;
 }
 
@@ -36,8 +36,8 @@ export function regionNames(region: string): RegionNames {
 }
 
 /**
- * The names of one of the region's logs. Each has a subject of its own, so that who still writes to an older one is
- * refused.
+ * The NATS names for one of the region's logs. Each log has its own subject, so that a process that still writes to a
+ * superseded log is rejected.
  */
 export function logNames(
   names: RegionNames,
@@ -51,12 +51,12 @@ export function logNames(
   };
 }
 
-/** A NATS node that a server runs has the server's name. After the cluster has removed it, it returns with this suffix. */
+/** A managed NATS node is named after its server. Once removed from the cluster, the node rejoins with this suffix. */
 export function nodeSuffix(random: Buffer): string {
   return `~${random.toString("hex", 0, 4)}`;
 }
 
-/** NATS refuses spaces in its name. No server's name has a slash, so one can stand for a space. */
+/** NATS forbids spaces in node names, so they become slashes, which no server name contains. */
 export function nodeOfServer(server: string, suffix: string): string {
   return server.replaceAll(" ", "/") + suffix;
 }

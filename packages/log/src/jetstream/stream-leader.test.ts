@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type CopiesTold, majorityHeardMs, StreamLeader } from "./stream-leader.ts";
 
-/** An answer of leader `a`, which last heard from its followers so long ago; 0: never. */
+/** A response from leader `a`. `silentMs` is the time since each follower's last contact; 0 means never. */
 function answer(silentMs: readonly number[], leads = true): CopiesTold {
   const names = ["a", "b", "c", "d", "e"];
   const copies = [0, ...silentMs].map((ms, n) => {

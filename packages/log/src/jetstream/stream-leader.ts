@@ -1,47 +1,47 @@
 /**
- * Who leads the log's stream, and what that leader's word is worth.
+ * Tracks the leader of the log's stream, and decides when to trust its responses.
  *
- * A NATS node that is cut off from the others goes on answering questions about the stream from its own copy: for 10 to
- * 20 s as the leader, if it was that, and then as one of a stream without a leader. Meanwhile the others elect another
- * leader and acknowledge writes. But each answer tells when the leader last heard from its followers.
+ * A partitioned NATS node keeps serving stream info from its own replica: for 10 to 20 s as the leader, if it was the
+ * leader, and then as a member of a leaderless stream. Meanwhile the other nodes elect a new leader and acknowledge
+ * writes. However, each response reports when the leader last heard from each follower.
  *
- * 1. An answer counts when its leader heard from a majority within `HEARD_MS`.
- * 2. Where the log ends is told only by a leader that heard from all its followers within that time: one that does
- *    not hear the leader is elected with the votes of those that do.
- * 3. And only by one that took a record of this process since it began to lead: nats-server before 2.11 answers
- *    before it has applied all that the leader before it had acknowledged.
- * 4. Until `HEARD_MS` after it heard from them, nobody else can have been elected. So long a leader that met 2 and 3 is
- *    believed without saying again whom it hears.
- * 5. With several replicas, 2 and 4 hold only under read leases (`read-leases.ts`). NATS counts from when an answer
- *    arrived, however long ago it was sent, and only a lease's round trip shows that messages are not late. An outside
- *    NATS has no servers to grant leases, so its leader never tells where the log ends.
+ * 1. A response is valid only if the leader heard from a majority within `HEARD_MS`.
+ * 2. The last index is trusted only if the leader heard from all followers within that time. A single follower that has
+ *    lost contact can be elected with the votes of followers that have not.
+ * 3. The leader must also have acknowledged a record from this process since its election. Before nats-server 2.11, a
+ *    new leader responds before it has applied everything that its predecessor acknowledged.
+ * 4. No other leader can be elected until `HEARD_MS` after that contact with all followers. Until then, a leader that
+ *    met rules 2 and 3 stays trusted without another check.
+ * 5. With several replicas, rules 2 and 4 hold only under read leases (`read-leases.ts`). NATS measures contact from
+ *    when a follower's response arrived, however long ago it was sent, and only a lease's round trip shows that
+ *    messages are not delayed. An outside NATS has no servers to grant leases, so its last index is never trusted.
  */
 import type { LogReplica } from "../log.ts";
 
 /**
- * A follower stands for election at the soonest 4 s after it last heard from the leader (`minElectionTimeout` in
- * nats-server's raft.go). One of those seconds is left for its answer to arrive. An idle leader sends a heartbeat
- * every 2 s.
+ * A follower campaigns no sooner than 4 s after it last heard from the leader (`minElectionTimeout` in nats-server's
+ * raft.go). This limit leaves 1 s of that for the follower's response to arrive. An idle leader sends a heartbeat every
+ * 2 s.
  */
 const HEARD_MS = 3000;
 
-/** What an answer about the stream says of its copies. */
+/** The replication status in a stream info response. */
 export interface CopiesTold {
-  /** How many the stream is configured to have. */
+  /** The stream's configured replica count. */
   readonly replicas: number;
   readonly copies: readonly LogReplica[];
 }
 
 /**
- * Milliseconds since the leader that answered had last heard from a majority, itself included; undefined when the
- * answer does not count.
+ * Milliseconds since the responding leader last heard from a majority, itself included. Undefined if that was too long
+ * ago, or there is no leader (rule 1).
  */
 export function majorityHeardMs(told: CopiesTold): number | undefined {
   const heardMs = lastHeardMs(told.copies, Math.floor(votersOf(told) / 2) + 1);
   return heardMs < HEARD_MS ? heardMs : undefined;
 }
 
-/** While replicas are moved or their number changes, the group and its configuration differ. */
+/** The larger of the configured and the actual group size, which differ while replicas are moved, added or removed. */
 function votersOf({ replicas, copies }: CopiesTold): number {
   return Math.max(replicas, copies.length);
 }
@@ -75,12 +75,12 @@ export class StreamLeader {
     this.#holdsReadLeases = holdsReadLeases;
   }
 
-  /** Another number for each stretch of time in which one leader was known. */
+  /** A local counter, not Raft's term. Increases whenever the known leader changes or becomes unknown. */
   get term(): number {
     return this.#term;
   }
 
-  /** From now on this one leads; undefined: it is not known who does. */
+  /** Starts a new term with the given leader, or with an unknown leader if `name` is undefined. */
   became(name: string | undefined): void {
     this.#name = name;
     this.#term++;
@@ -88,7 +88,7 @@ export class StreamLeader {
     this.#believedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Takes note of an answer that counts. True when another leader than the one known gave it. */
+  /** Records a response that satisfies rule 1. Returns true if its leader differs from a previously known leader. */
   answered(told: CopiesTold): boolean {
     this.#lastAnswer = told;
     const name = told.copies.find(({ leader }) => leader)?.name;
@@ -98,25 +98,25 @@ export class StreamLeader {
     return isOther;
   }
 
-  /** A record was acknowledged that was sent in that term. */
+  /** Notes that an append sent during `term` was acknowledged (rule 3). */
   tookRecord(term: number): void {
     if (term === this.#term && this.#name !== undefined) this.#tookRecord = true;
   }
 
-  /** Rule 5, for the replicas that the last answer named. */
+  /** False if a response could not be trusted anyway, because a known replica's read lease is missing (rule 5). */
   isWorthAsking(): boolean {
     const told = this.#lastAnswer;
     return told === undefined || votersOf(told) === 1 || this.#holdsReadLeases(nodesOf(told));
   }
 
-  /** Whether the log ends where that answer, the last one that came, says. */
+  /** Whether the last index in this response, which must be the latest response, can be trusted (rules 2, 3 and 5). */
   knowsEnd(told: CopiesTold): boolean {
     if (votersOf(told) === 1) return true;
     const hearsAll = lastHeardMs(told.copies, votersOf(told)) < HEARD_MS;
     return this.#tookRecord && hearsAll && this.#holdsReadLeases(nodesOf(told));
   }
 
-  /** Rule 4, for an answer that `knowsEnd`. `askedMs`: when its question was sent, on the monotonic clock. */
+  /** Starts the trust period of rule 4 for a response that passed `knowsEnd`. `askedMs` is the request's send time. */
   believe(told: CopiesTold, askedMs: number): void {
     this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(told.copies, votersOf(told));
   }

@@ -19,22 +19,22 @@ export interface StreamWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly stream: string;
-  /** Tells the stream from another of the same name. */
+  /** Creation time, which distinguishes the stream from a recreated stream of the same name. */
   readonly created: string;
   readonly replicas: number;
-  /** Of one question; a cluster without a leader answers none. */
+  /** Timeout of one request. A cluster without a leader does not respond at all. */
   readonly requestTimeoutMs: number;
   readonly holdsReadLeases: HoldsReadLeases | undefined;
 }
 
 /**
- * Silence of the stream's leader after which this process counts as cut off: a cluster takes 4 to 9 s to elect
- * another, so its NATS node is cut off from the others, or there is no quorum.
+ * This process counts as partitioned once the stream's leader has been silent for this long. An election takes 4 to 9
+ * s, so by then either the connected NATS node is partitioned or there is no quorum.
  */
 const LEADER_SILENCE_MAX_MS = 10_000;
-/** How long each further NATS node may take to bring word from the leader: to be dialled, and to be asked twice. */
+/** Time allowed for reaching the leader through each further NATS node: enough for one dial and two requests. */
 const NEXT_NODE_MS = 4000;
-/** Between two questions to the leader: while it answers, and while it does not. */
+/** Polling intervals: while the leader responds, and while it is silent. */
 const WATCH_MS = 2000;
 const WATCH_SILENT_MS = 500;
 const RETRY_MS = 100;
@@ -50,8 +50,8 @@ export class StreamWatch {
   /** When a leader was last known to hear from a majority, on the monotonic clock. */
   #heardMs: number;
   /**
-   * When the NATS cluster last said that there is no such stream. No other node knows better, and going to one would be
-   * a break, after which the servers begin again to make sure that the log is lost.
+   * When NATS last reported that the stream does not exist. Switching nodes would not help then, and the reconnect
+   * would restart the servers' wait to confirm that the log is lost.
    */
   #missedMs = Number.NEGATIVE_INFINITY;
 
@@ -61,8 +61,8 @@ export class StreamWatch {
     this.#heardMs = options.clock.monotonicMs();
     const { connection, link, logger, stream } = options;
     link.onDown(() => this.#follow(undefined, "the connection to the log was lost"));
-    // Comes before whatever the new leader answers. A NATS server that is in no cluster elects nobody, and breaks the
-    // connection when it ends.
+    // The election advisory arrives before any response from the new leader. An unclustered NATS server has no
+    // elections; its restart shows as a lost connection.
     const elected = connection.subscribe(LEADER_ELECTED + stream, {
       callback: (error, message) => {
         if (error) return logger.debug({ err: error }, "not told of new leaders of the log");
@@ -72,7 +72,7 @@ export class StreamWatch {
     this.#closed.signal.addEventListener("abort", () => elected.unsubscribe(), { once: true });
   }
 
-  /** Aborts once it is known that another log has followed this one. */
+  /** Aborts once this log is known to have been replaced by a newer log. */
   get replaced(): AbortSignal {
     return this.#replaced.signal;
   }
@@ -83,23 +83,23 @@ export class StreamWatch {
     return () => this.#breakListeners.delete(listener);
   }
 
-  /** Aborts at the next break. */
+  /** Returns a signal that aborts at the next lost connection or leader change. */
   untilBreak(): AbortSignal {
     return this.#unbroken.signal;
   }
 
-  /** The leader took a record that was sent in that term of `leader`. */
+  /** Notes that the leader acknowledged an append. `term` is the value of `leader.term` when the append was sent. */
   tookRecord(term: number): void {
     this.#heardMs = this.#options.clock.monotonicMs();
     this.leader.tookRecord(term);
   }
 
-  /** It takes no more records. */
+  /** Notes that the stream is sealed, which means that a newer log replaces this log. */
   isSealed(): void {
     this.#replaced.abort();
   }
 
-  /** Asks once. Rejects with `LogGapError` when another log has followed this one. */
+  /** Fetches the stream's state, without retrying on errors. Rejects with `LogGapError` if the log was replaced. */
   async ask(signal?: AbortSignal): Promise<StreamState> {
     const { requests, stream, created, clock, requestTimeoutMs } = this.#options;
     const state = await streamState(requests, stream, requestTimeoutMs, signal).catch((error: unknown) => {
@@ -115,7 +115,7 @@ export class StreamWatch {
     return state;
   }
 
-  /** Asks until the leader answers; rejects with `no-quorum` when it does not in that time. */
+  /** Fetches the stream's state, with retries. Rejects with `no-quorum` if no leader responds within `timeoutMs`. */
   async state(timeoutMs: number, signal?: AbortSignal): Promise<StreamState> {
     const { clock } = this.#options;
     const deadline = clock.monotonicMs() + timeoutMs;
@@ -140,9 +140,8 @@ export class StreamWatch {
   }
 
   /**
-   * Looks at the stream from now on, until it is closed or replaced: one that was sealed brings no records, and says
-   * nothing of it to a reader. Nor does a NATS node that is cut off from the others, so this goes from one to
-   * the next until the leader is heard.
+   * Polls the stream until the log is closed or replaced, because a consumer is not notified when its stream is sealed
+   * or its NATS node is partitioned. While the leader is silent, reconnects to one node after another.
    */
   start(): void {
     if (this.#isWatching) return;
@@ -160,7 +159,7 @@ export class StreamWatch {
     let movedMs = Number.NEGATIVE_INFINITY;
     let leftServer: string | undefined;
     while (!signal.aborted) {
-      // One server may have several addresses, of which the client knows some from the cluster.
+      // A NATS node may have several addresses. If the reconnect reached the same node again, move on immediately.
       const nextMs = connection.info?.server_id === leftServer ? 0 : NEXT_NODE_MS;
       const wordMs = Math.max(this.#heardMs, this.#missedMs);
       const stayUntilMs = Math.max(wordMs + LEADER_SILENCE_MAX_MS, movedMs + nextMs);
@@ -187,7 +186,7 @@ export class StreamWatch {
     this.#unbroken = new AbortController();
     broken.abort();
     if (this.#closed.signal.aborted || this.#breakListeners.size === 0) return;
-    // The listeners decide when something is sent again.
+    // Fail the pending requests instead of resending them: the listeners decide when a retry is safe.
     this.#options.requests.abandon(why);
     for (const listener of [...this.#breakListeners]) listener(why);
   }

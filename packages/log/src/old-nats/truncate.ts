@@ -1,16 +1,15 @@
 /**
- * Needed until nats-server 2.10 is required; then a stream is purged, always.
+ * Truncation for nats-server before 2.10. Once 2.10 is required, streams can always be purged instead.
  *
- * When an earlier version replays a replicated stream's Raft log after a restart, it forgets where a purge ended, and
- * drops everything that was there at the time: acknowledged records that no snapshot holds (nats-server issue 4196,
- * pull request 4357). So records are deleted one by one there, about 6,000 a second: a replay does what was done the
- * first time.
+ * When an older version replays a replicated stream's Raft log after a restart, it ignores the upper bound of a purge.
+ * The replay then drops acknowledged records that no snapshot covers (nats-server issue 4196, pull request 4357).
+ * Single deletions replay correctly, so on those versions records are deleted one by one, about 6,000 a second.
  */
 import { isAtLeast } from "@steppe/model";
 import { ERR, JetStreamRefusal, parse } from "../jetstream/jetstream-api.ts";
 import type { NatsRequests } from "../jetstream/nats-requests.ts";
 
-/** Deletions under way at a time: enough to hide the round trips, few enough to leave room for appends. */
+/** Concurrent deletions: enough to hide the round trips, few enough to leave room for appends. */
 const WINDOW = 128;
 
 export interface DeleteContext {
@@ -39,7 +38,7 @@ async function deleteOne({ requests, stream, requestTimeoutMs }: DeleteContext, 
   try {
     parse(await requests.request(`$JS.API.STREAM.MSG.DELETE.${stream}`, body, requestTimeoutMs));
   } catch (error) {
-    // Another server truncates too, and was first.
+    // `deleteFailed` is expected when another server is also truncating and deleted the record first.
     if (!(error instanceof JetStreamRefusal && error.code === ERR.deleteFailed)) throw error;
   }
 }
