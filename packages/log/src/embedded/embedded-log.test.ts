@@ -18,7 +18,7 @@ const logger = silentLogger;
 
 const ever = new AbortController().signal;
 
-/** Writes one as `SnapshotFolder` does; resolves with its path. */
+/** Writes a snapshot file as `SnapshotFolder` does, and resolves with its path. */
 async function snapshotFile(folder: string, index: number, content: Uint8Array): Promise<string> {
   const path = join(folder, "a.snapshot");
   const about = { index, region: "us", digest: 7, time: 9, version: "1", log: { epoch: 0, id: "", base: 0 } };
@@ -33,7 +33,7 @@ function* inPieces(content: Uint8Array): Generator<Uint8Array> {
 
 const openIn = (folder: string) => openEmbeddedLog({ path: join(folder, "log.db"), logger });
 
-/** The log's own. */
+/** Lists the snapshot files that the log owns. */
 const snapshotsIn = async (folder: string) => (await readdir(folder)).filter((name) => name.includes("snapshot-"));
 
 async function temporaryFolder(): Promise<string> {
@@ -47,7 +47,7 @@ describeLogContract("embedded", async () => {
   return {
     open: ({ base } = {}) =>
       openEmbeddedLog({ path: join(folder, "log.db"), logger, ...(base !== undefined && { base }) }),
-    // The process that has it open is this one; what a kill does is tested below.
+    // The log runs in the test's own process, so there is nothing to kill. A separate test below covers a kill.
     crash: async () => undefined,
     [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }),
   };
@@ -57,7 +57,7 @@ describe("embedded log", () => {
   test("given out in pieces as a journal has them, while more is written; each where the one before was", async () => {
     const log = await openEmbeddedLog({ path: join(await temporaryFolder(), "log.db"), logger });
     onTestFinished(() => log.close());
-    // Five of them to a piece.
+    // Five records fit into one chunk.
     for (let i = 1; i <= 40; i++) await log.append(new TextEncoder().encode(`record ${i}`.padEnd(200_000)));
     const seen = new Set<ArrayBufferLike>();
     let count = 0;
@@ -65,7 +65,7 @@ describe("embedded log", () => {
       for await (const piece of log.pieces(5, 30)) {
         seen.add(piece.buffer);
         count += 1;
-        // Copied, as whoever reads it has to be done with it before the next.
+        // Copy the chunk, because the next chunk reuses its buffer.
         yield new Uint8Array(piece);
         await log.append(payload(99));
       }
@@ -167,7 +167,7 @@ describe("embedded log", () => {
     await log.saveSnapshotFile(1, path, ever);
     const bytes = await readFile(path);
     bytes[200_000] = 0;
-    // The two names stand for one file.
+    // The log's snapshot is a hard link to this file.
     await writeFile(path, bytes);
     await expect(log.loadSnapshot()).rejects.toThrow("log.db.snapshot-1 cannot be read: the snapshot is damaged");
   });

@@ -28,43 +28,42 @@ import { RecentRecords } from "./recent-records.ts";
 import { expectWal, forgetMergedWal, refuseLostWal, releaseWal } from "./wal-guard.ts";
 
 export interface EmbeddedLogOptions {
-  /** The file; made when it is absent, its folder is not. One process at a time may have it open. */
+  /** The database file, created if absent; its folder must exist. Only one process can have the file open. */
   readonly path: string;
   readonly logger: Logger;
-  /** Default 1 MiB, what NATS takes, so that nothing works embedded that would not work on a cluster. */
+  /** Defaults to NATS's limit of 1 MiB, so that a payload that works embedded also works on a cluster. */
   readonly payloadMax?: number;
   /** Index before the first record of a new log. Default 0; ignored when the log exists. */
   readonly base?: number;
-  /** There was a log before: a file without one is damaged. Default false. */
+  /** Treat a missing or empty database as damaged instead of creating a new log. Default false. */
   readonly mustExist?: boolean;
 }
 
 const PAYLOAD_MAX = 1024 * 1024;
 const SNAPSHOT_CHUNK = 1024 * 1024;
-/** What one read of a snapshot file brings, bytes. */
+/** Bytes per read of a snapshot file. */
 const FILE_READ = 1024 * 1024;
-/** What one read for a tail that is behind brings at most, bytes. */
+/** Approximate limit, in bytes, of one database read for a tail that is catching up. */
 const READ_MAX = 1024 * 1024;
-/** Newest records kept in memory for the tails, bytes. */
+/** Size, in bytes, of the cache of recent records that tails read from. */
 const RECENT_MAX = 8 * 1024 * 1024;
 
 export interface EmbeddedLog extends ReplicatedLog {
   lastIndex(): Promise<number>;
   /**
-   * Drops every record and goes on behind a snapshot of `index`, which is past them all. Tails reject, and appends are
-   * refused until the log is opened again: their commands were checked against the state that is replaced.
+   * Drops all records and continues the log after a snapshot at `index`, which must exceed the last index. Tails fail.
+   * Appends are rejected until the log is reopened, because their commands were validated against the old state.
    */
   restart(index: number, data: SnapshotData): Promise<void>;
   /**
-   * As `saveSnapshot`, of the snapshot file at `path` (`SnapshotFolder`), which is durable. The log keeps the file
-   * itself, by a name of its own: nothing is copied, where the file system has hard links. Given up when the signal
-   * aborts: the one before stays.
+   * Like `saveSnapshot`, but takes an already durable file of a `SnapshotFolder`. The log hard-links the file if the
+   * file system allows, and copies it otherwise. If the signal aborts, the previous snapshot stays in place.
    */
   saveSnapshotFile(index: number, path: string, signal: AbortSignal): Promise<void>;
   /**
-   * Records from..to as a journal has them, some at a time. Each piece lies where the next will: it has to be used up
-   * before that is asked for. So this thread has no garbage of it, however much there is. Throws `LogGapError` when
-   * one was dropped, `RangeError` when the log ends before.
+   * Yields records `from` to `to` in the journal's encoding, in chunks. To avoid garbage, all chunks share one buffer,
+   * so consume each chunk before requesting the next. Throws `LogGapError` if a record was compacted, and `RangeError`
+   * if the log ends before `to`.
    */
   pieces(from: number, to: number): AsyncGenerator<Uint8Array>;
 }
@@ -88,7 +87,7 @@ export async function openEmbeddedLog(options: EmbeddedLogOptions): Promise<Embe
     throw error;
   });
   expectWal(options.path);
-  // One that was not made the snapshot before a crash, or no longer was.
+  // A crash can leave behind an uncommitted or superseded snapshot file.
   await removeFiles(options.path, snapshot);
   return new SqliteLog(thread, bounds, snapshot, options);
 }
@@ -125,22 +124,22 @@ class SqliteLog implements EmbeddedLog {
   readonly #path: string;
   readonly #thread: Worker;
   readonly #logger: Logger;
-  /** What some tail has still to read, the oldest beyond the limit excepted. */
+  /** Cache of the records that some tail has yet to read. The oldest are evicted at the size limit. */
   readonly #recent = new RecentRecords(RECENT_MAX);
-  /** For `pieces`, which copies of this region call for every few records: V8 frees shared memory only much later. */
+  /** Buffer pool for `pieces`: read replicas call it every few records, and V8 is slow to free shared memory. */
   readonly #spareBuffers: Uint8Array<SharedArrayBuffer>[] = [];
-  /** Each with the index that it reads next. */
+  /** The active tails, each with the next index to read. */
   readonly #tails: Set<{ next: number }> = new Set();
   readonly #grown = createSignalGate();
   readonly #appends: PendingAppend[] = [];
   readonly #calls = new Map<number, PendingCall>();
   #nextCall = 1;
   #nextSnapshot: number;
-  /** Resolves when the last operation on snapshots that was asked for has ended. */
+  /** Resolves when all queued snapshot operations have finished. */
   #snapshotsIdle: Promise<unknown> = Promise.resolve();
   #first: number;
   #last: number;
-  /** Why no more calls are taken: the log is closed or its thread died. */
+  /** The error that further calls fail with, set once the log is closed or its thread has died. */
   #ended: Error | undefined;
   #isRestarted = false;
 
@@ -167,7 +166,7 @@ class SqliteLog implements EmbeddedLog {
     const index = new Promise<number>((resolve, reject) => {
       this.#appends.push({ payload, resolve, reject });
     });
-    // Copied to a buffer of its own: a view would be cloned with everything behind it.
+    // Copy the payload, because posting a view would clone its entire underlying buffer.
     const copy = new Uint8Array(payload);
     this.#post({ kind: "append", payload: copy }, [copy.buffer]);
     return signal === undefined ? index : orAborted(index, signal, givenUp);
@@ -213,8 +212,8 @@ class SqliteLog implements EmbeddedLog {
   }
 
   /**
-   * What all have read. A payload that lives on for a second is garbage of the old generation, and V8 collects that
-   * by how many bytes lie in buffers, long before the heap calls for it.
+   * Evicts the cached records that all tails have read. A payload retained for a second reaches V8's old generation,
+   * where the bytes held in buffers trigger major garbage collections long before the heap's size would.
    */
   #letGo(): void {
     let through = Number.POSITIVE_INFINITY;
@@ -259,7 +258,7 @@ class SqliteLog implements EmbeddedLog {
 
   async truncate(index: number): Promise<void> {
     if (index > this.#last) throw new RangeError(`cannot truncate to ${index}: the log ends at ${this.#last}`);
-    // Set first: a tail must not meet the hole while it is being made.
+    // Advance `#first` before deleting, so that no tail reads a range that is being deleted.
     this.#first = Math.max(this.#first, index + 1);
     this.#recent.dropThrough(index);
     await this.#call({ name: "truncate", index });
@@ -284,7 +283,7 @@ class SqliteLog implements EmbeddedLog {
 
   #save(index: number, write: () => Promise<SnapshotHead>): Promise<void> {
     return this.#inTurn(async () => {
-      // A restore has overtaken it. The records that would follow this snapshot are gone.
+      // A restore has made this snapshot obsolete: the records that would follow the snapshot are gone.
       if (index + 1 < this.#first) return;
       const head = await write();
       await this.#call({ name: "snapshot-commit", head });
@@ -292,7 +291,7 @@ class SqliteLog implements EmbeddedLog {
     });
   }
 
-  /** A commit removes the chunks and files of every other snapshot, even of one that is being written or read. */
+  /** Serializes snapshot operations, because a commit deletes all other snapshots, even one that is in use. */
   #inTurn<T>(operation: () => Promise<T>): Promise<T> {
     const result = this.#snapshotsIdle.then(operation);
     this.#snapshotsIdle = result.catch(() => undefined);
@@ -304,7 +303,7 @@ class SqliteLog implements EmbeddedLog {
       const head = await this.#saveChunks(index, data);
       if (index <= this.#last)
         throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
-      // Set first: no tail may go over the gap.
+      // Advance `#first` before the restart, so that no tail reads across the gap.
       this.#first = index + 1;
       this.#isRestarted = true;
       this.#recent.dropThrough(this.#last);
@@ -332,7 +331,7 @@ class SqliteLog implements EmbeddedLog {
   async #readSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
     const head = await this.#call({ name: "snapshot-head" });
     if (head === undefined) return undefined;
-    // A file has more bytes than its records.
+    // For a snapshot file, `head.bytes` includes the framing, so the buffer is trimmed below.
     const data = new Uint8Array(head.bytes);
     let filled = 0;
     for await (const piece of head.isFile === true
@@ -360,13 +359,13 @@ class SqliteLog implements EmbeddedLog {
     await closed;
     this.#grown.open();
     await this.#thread.terminate();
-    // Or it might remove a file of the log that is opened next.
+    // A snapshot operation that outlived `close` could delete a file of the reopened log.
     await this.#snapshotsIdle;
   }
 
   async #read(from: number): Promise<LogRecord[]> {
     const payloads = await this.#call({ name: "read", from, bytesMax: READ_MAX });
-    // Only a truncation that came in between empties it; the caller looks again.
+    // The result is empty only after a concurrent truncation; the caller then rechecks the log's bounds.
     return payloads.map((payload, i) => ({ index: from + i, payload }));
   }
 
@@ -385,7 +384,7 @@ class SqliteLog implements EmbeddedLog {
     }
   }
 
-  // Tails hear first: the caller of the append finds its record applied, or about to be.
+  // Wakes the tails before resolving the appends, so that a caller finds its record applied, or about to be.
   #appended(first: number, count: number): void {
     if (this.#ended === undefined) expectWal(this.#path);
     const appends = this.#appends.splice(0, count);
@@ -428,12 +427,12 @@ class SqliteLog implements EmbeddedLog {
   }
 }
 
-/** Where a log keeps the snapshot of this number, where it is a file. */
+/** Path of snapshot file number `snapshot` of the log at `path`. */
 function fileOf(path: string, snapshot: number): string {
   return `${path}.snapshot-${snapshot}`;
 }
 
-/** All but the one that is the log's snapshot. */
+/** Removes the log's snapshot files, except the file that `head` refers to. */
 async function removeFiles(path: string, head: SnapshotHead | undefined): Promise<void> {
   const [folder, all] = [dirname(path), `${basename(path)}.snapshot-`];
   const kept = head?.isFile === true ? basename(fileOf(path, head.snapshot)) : undefined;
@@ -453,8 +452,8 @@ async function* recordsAt(file: string): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Looks only at the beginning: the writer has just made the file durable, and its checksums are verified when it is
- * read.
+ * Throws unless the snapshot file has the given index. Reads only the header: the file was just synced, and its
+ * checksums are verified when the snapshot is loaded.
  */
 async function assertOf(index: number, path: string): Promise<void> {
   const stream = createReadStream(path);
@@ -466,7 +465,7 @@ async function assertOf(index: number, path: string): Promise<void> {
   }
 }
 
-/** Pieces of any length as they come, whole bytes in pieces. */
+/** Passes streamed data through unchanged, and splits a single buffer into chunks. */
 async function* inChunks(data: SnapshotData): AsyncGenerator<Uint8Array> {
   if (typeof data === "function") yield* data();
   else for (let at = 0; at < data.length; at += SNAPSHOT_CHUNK) yield data.subarray(at, at + SNAPSHOT_CHUNK);

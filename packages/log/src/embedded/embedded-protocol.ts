@@ -1,15 +1,13 @@
-/** What `embedded-log.ts` and its thread say to each other. Everything here survives structured clone. */
+/** Messages between `embedded-log.ts` and its worker thread. All of them survive structured cloning. */
 
-/** Appends carry no id: they are answered in the order they were sent, many at once. */
+/** Appends need no ID, because the thread acknowledges them in order, in batches. */
 export type ToThread =
   | { readonly kind: "append"; readonly payload: Uint8Array }
   | { readonly kind: "call"; readonly id: number; readonly call: ThreadCall };
 
 export type ThreadCall =
   | { readonly name: "read"; readonly from: number; readonly bytesMax: number }
-  /**
-   * Records from..to as a journal has them, whole ones, as many as there is room for in memory that both sides share.
-   */
+  /** Encodes records `from` to `to` in journal format into the shared buffer: as many whole records as fit. */
   | { readonly name: "copy"; readonly from: number; readonly to: number; readonly into: Uint8Array }
   | { readonly name: "truncate"; readonly index: number }
   | { readonly name: "snapshot-chunk"; readonly snapshot: number; readonly n: number; readonly data: Uint8Array }
@@ -19,7 +17,7 @@ export type ThreadCall =
   | { readonly name: "snapshot-read"; readonly snapshot: number; readonly n: number }
   | { readonly name: "close" };
 
-/** What each call is answered with. */
+/** The result type of each call. */
 export interface ThreadAnswer {
   read: Uint8Array[];
   copy: Copied;
@@ -39,13 +37,13 @@ export interface Copied {
 
 export interface SnapshotHead {
   readonly index: number;
-  /** Names the rows of this snapshot, or its file; larger than every earlier one. */
+  /** An increasing number that identifies the snapshot's rows or file. */
   readonly snapshot: number;
-  /** How many rows it is in. */
+  /** Number of rows in the `chunks` table. */
   readonly chunks: number;
-  /** Of all rows together, or of the file. */
+  /** Total size of the snapshot's rows, or the size of its file. */
   readonly bytes: number;
-  /** It is a snapshot file beside the log's own, and has no rows. */
+  /** True if the snapshot is stored in a file next to the database instead of in rows. */
   readonly isFile?: boolean;
 }
 
@@ -71,7 +69,7 @@ export type FromThread =
 
 export interface ThreadOptions {
   readonly path: string;
-  /** First index of a new log, less one. Ignored when the log exists. */
+  /** Index before the first record of a new log. Ignored if the log exists. */
   readonly base: number;
   readonly mustExist: boolean;
 }

@@ -5,9 +5,9 @@ import { sizeOf, writeRecord } from "../journal/segment.ts";
 import type { LogRecord } from "../log.ts";
 import type { Copied, LogBounds, SnapshotHead, ThreadOptions } from "./embedded-protocol.ts";
 
-/** Files of this kind are ours: "STPL". */
+/** SQLite's `application_id` for a Steppe log: "STPL". */
 const APPLICATION_ID = 0x5354504c;
-/** 1: a snapshot was always in rows; what it wrote is read. */
+/** Format 1, which always stored snapshots in rows, is still readable. */
 const FORMAT = 2;
 
 // Primary result codes of https://www.sqlite.org/rescode.html.
@@ -79,7 +79,7 @@ export class EmbeddedStore {
     return first;
   }
 
-  /** Payloads from index `from` on, at least one and about `bytesMax`. Throws when one is missing or damaged. */
+  /** Reads about `bytesMax` bytes of payloads from index `from` on. Throws if a record is missing or damaged. */
   read(from: number, bytesMax: number): Uint8Array[] {
     const payloads: Uint8Array[] = [];
     let bytes = 0;
@@ -91,7 +91,7 @@ export class EmbeddedStore {
     return payloads;
   }
 
-  /** Writes records from..to, whole ones, one after the other as a journal has them, as many as there is room for. */
+  /** Encodes records `from` to `to` in journal format into `into`: as many whole records as fit. */
   copy(from: number, to: number, into: Uint8Array): Copied {
     const bytes = Buffer.from(into.buffer, into.byteOffset, into.byteLength);
     let [records, filled] = [0, 0];
@@ -132,13 +132,13 @@ export class EmbeddedStore {
     this.#transact(() => this.#insertChunk.run(snapshot, n, crc32(data), data));
   }
 
-  /** Makes the chunks saved as `head.snapshot`, or the file of that number, the snapshot, instead of the last one. */
+  /** Makes the already saved chunks or file of `head` the current snapshot, replacing the previous snapshot. */
   commitSnapshot(head: SnapshotHead): void {
     this.#transact(() => this.#setMeta("snapshot", JSON.stringify(head)));
     this.#dropOtherSnapshots();
   }
 
-  /** The same, and no record is kept: the log goes on behind the snapshot. */
+  /** Like `commitSnapshot`, but also drops all records, so that the log continues after the snapshot's index. */
   restart(head: SnapshotHead): void {
     this.#transact(() => {
       this.#db.prepare("DELETE FROM records").run();
@@ -180,8 +180,8 @@ export class EmbeddedStore {
     }
   }
 
-  // A full disk is noticed before the commit record is written, and rolled back whole. After any
-  // other failure nobody can tell what the disk holds.
+  // SQLite detects a full disk before it writes the commit record, so the transaction rolls back completely. After any
+  // other failure, the state on disk is unknown.
   #rolledBack(error: unknown): StoreError {
     let clean = primaryCode(error) === FULL;
     try {
@@ -224,14 +224,14 @@ function openDatabase(options: ThreadOptions): DatabaseSync {
   const { path } = options;
   let db: DatabaseSync | undefined;
   try {
-    // It holds tokens. SQLite would let everybody read it, and gives its write-ahead log the same mode.
+    // The log contains ACL tokens, and SQLite would create it world-readable. The write-ahead log inherits this mode.
     if (!existsSync(path)) writeFileSync(path, "", { flag: "a", mode: 0o600 });
     db = new DatabaseSync(path, { timeout: 0 });
     // On macOS, a plain fsync leaves the data in the drive's cache.
     db.exec("PRAGMA fullfsync=ON");
-    // Exclusive before WAL: then no other process can open the file, and no shared memory is used.
+    // Set exclusive locking before WAL mode, so that no other process can open the file and no shared memory is used.
     db.exec("PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL");
-    // 1 MiB between checkpoints: each holds up the appends behind it for as long as its pages take to the disk.
+    // Checkpoint every 1 MiB, because a checkpoint blocks appends until its pages are on disk.
     db.exec("PRAGMA wal_autocheckpoint=256; PRAGMA cache_size=-16384");
     // Takes the lock now rather than at the first write.
     db.exec("BEGIN IMMEDIATE");

@@ -1,17 +1,17 @@
 /**
- * The thread of an embedded log: owns the file, so that no fsync blocks the event loop.
+ * The worker thread of an embedded log. It owns the database, so that no fsync blocks the main event loop.
  *
- * 1. Everything that is queued when it wakes is taken together; the appends among it go into one
- *    transaction (group commit) and are answered by one message.
- * 2. Messages are answered in order of arrival, appends before the calls that came after them.
- * 3. After a write with an unknown outcome it takes no more appends: what the disk holds can only
- *    be learnt by opening the file again.
+ * 1. The thread drains its message queue on each wake-up. Consecutive appends share one transaction (group commit) and
+ *    one response.
+ * 2. Messages are handled in order of arrival: appends commit before any call that arrived after them.
+ * 3. After an append with an unknown outcome, all further appends are rejected, because only reopening the database
+ *    reveals what is on disk.
  */
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import type { FromThread, ThreadAnswer, ThreadCall, ThreadOptions, ToThread } from "./embedded-protocol.ts";
 import { EmbeddedStore, StoreError } from "./embedded-store.ts";
 
-/** Rows that one transaction of a truncation drops, so that appends never wait long behind it. */
+/** Rows deleted per transaction during truncation, so that appends never wait long. */
 const TRUNCATE_ROWS = 2000;
 
 const port = parentPort as MessagePort;
@@ -97,7 +97,7 @@ function perform(
   }
 }
 
-// In slices, with whatever came in between taken first.
+// Deletes in batches, and lets queued messages run between the batches.
 function truncate(store: EmbeddedStore, id: number, index: number): void {
   try {
     if (store.truncate(index, TRUNCATE_ROWS)) setImmediate(() => truncate(store, id, index));

@@ -18,7 +18,7 @@ export class RecentRecords {
     while (this.#bytes > this.#bytesMax && this.#records.length > 1) this.#dropOldest();
   }
 
-  /** Every record from `index` on, or undefined when the first of them is not held. */
+  /** All cached records from `index` on. Undefined if the cache is empty or starts after `index`. */
   from(index: number): LogRecord[] | undefined {
     const oldest = this.#records.first;
     if (oldest === undefined || index < oldest.index) return undefined;

@@ -1,5 +1,5 @@
-// After a crash the newest records are only in SQLite's write-ahead log. Without that file SQLite opens the older state
-// and reports nothing, so an empty marker file says when there has to be one.
+// After a crash, the newest records exist only in SQLite's write-ahead log. If that file is lost, SQLite silently opens
+// the older state. An empty marker file therefore records that a write-ahead log must exist.
 import { existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 
 /** A write-ahead log of this size has no frame. */
@@ -17,7 +17,7 @@ export function refuseLostWal(path: string): void {
   );
 }
 
-/** Call it when the database has been opened, and after each write. */
+/** Creates the marker once a write-ahead log exists. Call after opening the database, and after each write. */
 export function expectWal(path: string): void {
   if (marked.has(path) || !hasWal(path)) return;
   try {
@@ -31,18 +31,18 @@ export function expectWal(path: string): void {
   marked.add(path);
 }
 
-/** The database is about to be closed. */
+/** Removes the marker. Call just before closing the database. */
 export function releaseWal(path: string): void {
   if (!marked.delete(path)) return;
   if (marked.size === 0) process.off("exit", releaseAll);
   try {
     rmSync(markerOf(path));
   } catch {
-    // A disk that keeps the marker keeps the write-ahead log too.
+    // If the disk cannot delete the marker, it cannot delete the write-ahead log either.
   }
 }
 
-/** Opening failed, perhaps after SQLite had merged the write-ahead log. */
+/** Removes a stale marker after a failed open, during which SQLite may have merged the write-ahead log. */
 export function forgetMergedWal(path: string): void {
   if (existsSync(markerOf(path)) && !hasWal(path)) rmSync(markerOf(path));
 }

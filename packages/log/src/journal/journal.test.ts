@@ -1,4 +1,4 @@
-// The journal keeps what it said is durable: cut at every byte, with rotten bytes.
+// The journal preserves its durable records, tested with truncation at every byte and with corrupted bytes.
 import {
   chmodSync,
   copyFileSync,
@@ -91,7 +91,7 @@ describe("journal", () => {
     const folder = temporaryFolder();
     const written = await open(folder, 4 << 20);
     await written.restart(LOG, 0);
-    // Of a few bytes, of some KiB, and now and then of more than a MiB.
+    // Mixes records of a few bytes, a few KiB, and occasionally over 1 MiB.
     const sizeOf = (index: number) => (index % 97 === 0 ? 1_200_000 : index % 3 === 0 ? 9_000 : 40);
     const of = (index: number) => records(index, index, sizeOf(index))[0] as LogRecord;
     const all = Array.from({ length: 400 }, (_, n) => of(n + 1));
@@ -122,7 +122,7 @@ describe("journal", () => {
       const torn = temporaryFolder();
       copyFileSync(join(folder, name), join(torn, name));
       truncateSync(join(torn, name), size);
-      // Half of the time the disk has garbage where the rest was to be.
+      // In half of the cases, garbage takes the place of the truncated bytes.
       if (size % 2 === 1)
         writeFileSync(join(torn, name), Buffer.concat([whole.subarray(0, size), Buffer.alloc(30, 0x5a)]));
       const again = await open(torn);

@@ -1,13 +1,13 @@
 /**
- * A server's own copy of the log behind its last snapshot: what it applied, on its own disk.
+ * The journal stores the log records since a server's last snapshot on that server's own disk.
  *
- * 1. A record is in the journal, durably, before anybody hears of it. So nothing was ever acknowledged, or
- *    served, that the journal (with the snapshot before it) does not hold.
- * 2. Records are dense. A segment begins with the identity of the log; one journal holds one log.
- * 3. One write at a time; what comes meanwhile goes into the next, with one sync for all of it.
- * 4. A tail that a crash tore is found by its checksum and cut when the journal is opened; what is left
- *    is synced, since it may have been written and not synced, and will be served.
- * 5. After a failed write nothing is added until `repair` has cut the file to what was durable.
+ * 1. A record is durable in the journal before its effects become visible. So the journal and the preceding snapshot
+ *    hold everything that the server ever acknowledged or served.
+ * 2. Indexes are consecutive. Each segment starts with the log's identity, and all segments belong to the same log.
+ * 3. One write runs at a time. Records that arrive meanwhile share the next write and its sync.
+ * 4. Opening the journal detects a torn tail by its checksum and truncates it. The remaining records are then synced,
+ *    because they will be served and may never have been synced.
+ * 5. After a failed write, appends are rejected until `repair` has truncated the file to its durable size.
  */
 import type { AppendFile, Files, Logger } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark, sameLog } from "../identity.ts";
@@ -17,10 +17,10 @@ import { encodeHeader, encodeRecord, readRecords, readSegment, SEGMENT_SUFFIX, s
 
 export interface JournalOptions {
   readonly files: Files;
-  /** Absolute; made when it is absent. */
+  /** Absolute path; the folder is created if absent. */
   readonly folder: string;
   readonly logger: Logger;
-  /** A segment that reached this size is followed by another. Default 16 MiB. */
+  /** Size at which a new segment is started. Default 16 MiB. */
   readonly segmentBytes?: number;
 }
 
@@ -33,9 +33,9 @@ interface Segment {
 }
 
 const SEGMENT_BYTES = 16 * 1024 * 1024;
-/** A segment that is longer has had records. */
+/** Upper bound on the size of a segment's header. A larger file must have contained records. */
 const HEADER_MAX_BYTES = 256;
-/** Read at a time: to check and take apart more would hold up the event loop. */
+/** Bytes per read. Verifying and decoding more at once would block the event loop. */
 const READ_BYTES = 256 * 1024;
 
 export async function openJournal(options: JournalOptions): Promise<Journal> {
@@ -45,7 +45,7 @@ export async function openJournal(options: JournalOptions): Promise<Journal> {
   return journal;
 }
 
-/** What a journal holds, whole; reads only, also while a server writes it. */
+/** Reads a journal's log identity and index range. Read-only, and safe while a server writes to the journal. */
 export async function readJournalFolder(
   files: Files,
   folder: string,
@@ -80,12 +80,12 @@ export class Journal {
     return this.#options.folder;
   }
 
-  /** The log it is of; undefined while it holds nothing. */
+  /** The log that the records belong to; undefined while the journal has no segment. */
   get identity(): LogIdentity | undefined {
     return this.#identity;
   }
 
-  /** Index of the first record, or of the one that will be; 0 without an identity. */
+  /** Index of the first record, or of the next append if there are no records; 0 if there is no segment. */
   get first(): number {
     return this.#segments[0]?.first ?? 0;
   }
@@ -95,12 +95,11 @@ export class Journal {
     return this.#segments.at(-1)?.last ?? 0;
   }
 
-  /** The last record, when there is one. */
   get lastMark(): RecordMark | undefined {
     return this.#mark;
   }
 
-  /** Reads what is there and cuts what a crash tore. For `openJournal`. */
+  /** Loads the segments and truncates a torn tail. Only `openJournal` calls this. */
   async load(): Promise<void> {
     const { files, folder, logger } = this.#options;
     const names = await segmentNames(files, folder);
@@ -136,8 +135,8 @@ export class Journal {
   }
 
   /**
-   * A process that died before it synced, or whose disk failed to, left records that are read here and that a loss of
-   * power would still take. A file that was not written to its end takes nothing before it is cut.
+   * Truncates the newest segment to its last intact record, and syncs it. After a crash or a failed sync, records may
+   * be readable yet still be lost in a power failure. A torn file must also be truncated before the next append.
    */
   async #makeNewestDurable(): Promise<void> {
     const { files, folder } = this.#options;
@@ -157,7 +156,7 @@ export class Journal {
       const path = `${folder}/${name}`;
       const bytes = await files.read(path);
       const isDamaged = readSegment(bytes) === undefined;
-      // A new segment whose header never became durable is nothing to keep.
+      // A new segment whose header never became durable has no records to preserve.
       if (isDamaged && bytes.length <= HEADER_MAX_BYTES) await files.remove(path);
       else {
         logger.error({ path }, `a journal segment ${isDamaged ? "has a damaged header" : why}; moving it aside`);
@@ -167,14 +166,11 @@ export class Journal {
     await files.syncFolder(folder);
   }
 
-  /**
-   * Forgets everything and begins behind index `base` of the log. With `keepOld` the old files stay, under other
-   * names.
-   */
+  /** Empties the journal and restarts it after index `base`. `keepOld` renames the old segments to `*.orphaned`. */
   async restart(identity: LogIdentity, base: number, keepOld = false): Promise<void> {
     const { files, folder } = this.#options;
     await this.close();
-    // Newest first: what a crash leaves is the beginning of a journal, never one with a hole.
+    // Remove the newest segment first, so that a crash leaves a prefix of the journal, never a gap.
     for (const { path } of this.#segments.splice(0).reverse()) {
       if (keepOld) await files.rename(path, `${path}.${this.#identity?.epoch ?? 0}.orphaned`);
       else await files.remove(path);
@@ -186,7 +182,7 @@ export class Journal {
     await this.#begin(base + 1);
   }
 
-  /** Forgets everything; the files stay, under other names. */
+  /** Empties the journal, renaming its segments to `*.unused`. */
   async discard(): Promise<void> {
     const { files, folder } = this.#options;
     await this.close();
@@ -198,7 +194,7 @@ export class Journal {
     this.#mark = undefined;
   }
 
-  /** Resolves when what is being added is durable, or failed. */
+  /** Resolves once the append in progress, if any, is durable or has failed. */
   async idle(): Promise<void> {
     await this.#writing.catch(() => undefined);
   }
@@ -230,7 +226,7 @@ export class Journal {
     }
   }
 
-  /** After a failed `append`: drops what may be torn. What was durable stays. */
+  /** After a failed `append`, truncates the newest segment to its last durable record. */
   async repair(): Promise<void> {
     if (!this.#broken) return;
     await this.#file?.close().catch(() => undefined);
@@ -240,31 +236,31 @@ export class Journal {
     this.#broken = false;
   }
 
-  /** Records from index `from` on, some, of one segment; none behind the last. */
+  /** Reads a batch of records from one segment, starting at index `from`. Empty if the journal lacks that index. */
   async read(from: number): Promise<LogRecord[]> {
     const segment = this.#segments.find(({ first, last }) => first <= from && from <= last);
     const place = segment?.places.before(from);
     if (segment === undefined || place === undefined) return [];
-    // Copies of this region ask for every few records, and a buffer costs its size whatever is read into it.
+    // Read no more than remains: read replicas fetch every few records, and each read allocates its full length.
     const left = segment === this.#segments.at(-1) ? this.#durable - place.offset : READ_BYTES;
     for (let length = Math.min(READ_BYTES, left); ; length *= 4) {
       const bytes = await this.#options.files.read(segment.path, place.offset, length);
       const records = readRecords(bytes, place.index).filter(({ index }) => index >= from && index <= segment.last);
       if (records.length > 0) return records;
-      // A record may be larger than what was read.
+      // Unless the file has ended, the record may just be larger than the read, so retry with a larger length.
       if (bytes.length < length) {
         throw new Error(`the journal at ${segment.path} is damaged: entry ${from} is missing`);
       }
     }
   }
 
-  /** The record at an index; undefined when it is not held. */
+  /** The mark of the record at `index`; undefined if the journal has no such record. */
   async markAt(index: number): Promise<RecordMark | undefined> {
     const [record] = await this.read(index);
     return record && markOf(record);
   }
 
-  /** Drops segments whose records are all at or before `index`. Call it behind a durable snapshot only. */
+  /** Drops segments whose records are all at or before `index`. A durable snapshot must cover `index`. */
   async dropThrough(index: number): Promise<void> {
     const { files, folder } = this.#options;
     let dropped = false;
@@ -291,7 +287,7 @@ export class Journal {
       await file.sync();
       await files.syncFolder(folder);
     } finally {
-      // Opened again to append to: that way a record is written and synced by one call.
+      // Appends reopen the file with `files.open`, which writes and syncs in a single call.
       await file.close().catch(() => undefined);
     }
     this.#durable = file.size;
@@ -310,14 +306,14 @@ interface Place {
   readonly offset: number;
 }
 
-/** Between two places that are kept: what is read in vain before a record that somebody asks for. */
+/** Spacing of the sparse index, and so the most bytes that a read scans before the requested record. */
 const EVERY_BYTES = 128 * 1024;
 
-/** Where in a segment some of its records begin, so that reading one does not begin with the first. */
+/** A sparse index of record offsets in a segment, so that a read need not scan from the segment's start. */
 class Places {
   readonly #kept: Place[] = [];
 
-  /** Takes in records that follow one another from an offset on; returns the offset behind them. */
+  /** Indexes consecutive records that start at byte offset `from`. Returns the offset after the last record. */
   add(records: readonly { readonly index: number; readonly bytes: number }[], from: number): number {
     let offset = from;
     for (const { index, bytes } of records) {
@@ -328,7 +324,7 @@ class Places {
     return offset;
   }
 
-  /** The last one at or before a record that the segment holds. */
+  /** The nearest indexed record at or before `index`, which must be in this segment. */
   before(index: number): Place | undefined {
     return this.#kept.findLast((place) => place.index <= index);
   }

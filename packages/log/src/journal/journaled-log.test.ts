@@ -1,4 +1,4 @@
-// What a server hands on before its disk has it, and what it holds back.
+// Which records a journaled log delivers before they are durable, and which it holds back.
 import { FileError, silentLogger } from "@steppe/model";
 import { createStepClock, settle } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
@@ -13,7 +13,7 @@ const IDENTITY = { epoch: 0, id: "", base: 0 };
 const logger = silentLogger;
 const record = (index: number): LogRecord => ({ index, payload: new Uint8Array([index]) });
 
-/** A journal whose every write the test answers. */
+/** A fake journal in which the test decides the result of each write. */
 class HandJournal implements Pick<Journal, "first" | "last" | "lastMark" | "repair" | "append"> {
   readonly first = 1;
   last = 0;
@@ -34,7 +34,7 @@ class HandJournal implements Pick<Journal, "first" | "last" | "lastMark" | "repa
   }
 }
 
-/** A journaled log over one whose deliveries the test makes. */
+/** A journaled log over a fake log whose records the test delivers. */
 async function world() {
   const clock = createStepClock();
   const journal = new HandJournal();

@@ -5,22 +5,23 @@ import type { Journal } from "./journal.ts";
 
 export interface JournaledLogOptions {
   readonly log: RegionLog;
-  /** Of the log's identity. */
+  /** Must have the same log identity as `log`. */
   readonly journal: Journal;
-  /** Of the log; closed with it. */
+  /** The fence that guards `log`. Closing the journaled log also closes the fence. */
   readonly fence: Fence;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Between two attempts to write to a disk that takes nothing. */
+/** Retry interval for failed journal writes. */
 const RETRY_MS = 1000;
 
 /**
- * The log as a server with a journal sees it: a record is handed on while it is being written to the journal, with a
- * promise that it is there, durably, and nothing is handed on before all that came before is. Records that the journal
- * has are read from there. While the disk takes no writes, nothing more is handed on: writes wait, and a message says
- * why. While the fence is up, the log is neither read nor written. There may be one reader.
+ * Wraps a log so that every delivered record is also written to the journal. Supports only one reader.
+ *
+ * A batch is delivered while it is being written, together with a promise of its durability, and the next batch waits
+ * for that promise. Records already in the journal are read from the journal. While disk writes fail, delivery stalls
+ * and the error is logged. While the fence is up, the log is neither read nor written.
  */
 export function journaledLog({ log, journal, fence, clock, logger }: JournaledLogOptions): ReplicatedLog {
   const write = async (records: readonly LogRecord[], signal: AbortSignal, isWanted: () => boolean) => {
@@ -56,7 +57,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
       const take = async (records: readonly LogRecord[]) => {
         let failed = false;
         const kept = write(records, signal, () => !failed);
-        // The reader may fail before it looks at this promise.
+        // Avoids an unhandled rejection if the reader fails before awaiting this promise.
         kept.catch(() => undefined);
         try {
           await deliver(records, kept);
@@ -64,7 +65,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
           failed = true;
           throw error;
         } finally {
-          // The journal is left when nothing of it is under way.
+          // Never return while a journal write is still in flight.
           await kept.catch(() => undefined);
         }
       };
@@ -73,7 +74,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
           if (signal.aborted) return signal;
           throw error;
         });
-        // What came before a break and is not in the journal is read again behind the fence.
+        // After a reconnect or leader change, records that did not reach the journal are read again.
         await log.tail(journal.last, take, AbortSignal.any([signal, broken]), journal.lastMark);
       }
     },

@@ -1,5 +1,4 @@
-// What another process reads of a journal: the part asked for, over segments, while more is added; and what it says of
-// damage.
+// Reading a journal from another process: ranges across segments, concurrent appends, and errors for damaged files.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,7 +17,7 @@ const record = (index: number): LogRecord => ({ index, payload: Buffer.from(`rec
 const records = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => record(from + i));
 const textOf = (all: readonly LogRecord[]) => all.map(({ index, payload }) => [index, Buffer.from(payload).toString()]);
 
-/** Forty records in segments of a few. */
+/** A journal of forty records, with a few records per segment. */
 async function world() {
   const folder = mkdtempSync(join(tmpdir(), "steppe-journal-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -5,16 +5,16 @@ import { readInPieces } from "../snapshots/snapshot-file.ts";
 import { readHeader, readRecords, SEGMENT_SUFFIX, sizeAt, sizeOf } from "./segment.ts";
 
 export interface JournalPart {
-  /** The log that the journal must be of. */
+  /** The log that the journal must belong to. */
   readonly log: LogIdentity;
   readonly from: number;
-  /** Index of the last record wanted, which the journal holds. */
+  /** Index of the last record to read. The journal must contain this record. */
   readonly to: number;
 }
 
 /**
- * Records of the journal in a folder, some at a time; reads only, also while a server adds to it. Throws when one is
- * missing or damaged, or the journal is of another log.
+ * Yields a range of a journal's records in batches. Read-only, and safe while a server appends to the journal. Throws
+ * if a record is missing or damaged, or if the journal belongs to another log.
  */
 export async function* readJournal(
   files: Files,
@@ -25,7 +25,7 @@ export async function* readJournal(
   let next = from;
   for (const [n, name] of names.entries()) {
     if (next > to) return;
-    // A segment is named by its first record, and ends before the one behind it begins.
+    // Segments are named after their first index, so the next segment's name shows whether to skip this segment.
     const following = names[n + 1];
     if (following !== undefined && Number.parseInt(following, 10) <= next) continue;
     for await (const records of readSegmentFile(files, `${folder}/${name}`, log)) {
@@ -49,7 +49,7 @@ async function* readSegmentFile(files: Files, path: string, log: LogIdentity): A
   const pieces = readInPieces(files, path);
   const { value: begin } = await pieces.next();
   const header = begin && readHeader(begin);
-  // One that is being begun has no record yet.
+  // A segment that is still being created has no complete header, and no records.
   if (begin === undefined || header === undefined) return;
   if (!sameLog(header.identity, log)) throw new Error(`the journal at ${path} belongs to a different log`);
   yield* recordsIn(after(begin.subarray(header.size), pieces), header.first);
@@ -61,8 +61,8 @@ async function* after(begin: Uint8Array, rest: AsyncIterable<Uint8Array>): Async
 }
 
 /**
- * Records from `next` on as they follow one another in bytes that come in pieces of any length; ends before the first
- * that is not whole.
+ * Decodes consecutive records, starting at index `next`, from a byte stream with arbitrary chunk boundaries. Stops at
+ * the first incomplete or damaged record.
  */
 export async function* recordsIn(
   pieces: AsyncIterable<Uint8Array>,
@@ -76,7 +76,7 @@ export async function* recordsIn(
     following += records.length;
     rest = bytes.subarray(records.reduce((sum, record) => sum + sizeOf(record), 0));
     if (records.length > 0) yield records;
-    // All of it is there, and it is no record.
+    // All bytes of the next record have arrived but did not decode, so the record is damaged.
     if (sizeAt(rest) <= rest.length) return;
   }
 }

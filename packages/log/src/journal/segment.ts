@@ -1,4 +1,4 @@
-// The bytes of a journal: a segment is a header and records, each with its length and checksum.
+// The journal's file format. A segment is a header followed by records, each with its length and checksum.
 import { crc32 } from "node:zlib";
 import { decodeFileHeader, encodeFileHeader, fileHeaderSize } from "../file-header.ts";
 import type { LogIdentity } from "../identity.ts";
@@ -7,11 +7,10 @@ import type { LogRecord } from "../log.ts";
 /** "STPJ" */
 const MAGIC = 0x5354504a;
 const FORMAT = 1;
-/** Length and checksum, then the index, then the payload. */
+/** A record's header precedes its payload: length (4 bytes), checksum (4) and index (8). */
 export const RECORD_HEAD_BYTES = 16;
-/** Of the names of segments' files. */
 export const SEGMENT_SUFFIX = ".journal";
-/** Larger than any record: what claims more is no record. */
+/** Larger than any real payload, so a greater length field indicates corruption. */
 const PAYLOAD_MAX = 64 * 1024 * 1024;
 
 export interface SegmentHeader {
@@ -30,7 +29,7 @@ export function encodeRecord(record: LogRecord): Uint8Array {
   return bytes;
 }
 
-/** Writes it at the beginning of `bytes`, which have room for `sizeOf` it. */
+/** Encodes the record at the start of `bytes`, which must have room for `sizeOf(record)` bytes. */
 export function writeRecord({ index, payload }: LogRecord, bytes: Buffer): void {
   bytes.writeUInt32BE(payload.length, 0);
   bytes.writeBigUInt64BE(BigInt(index), 8);
@@ -41,12 +40,12 @@ export function writeRecord({ index, payload }: LogRecord, bytes: Buffer): void 
 export interface ReadSegment {
   readonly header: SegmentHeader;
   readonly records: LogRecord[];
-  /** Bytes up to the end of the last whole record; what is behind it was torn. */
+  /** Offset of the end of the last intact record. Any later bytes are a torn write. */
   readonly size: number;
   readonly headerSize: number;
 }
 
-/** What of a segment is whole: undefined when not even its header is. Throws when another version wrote it. */
+/** Decodes a segment's intact prefix. Undefined if the header is damaged. Throws on an unsupported format. */
 export function readSegment(given: Uint8Array): ReadSegment | undefined {
   const header = readHeader(given);
   if (header === undefined) return undefined;
@@ -55,7 +54,7 @@ export function readSegment(given: Uint8Array): ReadSegment | undefined {
   return { header, records, size, headerSize: header.size };
 }
 
-/** Records from `next` on, as many as follow each other whole from the start of the bytes. */
+/** Decodes consecutive records, starting at index `next`, up to the first incomplete or damaged record. */
 export function readRecords(given: Uint8Array, next: number): LogRecord[] {
   const bytes = Buffer.from(given.buffer, given.byteOffset, given.byteLength);
   const records: LogRecord[] = [];
@@ -72,13 +71,13 @@ export function sizeOf({ payload }: LogRecord): number {
   return RECORD_HEAD_BYTES + payload.length;
 }
 
-/** Bytes of the record that begins here, going by its length; infinite while that is not there. */
+/** Size of the record at the start of `bytes`, from its length field. Infinite if that field is incomplete. */
 export function sizeAt(bytes: Uint8Array): number {
   if (bytes.length < 4) return Number.POSITIVE_INFINITY;
   return RECORD_HEAD_BYTES + Buffer.from(bytes.buffer, bytes.byteOffset, 4).readUInt32BE(0);
 }
 
-/** Undefined when it is not whole. Throws when another version wrote it. */
+/** Returns undefined if the header is incomplete or damaged. Throws on an unsupported format. */
 export function readHeader(given: Uint8Array): (SegmentHeader & { readonly size: number }) | undefined {
   const bytes = Buffer.from(given.buffer, given.byteOffset, given.byteLength);
   const size = fileHeaderSize(MAGIC, bytes);

@@ -1,5 +1,5 @@
-// The bytes of a snapshot as a file, on a server's disk and in an operator's hands: who made it, the
-// records of the state in chunks, each with its checksum, and a digest of it all at the end.
+// The snapshot file format, for servers' disks and operators' backups: a header with metadata, the state's records in
+// checksummed chunks, and a SHA-256 digest of all preceding bytes.
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import type { Files } from "@steppe/model";
@@ -9,16 +9,16 @@ import type { LogIdentity } from "../identity.ts";
 export const SNAPSHOT_FILE_FORMAT = 1;
 
 export interface SnapshotAbout {
-  /** Of the last entry in it. */
+  /** Index of the last entry that the snapshot covers. */
   readonly index: number;
   readonly region: string;
   /** Digest of the state. */
   readonly digest: number;
-  /** Unix nanoseconds of the last entry in it. */
+  /** Time of the last entry that the snapshot covers, in Unix nanoseconds. */
   readonly time: number;
-  /** The log it is of. */
+  /** The log that the snapshot belongs to. */
   readonly log: LogIdentity;
-  /** Of the program that wrote it. */
+  /** The Steppe version that wrote the snapshot. */
   readonly version: string;
 }
 
@@ -26,10 +26,10 @@ export interface SnapshotAbout {
 const MAGIC = 0x53545053;
 const CHUNK_HEAD_BYTES = 8;
 const DIGEST_BYTES = 32;
-/** Larger than any chunk: what claims more is damaged. */
+/** Larger than any real chunk, so a greater length field indicates corruption. */
 const CHUNK_MAX = 256 * 1024 * 1024;
 
-/** A piece of records that is larger becomes several chunks. */
+/** Maximum size of a written chunk. Larger input buffers are split. */
 const CHUNK_WRITTEN = 1024 * 1024;
 
 export async function* encodeSnapshotFile(
@@ -66,10 +66,7 @@ export class SnapshotFileError extends Error {
   }
 }
 
-/**
- * Reads a snapshot file in whatever pieces it comes. Rejects with `SnapshotFileError` when it is damaged or cut
- * short.
- */
+/** Parses a snapshot file from a byte stream. Fails with `SnapshotFileError` if the file is damaged or truncated. */
 export async function readSnapshotFile(
   source: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly about: SnapshotAbout; readonly records: AsyncGenerator<Uint8Array> }> {
@@ -109,7 +106,7 @@ function encodeChunkHead(body: Uint8Array): Uint8Array {
   return head;
 }
 
-/** Bytes by the length, from a source of pieces of any length. */
+/** Reads exact byte counts from a stream of arbitrarily sized buffers. */
 class Pieces {
   readonly #source: AsyncIterator<Uint8Array>;
   #held: Buffer = Buffer.alloc(0);

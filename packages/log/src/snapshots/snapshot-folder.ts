@@ -9,23 +9,23 @@ import {
 } from "./snapshot-file.ts";
 
 const SUFFIX = ".snapshot";
-/** Other files in the folder are an operator's. */
+/** Matches the files that this class manages. Any other file in the folder belongs to an operator. */
 const OWN_NAME = /^\d{16}\.snapshot(\.new)?$/;
 /**
- * Written between two syncs. A file system may write all that waits when any file is synced, and the journal is synced
- * before each write is acknowledged: what waits here is kept small, so that nobody waits long for it.
+ * Bytes written between two syncs. Syncing one file may flush all dirty data of the file system, so a large unsynced
+ * snapshot would delay the journal sync that every write waits for.
  */
 const SYNC_BYTES = 1024 * 1024;
 
 /**
- * The newest snapshots of a server, in an existing folder on its own disk. A snapshot gets its name only when it is
- * whole and durable.
+ * A server's newest snapshots, in an existing local folder. A snapshot file gets its final name only once it is
+ * complete and durable.
  */
 export class SnapshotFolder {
   readonly #files: Files;
   readonly #folder: string;
   readonly #logger: Logger;
-  /** Paths of those that are read, each as often as it is. */
+  /** One symbol for each active reader. The symbol's description is the path of the pinned snapshot. */
   readonly #pins: Set<symbol> = new Set();
 
   constructor(files: Files, folder: string, logger: Logger) {
@@ -34,7 +34,6 @@ export class SnapshotFolder {
     this.#logger = logger;
   }
 
-  /** Where a snapshot of this index is. */
   pathOf(index: number): string {
     return `${this.#folder}/${String(index).padStart(16, "0")}${SUFFIX}`;
   }
@@ -52,7 +51,7 @@ export class SnapshotFolder {
       }
       await file.sync();
     } catch (error) {
-      // What went wrong first says more than what fails after it; the next attempt writes over what is left.
+      // Cleanup errors must not mask the original error. The next attempt overwrites any leftover file.
       await file.close().catch(() => undefined);
       await this.#files.remove(`${path}.new`).catch(() => undefined);
       throw error;
@@ -62,24 +61,24 @@ export class SnapshotFolder {
     await this.#files.syncFolder(this.#folder);
   }
 
-  /** Keeps a snapshot while somebody reads it; returns the way to end that. It goes with the next `keepOnly`. */
+  /** Protects a snapshot from `keepOnly` while it is being read. Returns a function that unpins the snapshot. */
   pin(index: number): () => void {
     const pin = Symbol(this.pathOf(index));
     this.#pins.add(pin);
     return () => this.#pins.delete(pin);
   }
 
-  /** Indexes of those that are there, the oldest first. Any of them may be damaged. */
+  /** Indexes of the stored snapshots, ascending. The files are not verified, and may be damaged. */
   async indexes(): Promise<number[]> {
     return (await this.#names()).map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
   }
 
-  /** What a snapshot is about. Rejects when there is none, or it is damaged at its beginning. */
+  /** Reads a snapshot's metadata. Rejects if the file is missing or its header is damaged. */
   async about(index: number): Promise<SnapshotAbout> {
     return (await readSnapshotFile(readInPieces(this.#files, this.pathOf(index)))).about;
   }
 
-  /** Removes all but the snapshots of these indexes, and those that are read. */
+  /** Removes all snapshots except those with the given indexes and those that are pinned. */
   async keepOnly(...indexes: readonly number[]): Promise<void> {
     const keep = new Set([
       ...indexes.map((index) => this.pathOf(index)),
@@ -92,7 +91,7 @@ export class SnapshotFolder {
     await this.#files.syncFolder(this.#folder);
   }
 
-  /** What the newest snapshot is about; one that is damaged counts as absent. */
+  /** The metadata of the newest intact snapshot. Damaged snapshots are skipped. */
   async newest(): Promise<SnapshotAbout | undefined> {
     for (const name of (await this.#names()).reverse()) {
       const path = `${this.#folder}/${name}`;
@@ -108,7 +107,7 @@ export class SnapshotFolder {
     return undefined;
   }
 
-  /** The records of a snapshot, in pieces that need not end where records do. */
+  /** Streams a snapshot's encoded records. Chunk boundaries need not match record boundaries. */
   async *records(index: number): AsyncGenerator<Uint8Array> {
     const { records } = await readSnapshotFile(readInPieces(this.#files, this.pathOf(index)));
     yield* records;
