@@ -93,7 +93,7 @@ describe("who rebuilds", () => {
     const move = nextMove(report("first", own(9)), rest, 2, false, heard);
     expect(move.kind).toBe(kind);
     if (move.kind === "wait") expect(move).toMatchObject({ operator, why: expect.stringContaining("known-0") });
-    // What it says now counts, not what it was heard to say before.
+    // A server's current report overrides its earlier report.
     expect(nextMove(report("first", own(9)), rest, 2, false, [report("other-0", own(12))]).kind).toBe("rebuild");
   });
 

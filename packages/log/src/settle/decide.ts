@@ -1,38 +1,38 @@
-// Pure: what a server's own copy and the region's log say about each other, and who rebuilds.
+// Pure decisions: whether the region's log is consistent with a server's local data, and which server rebuilds the log.
 import { type LogIdentity, type RecordMark, sameLog } from "../identity.ts";
 
-/** What a server holds durably by itself: snapshot and journal. */
+/** How far a server's durable local data (snapshot and journal) reaches. */
 export interface Position {
-  /** Undefined when it holds nothing. */
+  /** The log that the data came from; undefined if the server has no data. */
   readonly identity: LogIdentity | undefined;
-  /** Index of the last entry in it. */
+  /** Index of the server's last durable entry. */
   readonly last: number;
-  /** That entry; undefined when only a snapshot holds it. */
+  /** Mark of entry `last`; undefined if only a snapshot covers that entry. */
   readonly mark: RecordMark | undefined;
 }
 
-/** The region's log of the largest epoch that takes records. */
+/** The observed state of the region's newest unsealed log. */
 export interface LogSight {
   readonly identity: LogIdentity;
   readonly first: number;
   readonly last: number;
   /** See `FoundLog.skipped`. */
   readonly skipped?: number | undefined;
-  /** Its record at the position's last index, when it has it. */
+  /** Mark of the log's record at the compared position's last index, if the log has that record. */
   readonly mark: RecordMark | undefined;
 }
 
 export type Verdict =
-  /** The log goes on from what is held here. */
+  /** The log is consistent with the server's data. */
   | { readonly kind: "follow" }
-  /** The region rebuilt its log. `orphans`: entries held here that it has not. */
+  /** The region has rebuilt its log. `orphans` counts the server's entries that the new log lacks. */
   | { readonly kind: "adopt"; readonly orphans: number }
-  /** The log does not hold what was applied here. */
+  /** The log lacks entries that the server has applied. */
   | { readonly kind: "lost"; readonly why: string }
-  /** There is no log, and nothing here that would be in one. */
+  /** The region has no log, and the server has no data. */
   | { readonly kind: "new" };
 
-/** `who`: whose position it is, for the text. */
+/** Compares a server's position with the log. `who` names that server in the verdict's message. */
 export function judge(own: Position, log: LogSight | undefined, who = "this server"): Verdict {
   if (own.identity === undefined) return log === undefined ? { kind: "new" } : { kind: "follow" };
   if (log === undefined) return lost("the region's log is missing");
@@ -55,15 +55,15 @@ function lost(why: string): Verdict {
   return { kind: "lost", why };
 }
 
-/** What a server that finds the log lost, or absent, tells the others. */
+/** A server's position, as sent to the region's other servers. */
 export interface Report {
   readonly name: string;
   readonly position: Position;
 }
 
 /**
- * Who rebuilds the log: the one whose copy goes furthest; of equals the first by name. All who have
- * the same reports say the same.
+ * Picks the server that rebuilds the log: highest epoch, then highest index, then first by name. Servers with the same
+ * reports therefore make the same choice.
  */
 export function mostAdvanced(reports: readonly Report[]): Report | undefined {
   return reports.toSorted(
@@ -75,16 +75,19 @@ export function mostAdvanced(reports: readonly Report[]): Report | undefined {
 }
 
 export type Move =
-  /** Make the region's first log. */
+  /** Create the region's first log. */
   | { readonly kind: "create" }
   | { readonly kind: "rebuild" }
-  /** `why`: for whom it waits. `operator`: nobody but an operator can end it. */
+  /** `why` describes what the server waits for. `operator` is set if an operator may have to intervene. */
   | { readonly kind: "wait"; readonly why: string; readonly operator: boolean };
 
 /**
- * What a server does that cannot follow the log. `others`: those that take part. `known`: what servers were heard to
- * hold, whether or not they take part now. `quorum`: how many servers must take part before the log is made or
- * rebuilt without an operator; undefined when it was not configured.
+ * Decides the next step of a server that cannot follow the log.
+ *
+ * - `others`: recent reports from the other participating servers.
+ * - `quorum`: how many servers must participate to create or rebuild the log automatically, if configured.
+ * - `asked`: whether an operator has requested a rebuild.
+ * - `known`: the last report of each server, including servers that no longer participate.
  */
 export function nextMove(
   own: Report,

@@ -1,4 +1,4 @@
-// A server that comes back to its log relies on it only once it holds what the others hold.
+// After a break, a server trusts the log only once the log contains the other servers' entries.
 
 import { silentLogger } from "@steppe/model";
 import { createStepClock, type StepClock, settle } from "@steppe/runtime/internal";
@@ -14,13 +14,13 @@ import { answerOthers, type Hearing, heardEnough, NO_OTHERS, type OtherServers }
 const FIRST = { epoch: 0, id: "", base: 0 };
 const logger = silentLogger;
 
-/** Records are told apart by their writer's number. */
+/** `by` numbers the record's writer and serves as its checksum, so records of different writers differ. */
 const held = (last: number, by = 1): Position => ({ identity: FIRST, last, mark: { index: last, crc: by } });
 
 class FakeLog {
   readonly identity = FIRST;
   last: number;
-  /** Of the record at an index. */
+  /** The writer, and so the checksum, of the record at an index. */
   by = (_: number) => 1;
   answers = true;
   silentMs = 0;
@@ -79,7 +79,7 @@ function answering({ bus, signal }: World, ...reports: readonly Report[]): void 
   for (const report of reports) answerOthers({ bus, logger }, async () => report, signal);
 }
 
-/** What became of it by now. */
+/** Exposes a promise's current state synchronously. */
 function watched<T>(promise: Promise<T>): { state: "open" | "passed" | "failed"; error?: unknown } {
   const watch: ReturnType<typeof watched> = { state: "open" };
   promise.then(
@@ -274,7 +274,7 @@ describe("fence", () => {
   });
 });
 
-/** `names`: all that there are; absent: none is known yet, and there may be more. */
+/** `names` lists all other servers. If absent, no server is known yet, and more may exist. */
 interface Given extends Partial<Pick<Hearing, "waitedMs" | "quorum">> {
   readonly names?: string[];
   readonly answered?: string[];

@@ -1,18 +1,17 @@
 /**
- * Between a break and the log: a server whose connection to the log was lost, or whose log is ordered by somebody else
- * now, may look at another log than before, one that lost its tail or came back from a backup. It may itself be behind
- * and find nothing wrong, while another server acknowledged what the log lacks.
+ * Blocks use of the log after a break (a lost connection or a leader change) until the log is verified. During a break,
+ * the log may have lost its tail or been restored from a backup. A lagging server cannot detect that alone, because the
+ * missing entries may have been acknowledged by another server.
  *
- * 1. After each break, and at the start, the fence is up. While it is, nothing of the log is read into the journal,
- *    nothing is sent to it, and nobody is told how fresh the log is.
- * 2. It comes down when the log holds, record for record, what this server holds and what the region's other servers
- *    say they hold. Those that do not answer within a second are not waited for. While the log takes no writes they
- *    are asked ahead, so that this second passes during NATS's election and not after it.
- * 3. Where the log goes on lacking something for longer than an election takes, it is lost, for this server too:
- *    the server settles with the others which log to follow (settle.ts), and brings the report of the server that
- *    holds more.
+ * 1. The fence is up at startup and after each break. While it is up, no records are read into the journal, no appends
+ *    are sent, and the log's last index is not reported.
+ * 2. The fence comes down once the log matches this server's position and the positions that the other servers report.
+ *    Servers that do not respond within a second are skipped. While appends are stalled, the servers are polled in
+ *    advance, so that this second overlaps NATS's election instead of following it.
+ * 3. If entries stay missing for longer than an election takes, this server also considers the log lost. It then
+ *    selects a log anew with the other servers (`settle.ts`), using the report that revealed the loss as evidence.
  *
- * What a server answers has to stay true: it says it once all that it took from the log before is in its journal.
+ * A reported position must stay true, so a server reports only once all records that it has read are in its journal.
  */
 import { type Logger, pause, timer } from "@steppe/model";
 import { AppendError, LogGapError, type RegionLog } from "../log.ts";
@@ -21,25 +20,22 @@ import { createSignalGate } from "../waiting.ts";
 import { judge, type LogSight, type Report } from "./decide.ts";
 import { type HearNeeds, hearOthers } from "./others.ts";
 
-/**
- * The log must lack something for this long before that is believed: a leader that was just elected may not know
- * everything yet.
- */
+/** How long entries must be missing before the log counts as lost. A newly elected leader may still be catching up. */
 export const DOUBT_MS = 5000;
 const RETRY_MS = 50;
-/** How long an append waits before it is given back unsent. */
+/** How long an append waits for the fence to come down before it is rejected unsent. */
 const HOLD_MS = 1000;
-/** As long as the log itself goes on asking. */
+/** How long a query waits for the fence to come down. Matches the log's own query timeout. */
 const ASK_MS = 5000;
-/** When no append has succeeded for so long, a break may follow. */
+/** Appends that stall for this long suggest a coming leader change, so the other servers are polled in advance. */
 const STALLED_MS = 500;
-/** Those who missed a hearing count as absent until the next one would have ended. */
+/** How long a server that missed a poll counts as absent: until the next poll would have ended. */
 const ABSENT_MS = 1200;
 
 export interface FenceNeeds extends HearNeeds {
   readonly log: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "silenceMs">;
   readonly logger: Logger;
-  /** What this server holds, once nothing is on its way into the journal. */
+  /** Resolves with this server's position once no journal write is in flight. */
   own(): Promise<Report>;
 }
 
@@ -47,13 +43,13 @@ export class Fence {
   readonly #needs: FenceNeeds;
   readonly #down = createSignalGate();
   readonly #stopListening: () => void;
-  /** Breaks so far. */
+  /** Number of lost connections and leader changes so far. */
   #breaks = 0;
   #why = "this server is starting";
-  /** Aborts with the break that ends the stretch in which the log is trusted; undefined while the fence is up. */
+  /** Set while the log is trusted, and aborted at the next break. Undefined while the fence is up. */
   #sound: AbortController | undefined;
   #closed = false;
-  /** Ends the watch over appends that have not succeeded yet. */
+  /** Cancels stall detection, which runs from the start of an append until an append succeeds. */
   #stopWatching: (() => void) | undefined;
   #absent: { readonly names: readonly string[]; readonly untilMs: number } = { names: [], untilMs: 0 };
 
@@ -67,8 +63,8 @@ export class Fence {
   }
 
   /**
-   * For the one reader of the log. Resolves when the log may be read, with a signal that aborts at the next break.
-   * Rejects with `LogGapError`.
+   * Verifies the log and lowers the fence. Only the log's single reader calls this. Resolves with a signal that aborts
+   * at the next break, or rejects with `LogGapError` if the log is lost.
    */
   async pass(signal: AbortSignal): Promise<AbortSignal> {
     const { clock, logger } = this.#needs;
@@ -88,7 +84,7 @@ export class Fence {
     return this.#sound.signal;
   }
 
-  /** Sends once the fence is down. Rejects as `send` does, and with `AppendError`, "refused", when it is up for long. */
+  /** Calls `send` once the fence is down. Rejects with a "refused" `AppendError` if it stays up for `HOLD_MS`. */
   async append(send: () => Promise<number>, signal?: AbortSignal): Promise<number> {
     this.#stopWatching ??= this.#watchForStall();
     if (this.isUp && !(await this.#isDownWithin(HOLD_MS, signal))) {
@@ -99,13 +95,13 @@ export class Fence {
     return index;
   }
 
-  /** Asks how far the log goes. Rejects as `ask` does, and with `no-quorum` when the fence is up for long. */
+  /** Runs a query of the log once the fence is down. Rejects with `no-quorum` if it stays up for `ASK_MS`. */
   async question<T>(ask: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     for (;;) {
       if (this.isUp && !(await this.#isDownWithin(ASK_MS, signal))) throw noQuorum();
       const breaks = this.#breaks;
       const answer = await ask();
-      // One that was asked before a break may be answered by another log.
+      // Retry if a break occurred during the query, because the response may come from an unverified log.
       if (breaks === this.#breaks || this.#closed) return answer;
     }
   }
@@ -121,7 +117,7 @@ export class Fence {
     let hearing: AbortController | undefined;
     const stopTimer = timer(this.#needs.clock, STALLED_MS, () => {
       hearing = new AbortController();
-      // Rejects when it is stopped, or the bus is closed.
+      // Polling rejects when it is cancelled or the bus is closed.
       this.#hearAhead(hearing.signal).catch(() => undefined);
     });
     return () => {
@@ -140,7 +136,7 @@ export class Fence {
     while (!signal.aborted && !this.#closed) {
       const wasInTouch = log.silenceMs() === 0;
       const heard = await hearOthers(this.#needs, signal);
-      // A server that is settling answers only on the bus, so a hearing without the bus proves nothing.
+      // A server that is still selecting its log responds only on the bus, so a poll without the bus proves nothing.
       const asked = wasInTouch && log.silenceMs() === 0 ? others.known().names : [];
       const names = asked.filter((name) => !heard.some((it) => it.name === name));
       this.#absent = { names, untilMs: clock.monotonicMs() + ABSENT_MS };
@@ -155,7 +151,7 @@ export class Fence {
     this.#sound = undefined;
   }
 
-  /** True also once it is closed: then the log itself says so. */
+  /** Waits up to `ms` for the fence to come down. Also true after `close`, so that the log raises its own error. */
   async #isDownWithin(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
     const { clock } = this.#needs;
     const late = new AbortController();
@@ -167,7 +163,7 @@ export class Fence {
     return !this.isUp || this.#closed;
   }
 
-  /** Resolves when the log holds what everybody says. */
+  /** Resolves once the log matches all reported positions, or at the next break. Rejects if the log is lost. */
   async #compare(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#needs;
     const breaks = this.#breaks;
@@ -184,12 +180,12 @@ export class Fence {
         if (now - doubtSince >= DOUBT_MS) throw lacking;
         logger.debug({ why: lacking.message }, "the log does not hold what its servers do, so far");
         const heard = await hearOthers(this.#needs, signal);
-        // A server that has found the log lost restarts, and is silent meanwhile. What it said still holds.
+        // Keep the earlier reports of silent servers: a server that finds the log lost is silent while it restarts.
         others = [...heard, ...others.filter(({ name }) => !heard.some((it) => it.name === name))];
       } catch (error) {
         if (error instanceof LogGapError) throw error;
         signal.throwIfAborted();
-        // A NATS cluster without a leader proves nothing.
+        // A leaderless NATS cluster is no evidence of lost entries, so restart the grace period.
         doubtSince = undefined;
         logger.debug({ err: error }, "cannot look at the log now");
       }

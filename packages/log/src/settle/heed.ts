@@ -8,7 +8,7 @@ import { decodeReport } from "./others.ts";
 import { REPORTS } from "./settle.ts";
 
 export interface HeedNeeds {
-  /** Of this server. */
+  /** This server's name. */
   readonly name: string;
   readonly bus: RegionBus;
   readonly log: Pick<RegionLog, "span">;
@@ -17,8 +17,8 @@ export interface HeedNeeds {
 }
 
 /**
- * A server that follows the log listens to those that found it lost: what they hold may be missing
- * from the log without this one having noticed. Calls `onLost` once it has seen for itself.
+ * Watches for reports from servers that consider the log lost, since the log may lack their entries without this server
+ * noticing. Calls `onLost` after confirming a report against the log or the local journal.
  */
 export function heedReports(needs: HeedNeeds, onLost: (error: LogGapError) => void, signal: AbortSignal): void {
   const { name, bus, logger } = needs;

@@ -1,35 +1,35 @@
-// What the other servers of a region hold, asked of all of them at once.
+// Polls the region's other servers, in parallel, for their log positions.
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
 import type { RegionBus } from "../bus/bus.ts";
 import type { Position, Report } from "./decide.ts";
 
-/** Asks all that hear it to say what they hold. */
+/** Bus subject that asks all servers to report their positions. */
 const QUESTION = "log.held.asked";
-/** Where they say it. */
+/** Bus subject on which the servers respond. */
 const ANSWERS = "log.held";
 
-/** How long those that do not answer are waited for: a region goes on without a server that is gone. */
+/** Timeout of a poll, so that a dead server does not block the region. */
 const HEAR_MAX_MS = 1000;
 /**
- * How long one is waited for whose process nobody reaches: it may be settling, when it serves nothing, and then
- * answers on the bus.
+ * How long to wait for a server that cannot be reached directly. A server that is still selecting its log serves no
+ * RPCs, but does respond on the bus.
  */
 const UNREACHED_MAX_MS = 300;
-/** A server that was not connected to the bus yet did not hear the question. */
+/** Resend interval, for servers that were not yet connected to the bus. */
 const ASK_AGAIN_MS = 100;
 
 export interface KnownServers {
-  /** Dead or alive, those that left excepted. */
+  /** Includes failed servers, but not servers that have left the region. */
   readonly names: readonly string[];
-  /** There may be more that this server does not know yet. */
+  /** Whether the region may have servers that this server has not discovered yet. */
   readonly mayBeMore: boolean;
 }
 
-/** The other servers of the region, as this one reaches them without the region's log or bus. */
+/** Direct access to the region's other servers, independent of the log and the bus. */
 export interface OtherServers {
   known(): KnownServers;
-  /** What one holds. Rejects when it cannot be reached. */
+  /** Fetches a server's position. Rejects if the server is unreachable. */
   held(name: string, signal: AbortSignal): Promise<Report>;
 }
 
@@ -39,7 +39,7 @@ export const NO_OTHERS: OtherServers = {
 };
 
 export interface HearNeeds {
-  /** Of this server. */
+  /** This server's name. */
   readonly name: string;
   /** How many servers the region has, this one included; undefined when it was not configured. */
   readonly quorum: number | undefined;
@@ -53,11 +53,11 @@ export interface Hearing {
   readonly known: KnownServers;
   readonly quorum: number | undefined;
   readonly heard: ReadonlySet<string>;
-  /** Those that could not be asked directly. */
+  /** Servers to which the direct request failed. */
   readonly unreached: ReadonlySet<string>;
 }
 
-/** Pure: whether nobody is left to be waited for. */
+/** Whether the poll can end, because no server is worth waiting for any longer. Pure. */
 export function heardEnough({ waitedMs, known, quorum, heard, unreached }: Hearing): boolean {
   if (waitedMs >= HEAR_MAX_MS) return true;
   if (known.mayBeMore) return quorum !== undefined && heard.size >= quorum - 1;
@@ -65,10 +65,10 @@ export function heardEnough({ waitedMs, known, quorum, heard, unreached }: Heari
   return silent.every((name) => waitedMs >= UNREACHED_MAX_MS && unreached.has(name));
 }
 
-/** Why the wait ends. One for all: the default reason is a new exception with its stack trace. */
+/** A shared abort reason, because the default reason allocates a new exception with a stack trace. */
 const HEARD = new Error("heard");
 
-/** Resolves with what those say that answer in time; `absent` are not waited for. Rejects when the signal aborts. */
+/** Collects the reports that arrive in time, without waiting for `absent` servers. Rejects when the signal aborts. */
 export async function hearOthers(
   needs: HearNeeds,
   signal: AbortSignal,
@@ -91,7 +91,7 @@ export async function hearOthers(
     look();
   };
   bus.subscribe(ANSWERS, (payload) => hear(decodeReport(payload)), stop);
-  /** Those that are asked directly now. */
+  /** Servers with a direct request in flight. */
   const asking = new Set<string>();
   const ask = (other: string) => {
     asking.add(other);
@@ -104,7 +104,7 @@ export async function hearOthers(
   };
   for (look(); !stop.aborted; look()) {
     bus.publish(QUESTION, new Uint8Array(0));
-    // Again after a failure, too: a connection that had ended while this process stood still is noticed by its use.
+    // Retry failed requests too: a connection that closed while this process was paused is detected only on use.
     for (const other of others.known().names) if (!reports.has(other) && !asking.has(other)) ask(other);
     await pause(clock, ASK_AGAIN_MS, stop);
   }
@@ -112,7 +112,7 @@ export async function hearOthers(
   return [...reports.values()];
 }
 
-/** Answers those who ask what this server holds, until the signal aborts. */
+/** Responds to other servers' polls with this server's position, until the signal aborts. */
 export function answerOthers(
   { bus, logger }: { readonly bus: RegionBus; readonly logger: Logger },
   held: () => Promise<Report>,
@@ -158,5 +158,5 @@ export function reportOf({ Name, Holds, Epoch, ID, Base, Last, LastCRC }: LogRep
   };
 }
 
-/** What a server that holds nothing says. */
+/** The position of a server that has no data. */
 export const NOTHING_HELD: Position = { identity: undefined, last: 0, mark: undefined };

@@ -1,5 +1,4 @@
-// Servers that settle together which log to follow: whoever holds more is not left behind, also by one that noticed
-// nothing.
+// Log selection preserves the most advanced server's entries, even if another server noticed no loss.
 
 import { silentLogger } from "@steppe/model";
 import { createStepClock } from "@steppe/runtime/internal";
@@ -16,7 +15,7 @@ const logger = silentLogger;
 const mark = (index: number): RecordMark => markOf({ index, payload: Buffer.from(`record ${index}`) });
 const held = (last: number): Position => ({ identity: FIRST, last, mark: mark(last) });
 
-/** The region's logs, kept by nobody but the test. */
+/** An in-memory fake of the region's logs. */
 class Logs implements RegionLogs {
   found: FoundLog[];
 

@@ -1,21 +1,21 @@
 /**
- * Which log a server follows, decided before it serves anything.
+ * Selects the log that a server follows, creating or rebuilding the log if necessary. Runs before the server serves.
  *
- * 1. The server's own copy (snapshot and journal) is compared with the region's log, and so is what others were
- *    heard to hold. Where the log goes on from all of it, it is followed; a log of a larger epoch has taken the place
- *    of ours.
- * 2. Where it does not, and goes on not to for a while (a stream leader that was just elected may
- *    not know all yet), the server says so to the others, every round, with how far its copy goes.
- * 3. When as many as the quorum have said so, the one whose copy goes furthest rebuilds: it seals
- *    what is left of the log, puts its state into a snapshot, and makes a log of the next epoch whose
- *    base is no smaller than any index anybody held. Making it is one atomic step of NATS, and the
- *    name follows from the epoch, so of two that rebuild one wins, and the other follows it.
- * 4. The others wait for that log to be there. Short of a quorum, all wait for an operator.
- *    Clients may have seen later indexes on the absent servers, so an operator's rebuild skips `INDEX_GAP` indexes.
- *    An operator's request also deletes a log that elects no leader, since that can be neither read nor sealed.
- * 5. A server that brings its embedded log to a region without a log waits for nobody: no other holds any of it.
+ * 1. The region's log is compared with the server's local data (snapshot and journal) and with the positions that other
+ *    servers have reported. The server follows a log that is consistent with all of them. A log of a higher epoch
+ *    supersedes the local data.
+ * 2. If an inconsistency outlasts a grace period (a newly elected stream leader may still be catching up), the server
+ *    publishes its position to the other servers in every round.
+ * 3. Once a quorum of servers has reported, the most advanced server rebuilds the log. It seals the old log, saves its
+ *    state as a snapshot, and creates a log of the next epoch, whose base is at least the highest index of any server.
+ *    Stream creation is atomic and the name derives from the epoch, so only one of two concurrent rebuilds succeeds;
+ *    the other server follows the winner's log.
+ * 4. The other servers wait for the new log. Without a quorum, all servers wait for an operator. Clients may have seen
+ *    later indexes on the absent servers, so an operator's rebuild skips `INDEX_GAP` indexes. An operator's request
+ *    also deletes a log that elects no leader, since such a log can be neither read nor sealed.
+ * 5. A server that migrates its embedded log to a region without a log needs no quorum: no other server has its data.
  *
- * The argument is in docs/operating/durability.md.
+ * The safety argument is in docs/operating/durability.md.
  */
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
@@ -39,10 +39,10 @@ import { decodeReport, encodeReport } from "./others.ts";
 export const REPORTS = "log.reports";
 
 export interface SettleNeeds {
-  /** Of this server, unique in the region. */
+  /** This server's name, unique in the region. */
   readonly name: string;
   readonly quorum: number | undefined;
-  /** In place of `quorum` for a rebuild from `best`, where more is known about the lost log. */
+  /** Overrides `quorum` for a rebuild from position `best`, if more is known about the lost log. */
   journalsNeeded?(best: Position): number | undefined;
   readonly logs: RegionLogs;
   readonly bus: RegionBus;
@@ -50,15 +50,15 @@ export interface SettleNeeds {
   readonly random: Random;
   readonly logger: Logger;
   position(): Position;
-  /** What another server holds that the log lacked, when that is why this one settles again. */
+  /** The other server's report that showed the log to be lost, if such a report caused this selection. */
   readonly evidence?: Report | undefined;
-  /** Puts this server's state, as of `identity.base`, into a snapshot of that log, durably here and there. */
+  /** Saves this server's state as the new log's snapshot at `identity.base`, durably on disk and in NATS. */
   saveState(identity: LogIdentity): Promise<void>;
   /** Index of the newest snapshot of a log, 0 = none. */
   snapshotIndex(log: LogIdentity): Promise<number>;
   /** Whether an operator asked this server to rebuild. */
   rebuildAsked(): Promise<boolean>;
-  /** Told of each round that ends in waiting. */
+  /** Called with the reason whenever a round ends in waiting. */
   waiting(text: string): void;
 }
 
@@ -69,10 +69,10 @@ export interface Settled {
   readonly rebuilt: boolean;
 }
 
-/** Between two rounds: the least after each step forward, and then twice as long each time. */
+/** The delay between rounds resets to this minimum on progress, and otherwise doubles up to `ROUND_MS`. */
 const ROUND_MIN_MS = 25;
 const ROUND_MS = 500;
-/** A report counts for this long. */
+/** How long a report counts towards the quorum. */
 const REPORT_MS = 5 * ROUND_MS;
 /** NATS elects a leader within 9 s if it can. */
 const LEADERLESS_MS = 10_000;
@@ -90,11 +90,11 @@ export async function settle(needs: SettleNeeds, signal: AbortSignal): Promise<S
 class Settlement {
   readonly #needs: SettleNeeds;
   readonly #heard: Map<string, { readonly report: Report; readonly atMs: number }> = new Map();
-  /** What others were heard to hold, the last of each. Not forgotten: it was acknowledged, and may be theirs alone. */
+  /** Each other server's last report. Never expires, because that server alone may hold acknowledged writes. */
   readonly #known: Map<string, Report> = new Map();
   #doubtSince: number | undefined;
   #leaderlessSince: number | undefined;
-  /** An operator's request was taken, and the rebuild has not begun yet. */
+  /** Whether an operator's rebuild request has been consumed but not yet acted on. */
   #isAsked = false;
   #said = "";
   #pauseMs = ROUND_MIN_MS;
@@ -115,7 +115,7 @@ class Settlement {
         if (settled !== undefined) return settled;
       } catch (err) {
         if (err instanceof ReplicasError) throw err;
-        // A NATS cluster without a leader proves nothing.
+        // A leaderless NATS cluster is no evidence of lost entries, so restart the grace period.
         this.#doubtSince = undefined;
         this.#wait(`the region's NATS cluster does not answer: ${err instanceof Error ? err.message : String(err)}`);
         logger.debug({ err }, "cannot look at the region's logs now");
@@ -176,7 +176,7 @@ class Settlement {
     }
   }
 
-  /** True: look again in a moment. A log that was never there needs no second look. */
+  /** True during the grace period before the log counts as lost. A region that never had a log does not wait. */
   #inDoubt(verdict: Verdict): boolean {
     if (verdict.kind === "new") return false;
     const now = this.#needs.clock.monotonicMs();
@@ -186,7 +186,7 @@ class Settlement {
     return true;
   }
 
-  /** A log that goes on from this server's copy is lost all the same when it lacks what another one holds. */
+  /** Judges the log against all known positions: it is also lost if it lacks only another server's entries. */
   async #verdict(open: FoundLog | undefined, own: Position): Promise<Verdict> {
     const verdict = judge(own, open && (await this.#sight(open, own)));
     if (verdict.kind !== "follow" && verdict.kind !== "adopt") return verdict;
@@ -203,7 +203,7 @@ class Settlement {
     return { ...log, mark: has ? await this.#needs.logs.markAt(log.identity, last) : undefined };
   }
 
-  /** `reports`: of all that were ever heard, so that no index is given out twice. */
+  /** `reports` must cover every server that has ever reported, so that no index is reused. */
   async #rebuild(found: readonly FoundLog[], reports: readonly Report[], skipped = 0): Promise<void> {
     const { logs, random } = this.#needs;
     const held = reports.map(({ position }) => position);
@@ -214,7 +214,7 @@ class Settlement {
       id: random.id().slice(0, 8),
       base: skipped + Math.max(0, ...found.map(({ last }) => last), ...held.map(({ last }) => last), ...snapshots),
     };
-    // Sealed first: from here on nobody can be told that a write is in the old log.
+    // Seal first, so that the old logs can acknowledge no more writes.
     for (const log of found) if (!log.sealed) await logs.seal(log.identity);
     await this.#needs.saveState(identity);
     if (await logs.create(identity, skipped)) {
