@@ -2,12 +2,12 @@ import { copyFile, link, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Files } from "@steppe/model";
 
-/** By file system and path. */
+/** The most recent `replaceFile` call, by file system and path. */
 const lastReplacements = new WeakMap<Files, Map<string, Promise<void>>>();
 
 /**
- * Puts `bytes` under `path` so that a crash at any point leaves the file as it was or as it should be. Calls for one path
- * run in order, because they share a temporary file.
+ * Replaces the file atomically: a crash leaves either the old or the new content. Calls for one path run in order,
+ * because they share a temporary file.
  */
 export function replaceFile(files: Files, path: string, bytes: Uint8Array): Promise<void> {
   const byPath = lastReplacements.get(files) ?? new Map<string, Promise<void>>();
@@ -31,8 +31,8 @@ async function writeAndRename(files: Files, path: string, bytes: Uint8Array): Pr
 }
 
 /**
- * Gives a durable file a second name, durably: the two go their own ways when either is replaced or removed. Where
- * the file system has no hard links, it is copied.
+ * Durably hard-links an already synced file, or copies the file if hard links are unsupported. Replacing or removing
+ * either path afterwards does not affect the other.
  */
 export async function linkOrCopy(from: string, to: string): Promise<void> {
   try {

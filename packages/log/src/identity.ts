@@ -1,13 +1,13 @@
 import { crc32 } from "node:zlib";
 
 /**
- * Which log a region follows. A log that was lost is followed by another, of a larger epoch, whose
- * records begin behind `base`: no index is given out twice.
+ * Identifies one of a region's logs. A lost log is replaced by a log with a higher epoch, whose records start after
+ * `base`, so that no index is reused.
  */
 export interface LogIdentity {
   /** 0 for a region's first log; each rebuild adds one. */
   readonly epoch: number;
-  /** Tells two logs of one epoch apart; empty for a first log. */
+  /** Distinguishes two logs of the same epoch. Empty for a region's first log. */
   readonly id: string;
   /** Index before the first record. */
   readonly base: number;
@@ -23,7 +23,7 @@ export function sameLog(a: LogIdentity, b: LogIdentity): boolean {
   return a.epoch === b.epoch && a.id === b.id && a.base === b.base;
 }
 
-/** A record by what can be compared over a network. */
+/** A record's index and checksum, by which servers compare records without sending the payloads. */
 export interface RecordMark {
   readonly index: number;
   readonly crc: number;
@@ -33,5 +33,5 @@ export function markOf({ index, payload }: { readonly index: number; readonly pa
   return { index, crc: crc32(payload) };
 }
 
-/** Of the snapshot that a server makes of its embedded log when it moves to NATS. No stream has it. */
+/** The log identity in the snapshot that moves a server from its embedded log to NATS. No stream has this identity. */
 export const EMBEDDED_LOG: LogIdentity = { epoch: 0, id: "embedded", base: 0 };

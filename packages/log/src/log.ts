@@ -2,33 +2,34 @@ import type { LogIdentity, RecordMark } from "./identity.ts";
 import type { Report } from "./settle/decide.ts";
 
 /**
- * One region's ordered log of opaque records. Every replica that reads it sees the same records
- * at the same indexes.
+ * One region's ordered log of opaque records. Every replica reads the same records at the same indexes.
  *
- * - Indexes are positive, dense and ascending: record n is followed by n + 1. They start at
- *   `base + 1`; a log that was rebuilt has a larger base, so that indexes never go back.
- * - `append` is acknowledged only when the log will not lose the record. When it rejects with
- *   `AppendError` and `outcome` is "unknown", the record may or may not come up later; the caller
- *   sends the same bytes again, and the state machine tells a repeat by its request IDs. With
- *   "refused" it never comes up.
- * - Records are immutable: neither side may change a payload after handing it over.
+ * - Indexes are positive and consecutive, starting at `base + 1`. A rebuilt log has a higher base, so indexes never
+ *   decrease.
+ * - `append` is acknowledged only when the log will not lose the record. After an `AppendError` with the outcome
+ *   "unknown", the record may or may not appear later: the caller resends the same bytes, and the state machine detects
+ *   duplicates by request ID. After "refused", the record never appears.
+ * - Records are immutable: neither the log nor its caller may modify a payload after handing it over.
  */
 export interface ReplicatedLog {
-  /** When its stream was created, in RFC 3339; the same for all its readers. Absent for a log that is no stream. */
+  /** Creation time of the log's stream, in RFC 3339; the same for all readers. Absent if the log is not a stream. */
   readonly created?: string | undefined;
 
-  /** Largest payload that `append` takes, bytes. */
+  /** Largest payload that `append` accepts, in bytes. */
   readonly payloadMax: number;
 
   /** Adds a record; resolves with its index. `signal` ends the wait, not the append. */
   append(payload: Uint8Array, signal?: AbortSignal): Promise<number>;
 
   /**
-   * Delivers every record after index `after`, in order, without gaps, until the signal aborts (then it resolves).
-   * `deliver` is called again only when its last promise is resolved; `kept` says when this process has the records
-   * on its own disk too, which may not be yet. Survives lost connections by itself. Rejects with `LogGapError` when
-   * records it should deliver are no longer there (start from a newer snapshot), the log ends before `after` (its
-   * tail was lost), or it holds another record than `seen`, the one at `after` as the caller had it.
+   * Delivers every record after index `after`, in order and without gaps, and resolves when the signal aborts. Survives
+   * lost connections. Calls to `deliver` never overlap. If given, `kept` resolves once the delivered records are also
+   * durable on the local disk.
+   *
+   * Rejects with `LogGapError` if:
+   * - the next records were compacted (restart from a newer snapshot),
+   * - the log ends before `after` (its tail was lost), or
+   * - the record at `after` does not match `seen`, the caller's mark of that record.
    */
   tail(
     after: number,
@@ -38,36 +39,33 @@ export interface ReplicatedLog {
   ): Promise<void>;
 
   /**
-   * Index of the newest record at some moment after the call, as the log's leader says, or of one that it is
-   * just committing. Undefined when that leader may not know of all records, so that only an append can tell.
+   * Index of the newest record at some moment after the call, according to the log's leader. That record may still be
+   * committing. Undefined if the leader may be stale; only an append can then establish the last index.
    */
   lastIndex(signal?: AbortSignal): Promise<number | undefined>;
 
   /** Index of the oldest record still kept; one more than the newest when there is none. */
   firstIndex(signal?: AbortSignal): Promise<number>;
 
-  /** Drops the records up to and including `index`. Call it only behind a saved snapshot. */
+  /** Drops the records up to and including `index`. A saved snapshot must cover `index`. */
   truncate(index: number): Promise<void>;
 
-  /** Keeps `data`, the state at `index`, durably beside the log, instead of the last one. */
+  /** Durably stores `data`, the state at `index`, replacing the log's previous snapshot. */
   saveSnapshot(index: number, data: SnapshotData): Promise<void>;
 
   /** The newest snapshot, or undefined when none was saved. */
   loadSnapshot(): Promise<{ readonly index: number; readonly data: Uint8Array } | undefined>;
 
-  /**
-   * Where this process alone orders the log: its last index, told without asking. Elsewhere, and once closed,
-   * undefined.
-   */
+  /** The last index, known synchronously if this process owns the log. Undefined for a remote or closed log. */
   readonly lastIndexHere?: number | undefined;
 
   /**
-   * Milliseconds (monotonic) since this process last heard from the log; 0 while in touch, and while the log
-   * chooses who orders it, which takes some seconds.
+   * Monotonic milliseconds since this process last heard from the log. Returns 0 while the connection is healthy,
+   * including the few seconds of a leader election.
    */
   silenceMs(): number;
 
-  /** Where copies of the log are kept, in any order. Absent: in this process alone. */
+  /** The log's replicas, in any order. Absent if the log exists only in this process. */
   replicas?(signal?: AbortSignal): Promise<readonly LogReplica[]>;
 
   close(): Promise<void>;
@@ -80,51 +78,51 @@ export interface LogSpan {
   readonly last: number;
 }
 
-/** A log of a region, which may have had others before, and is followed by another when it is lost. */
+/** One of a region's successive logs. When a log is lost, a log with a new identity replaces it. */
 export interface RegionLog extends ReplicatedLog {
   readonly identity: LogIdentity;
 
   /**
-   * Where it stands, as its leader says now, whatever this process saw of it before; undefined when it is
-   * gone. Rejects with `LogGapError` when another one followed it.
+   * The log's current index range according to its leader, regardless of indexes that this process saw earlier.
+   * Undefined if the log no longer exists. Rejects with `LogGapError` if the log was replaced.
    */
   span(signal?: AbortSignal): Promise<LogSpan | undefined>;
 
-  /** The record at an index; undefined when the log does not have it. */
+  /** The mark of the record at `index`; undefined if the log has no such record. */
   markAt(index: number, signal?: AbortSignal): Promise<RecordMark | undefined>;
 
   /**
-   * Calls `listener` each time the log may have become another one unseen: the connection to it was lost, or
-   * somebody else orders it now. Returns the way to stop that.
+   * Calls `listener` on each break: a lost connection or a leader change, after which the log's content may have
+   * changed unnoticed. Returns a function that unsubscribes.
    */
   onBreak(listener: (why: string) => void): () => void;
 }
 
-/** A process that did not hear from the log for so long is cut off: others are to be asked in its place. */
+/** A process that has not heard from the log for this long is partitioned; requests should go to other servers. */
 export const SILENCE_MAX_MS = 3000;
 
-/** One copy of the log. */
+/** One NATS node's replica of the log. */
 export interface LogReplica {
   readonly name: string;
   readonly leader: boolean;
-  /** Holds all that was acknowledged. */
+  /** Whether the replica has all acknowledged records. */
   readonly current: boolean;
   readonly offline: boolean;
   /** Records behind the leader. */
   readonly lag: number;
-  /** Milliseconds since the leader last heard from it; 0 for the leader, and while it has not heard from it at all. */
+  /** Time since the leader last heard from this replica; 0 for the leader itself, and before any contact. */
   readonly silentMs: number;
 }
 
-/** NATS nodes that replicate one thing by Raft. */
+/** The NATS nodes that replicate one stream, or the cluster's metadata. */
 export interface RaftGroup {
   readonly name: string;
-  /** How many members it should have. */
+  /** The configured number of members. */
   readonly size: number;
   readonly members: readonly LogReplica[];
 }
 
-/** A snapshot's bytes: whole, or what gives them in pieces, as often as it is called. */
+/** A snapshot's bytes: either one buffer, or a function that streams them from the start on every call. */
 export type SnapshotData = Uint8Array | (() => AsyncIterable<Uint8Array>);
 
 export interface LogRecord {
@@ -132,10 +130,10 @@ export interface LogRecord {
   readonly payload: Uint8Array;
 }
 
-/** `unknown`: the record may still come up. `refused`: it never will. */
+/** With the outcome `unknown`, the record may still appear in the log. With `refused`, it never will. */
 export class AppendError extends Error {
   readonly outcome: "unknown" | "refused";
-  /** What an operator has to do something about before the log takes records again, for those who wait for it to. */
+  /** A cause that an operator must fix, such as full storage. Reported to callers whose writes time out. */
   readonly obstacle: string | undefined;
 
   constructor(
@@ -159,7 +157,7 @@ export class PayloadTooLargeError extends Error {
 
 /** NATS lists the region's newest log, but none of its replicas answers as the leader. */
 export class LeaderlessLogError extends Error {
-  /** Deletes that log. */
+  /** Deletes the leaderless log's stream. */
   readonly remove: () => Promise<void>;
 
   constructor(stream: string, remove: () => Promise<void>, options: ErrorOptions) {
@@ -169,9 +167,9 @@ export class LeaderlessLogError extends Error {
   }
 }
 
-/** The log does not hold what was applied, here or elsewhere. */
+/** The log lacks records that this replica needs, or that this or another server has applied. */
 export class LogGapError extends Error {
-  /** What another server holds that the log lacks, where that is what shows it. */
+  /** The other server's report that revealed the gap, if the gap was found that way. */
   readonly evidence: Report | undefined;
 
   constructor(message: string, evidence?: Report) {

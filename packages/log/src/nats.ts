@@ -1,4 +1,4 @@
-// What needs NATS, apart from the rest: a process without NATS need not load its client.
+// A separate entry point for the code that needs NATS, so that a process without NATS does not load the client library.
 
 export type { NatsConnection } from "@nats-io/nats-core";
 export { createNatsBus } from "./bus/nats-bus.ts";

@@ -1,4 +1,4 @@
-/** The log is to have several replicas on a NATS server that is not clustered. Waiting does not help. */
+/** Several replicas are configured, but the NATS server is not clustered. Retrying does not help. */
 export class ReplicasError extends Error {
   constructor(replicas: number) {
     super(

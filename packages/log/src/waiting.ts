@@ -1,9 +1,6 @@
 import type { Clock } from "@steppe/model";
 
-/**
- * The value, unless the signal aborts first: then it rejects with what `told` makes of the signal's reason. The work
- * behind the value goes on.
- */
+/** Waits for `value`, or rejects with `told(signal.reason)` if the signal aborts first. Does not cancel the work. */
 export function orAborted<T>(
   value: Promise<T>,
   signal: AbortSignal,
@@ -17,7 +14,7 @@ export function orAborted<T>(
   });
 }
 
-/** Lets everybody through who waits when it opens. Those who come later wait for the next time. */
+/** A condition variable: `open` wakes all current waiters, and later waiters wait for the next `open`. */
 export interface SignalGate {
   open(): void;
   /** Resolves at the next `open`, or when the signal aborts. */
@@ -46,9 +43,9 @@ export function createSignalGate(): SignalGate {
 }
 
 /**
- * Between two long steps: resolves when the short requests that arrived during the first are answered. One turn of the
- * event loop does not do: it may end before sockets are polled again, and a second one before the handlers of what that
- * poll read, which the HTTP server defers by a turn or two. Where time is stepped, nobody waits.
+ * Yields between two long steps, so that short requests that arrived during the first step get their responses. This
+ * takes several event loop turns: the first may end before sockets are polled, and the HTTP server defers its handlers
+ * by another turn or two. Does not wait under a simulated clock.
  */
 export async function giveWay({ afterTurn }: Pick<Clock, "afterTurn"> = { afterTurn: setImmediate }): Promise<void> {
   for (let turn = 0; afterTurn !== undefined && turn < 4; turn++) await new Promise<void>(afterTurn);

@@ -3,11 +3,11 @@ import { describe, expect, test } from "vitest";
 import { BusError, type RegionBus } from "../bus/bus.ts";
 import { PayloadTooLargeError } from "../log.ts";
 
-/** A region's bus as several processes see it; the local bus has one process, so both are the same. */
+/** A region's bus as seen from two processes. For the local bus, `here` and `there` are the same object. */
 export interface BusWorld {
   readonly here: RegionBus;
   readonly there: RegionBus;
-  /** Resolves when what was subscribed is known to everyone, and what was published has arrived. */
+  /** Resolves once all subscriptions have propagated and all published messages have arrived. */
   settled(): Promise<void>;
 }
 
@@ -15,7 +15,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (payload: Uint8Array) => new TextDecoder().decode(payload);
 const ever = new AbortController().signal;
 
-/** What every `RegionBus` must do. `createWorld` ends what it made by `onTestFinished`. */
+/** The tests that every `RegionBus` must pass. `createWorld` must clean up through `onTestFinished`. */
 export function describeBusContract(name: string, createWorld: () => Promise<BusWorld>): void {
   const failure = (code: BusError["code"]) => (error: unknown) => error instanceof BusError && error.code === code;
 

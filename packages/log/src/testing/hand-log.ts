@@ -4,23 +4,23 @@ import { AppendError, type LogRecord, PayloadTooLargeError, type ReplicatedLog }
 export interface HandAppend {
   readonly payload: Uint8Array;
   readonly entry: Entry;
-  /** Acknowledges it, and with `show` (the default) lets it come up for the readers. */
+  /** Acknowledges the append. Unless `show` is false, also delivers the record to readers. */
   store(show?: boolean): number;
-  /** Rejects it; the record may be shown later by `show`. */
+  /** Rejects the append. `show` can still deliver the record later. */
   lose(outcome: "unknown" | "refused"): void;
-  /** Lets it come up for the readers, acknowledged or not. */
+  /** Delivers the record to readers, whether or not the append was acknowledged. */
   show(): number;
 }
 
-/** A log whose every append is answered by the test. */
+/** A fake log in which the test decides the result of each append. */
 export class HandLog implements ReplicatedLog {
   payloadMax = 64 * 1024;
-  /** What `append` really takes, as when it shrank a moment ago. */
+  /** The limit that `append` enforces. Set it below `payloadMax` to simulate a limit that has just shrunk. */
   appendMax = 64 * 1024;
   silence = 0;
   /** Refuses every append at once, as when the connection is down. */
   refusing = false;
-  /** What it says of why. */
+  /** The cause that rejected appends report while `refusing` is set. */
   obstacle: string | undefined;
   /** All appends so far, the oldest first. */
   readonly appends: HandAppend[] = [];

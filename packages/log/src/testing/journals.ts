@@ -6,7 +6,7 @@ import type { LogRecord } from "../log.ts";
 
 export const LOG = { epoch: 0, id: "", base: 0 };
 
-/** Closed with the test. */
+/** Opens a journal that is closed when the test finishes. */
 export async function open(folder: string, segmentBytes = 1 << 20): Promise<Journal> {
   const journal = await openJournal({ files: createFiles(), folder, logger, segmentBytes });
   onTestFinished(() => journal.close());

@@ -9,15 +9,15 @@ import {
   type ReplicatedLog,
 } from "../log.ts";
 
-/** Where a log lives, for one test: it can be opened, left, and opened again. */
+/** The storage behind a log for one test, so that the log can be closed and reopened. */
 export interface LogWorld extends AsyncDisposable {
-  /** Opens the log, making it when it is absent. One at a time. */
+  /** Opens the log, creating it if absent. Only one instance may be open at a time. */
   open(options?: { readonly base?: number }): Promise<ReplicatedLog>;
-  /** Ends without notice whatever keeps the log, and starts it again; only after the log was closed. */
+  /** Kills and restarts the log's storage backend. Close the log first. */
   crash(): Promise<void>;
 }
 
-/** What every `ReplicatedLog` must do. */
+/** The tests that every `ReplicatedLog` must pass. */
 export function describeLogContract(name: string, createWorld: () => Promise<LogWorld>): void {
   const world = async () => {
     const created = await createWorld();
@@ -236,7 +236,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
 
       await using log = disposable(await place.open());
       expect(await endOf(log)).toBe(10);
-      // A cluster may still be choosing who leads.
+      // A cluster may still be electing a leader.
       expect(await appendSurely(log, 11)).toBe(11);
       expect((await readAll(log, 10, 1)).map(numberOf)).toEqual([11]);
     });
@@ -312,12 +312,12 @@ export function range(first: number, last: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
-/** The last index; where only an append could tell it for certain, the one that the stream's leader tells. */
+/** The log's last index. Falls back to the stream leader's unverified value if `lastIndex` returns undefined. */
 export function endOf(log: ReplicatedLog): Promise<number> {
   return until("the log's end", async () => (await log.lastIndex()) ?? (await (log as RegionLog).span())?.last);
 }
 
-/** Appends until it is acknowledged, however often it must be sent. */
+/** Appends record `n`, retrying until the log acknowledges it. */
 export async function appendSurely(log: ReplicatedLog, n: number): Promise<number> {
   const unlessRefused = (error: unknown) => (error instanceof AppendError ? undefined : { error });
   const outcome = await until(`append ${n}`, () => log.append(payload(n)).catch(unlessRefused));
@@ -335,7 +335,7 @@ export async function readAll(log: ReplicatedLog, after: number, count: number):
 
 export interface Follower {
   readonly records: LogRecord[];
-  /** Resolves when record `index` has come; rejects when the tail ends before. */
+  /** Resolves once record `index` is delivered. Rejects if the tail ends first. */
   until(index: number): Promise<void>;
   stop(): Promise<void>;
 }

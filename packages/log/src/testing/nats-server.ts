@@ -22,18 +22,18 @@ export interface NatsServer extends AsyncDisposable {
   readonly url: string;
   readonly port: number;
   readonly storeDir: string;
-  /** Of the process that runs now; undefined when it is stopped. */
+  /** Undefined while the server is stopped. */
   readonly pid: number | undefined;
-  /** SIGTERM, then waits for the end. */
+  /** Sends SIGTERM and waits for the process to exit. */
   stop(): Promise<void>;
-  /** SIGKILL, then waits for the end. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void>;
-  /** SIGSTOP, then waits until it stands still: connections stay open and nothing is answered. */
+  /** Sends SIGSTOP and waits until the process is suspended. Connections stay open but get no responses. */
   pause(): Promise<void>;
   resume(): void;
-  /** Starts it again on the same port and files; stops it first when it runs. */
+  /** Stops the server if it is running, and starts it again with the same port and files. */
   restart(): Promise<void>;
-  /** What the process wrote so far, for a test that failed. */
+  /** The process's recent stdout and stderr, for diagnosing a failed test. */
   output(): string;
 }
 
@@ -58,7 +58,7 @@ export async function startNats(options: NatsServerOptions = {}): Promise<NatsSe
       return server;
     } catch (error) {
       await server.kill();
-      // Between the choice of a port and its use, somebody else may have taken it.
+      // Another process may have taken the port since it was chosen.
       if (attempt === START_ATTEMPTS || !server.output().includes("address already in use")) throw error;
     }
   }
@@ -66,13 +66,13 @@ export async function startNats(options: NatsServerOptions = {}): Promise<NatsSe
 
 /** How the servers of a cluster reach each other, when not directly. */
 export interface NatsRoutes {
-  /** Where the server `from` finds the one that listens for the others on `port`; servers count from 0. */
+  /** The address that server `from` dials for server `to`, whose cluster port is `port`. Servers count from 0. */
   readonly between: (from: number, to: number, port: number) => Promise<string>;
-  /** What each server tells the others of where it is: they would go there besides. */
+  /** The cluster address that each server advertises. Given the real address, servers would also connect directly. */
   readonly advertised: string;
 }
 
-/** Starts `size` servers that form one cluster; a stream of as many replicas can be made on it. */
+/** Starts a cluster of `size` servers. */
 export async function startNatsCluster(size: number, name = "steppe-test", via?: NatsRoutes): Promise<NatsCluster> {
   const ports = await Promise.all(Array.from({ length: size }, freePort));
   const startOne = async (listen: number, from: number) => {
@@ -153,7 +153,7 @@ class NatsProcess implements NatsServer {
 
   async pause(): Promise<void> {
     this.#child?.kill("SIGSTOP");
-    // The signal is only on its way; each thread stops when it next runs.
+    // Signal delivery is asynchronous: each thread stops when it next runs.
     await until("nats-server to stand still", () => standsStill(this.#child?.pid));
   }
 
@@ -194,7 +194,7 @@ function argumentsOf(port: number, storeDir: string, { name, cluster, args = [] 
   return [...list, ...args];
 }
 
-/** Whether a NATS server says INFO on the port. */
+/** Whether a NATS server sends its INFO greeting on the port. */
 function greets(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");
@@ -208,7 +208,7 @@ function greets(port: number): Promise<boolean> {
   });
 }
 
-/** Whether every thread of the process is stopped, as far as the system tells (Linux does), or it is gone. */
+/** Whether all threads of the process are stopped. Also true if the process is gone or `/proc` is unavailable. */
 async function standsStill(pid: number | undefined): Promise<boolean> {
   if (pid === undefined) return true;
   try {
@@ -230,8 +230,8 @@ const PORTS = 749;
 const portLocks = new Map<number, Server>();
 
 /**
- * A port of loopback for a program that cannot listen on port 0, below those that the kernel, clusters and schedulers hand
- * out. The next one is left for Vault, and the one after that is held as a lock against other tests.
+ * Reserves a loopback port for a program that cannot listen on port 0. The range lies below the ports that the kernel,
+ * clusters and schedulers assign. `port + 1` is left for Vault, and `port + 2` is held as a lock against other tests.
  */
 export async function freePort(): Promise<number> {
   const first = randomInt(PORTS);

@@ -2,8 +2,8 @@ import { type Entry, Outcome } from "@steppe/proto";
 import type { AppliedEntry, StateMachine } from "../applier/applier.ts";
 
 /**
- * A small state machine with the promises of the real one: it counts each request once and
- * answers a repeat with the first outcome. The change it reports is the requests it counted.
+ * A minimal state machine that deduplicates like the real one: a repeated request ID gets the first outcome. An entry's
+ * changes are the request IDs that took effect.
  */
 export class TallyMachine implements StateMachine<readonly string[]> {
   index: number;
