@@ -105,7 +105,7 @@ const CUT_OFF_CHECK_MS = 1_000;
  */
 const CONFIRMATION_MS = 15_000;
 /** How long a stopping agent tries to tell the servers the last it knows. */
-const LAST_WORDS_MS = 3_000;
+const FINAL_FLUSH_MS = 3_000;
 
 /** Where an operator puts it for a new node; as with Nomad. */
 const INTRODUCTION = "intro_token.jwt";
@@ -236,7 +236,7 @@ class Agent implements NodeAgent {
 
   async start(): Promise<void> {
     const { clock, random, logger } = this.#parts;
-    const tellServers = () => void this.#session?.refresh();
+    const reregister = () => void this.#session?.refresh();
     const { drivers, networks, consul, vault } = this.#runnerParts;
     const hasNetworks = networks.own !== undefined;
     const stored = this.#store.readAll(logger);
@@ -248,10 +248,10 @@ class Agent implements NodeAgent {
     const { signal } = this.#closing;
     await Promise.all([
       this.#volumes.restore(),
-      watchDrivers(this.node, drivers.values(), hasNetworks, tellServers, clock, signal),
-      watchNeighbours(this.node, { consul: consul?.api, vault }, tellServers, clock, signal),
+      watchDrivers(this.node, drivers.values(), hasNetworks, reregister, clock, signal),
+      watchNeighbours(this.node, { consul: consul?.api, vault }, reregister, clock, signal),
     ]);
-    const seenIndex = await this.#takeUp(stored);
+    const seenIndex = await this.#restore(stored);
     if (this.#runners.size > 0) void pause(clock, CONFIRMATION_MS, signal).then(() => this.#proceed());
     consul?.start();
     this.#session = new NodeSession(
@@ -309,7 +309,7 @@ class Agent implements NodeAgent {
     await this.#session?.close();
     if (drain || this.#config.killTasksOnStop) await Promise.all(runners.map((runner) => runner.stop()));
     for (const runner of this.#runners.values()) runner.detach();
-    await this.#lastWords();
+    await this.#flushOutbox();
     await this.#runnerParts.consul?.close();
     await Promise.all([...this.#runnerParts.drivers.values()].map((driver) => driver.close?.()));
     this.#outbox.close();
@@ -339,15 +339,15 @@ class Agent implements NodeAgent {
     return [...nodeGauges({ ...this.node, Status: "ready", SchedulingEligibility }, host, runners), ...tasks.flat()];
   }
 
-  async #lastWords(): Promise<void> {
+  async #flushOutbox(): Promise<void> {
     const done = new AbortController();
-    const tooLong = this.#parts.clock.after(LAST_WORDS_MS, done.signal).catch(() => {});
+    const tooLong = this.#parts.clock.after(FINAL_FLUSH_MS, done.signal).catch(() => {});
     await Promise.race([this.#outbox.flushed(), tooLong]);
     done.abort();
   }
 
   /** The highest index that the allocations found here tell of. */
-  async #takeUp(stored: readonly StoredAllocation[]): Promise<number> {
+  async #restore(stored: readonly StoredAllocation[]): Promise<number> {
     let seenIndex = 0;
     const waiting: AllocRunner[] = [];
     for (const { snapshot, job } of stored) {
@@ -432,8 +432,8 @@ class Agent implements NodeAgent {
     const local = new Map<string, LocalAllocation>();
     for (const [id, runner] of this.#runners) {
       const { assigned, terminal, clientStatus, failingChecks } = runner;
-      const wasToldToStop = assigned.DesiredStatus !== "run";
-      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks, wasToldToStop });
+      const wasStopRequested = assigned.DesiredStatus !== "run";
+      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks, wasStopRequested });
     }
     return local;
   }

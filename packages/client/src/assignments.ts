@@ -11,7 +11,7 @@ export interface LocalAllocation {
   readonly terminal: boolean;
   readonly clientStatus: string;
   readonly failingChecks?: FailingChecks | undefined;
-  readonly wasToldToStop?: boolean;
+  readonly wasStopRequested?: boolean;
 }
 
 export interface Changes {
@@ -49,7 +49,7 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     const checksDiffer =
       run && !here.terminal && !sameMessage("FailingChecks", here.failingChecks, assigned.FailingChecks);
     if ((isAsked && here.clientStatus !== assigned.ClientStatus) || checksDiffer) tell.push(here.id);
-    if (run && here.wasToldToStop && assigned.AllocModifyIndex > here.index) wantedAgain.push(here.id);
+    if (run && here.wasStopRequested && assigned.AllocModifyIndex > here.index) wantedAgain.push(here.id);
     if (here.terminal || assigned.AllocModifyIndex < here.index) continue;
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);

@@ -8,7 +8,7 @@ import { type ConsulService, checkId, consulService } from "./offered-services.t
 import type { ConsulRegistry } from "./registry.ts";
 
 export interface OffersOwner {
-  tell(task: string, message: string): void;
+  emitEvent(task: string, message: string): void;
   changed(): void;
 }
 
@@ -47,7 +47,7 @@ export class ConsulOffers {
     const entries = this.#offered.flatMap(({ entry }) => entry ?? []);
     this.#registry.offer(this.#allocId, entries, ({ ID, Name }, why) => {
       const task = this.#offered.find(({ entry }) => entry?.ID === ID)?.placed.task ?? "";
-      this.#owner.tell(task, `Consul rejected service ${quote(Name)}: ${why}`);
+      this.#owner.emitEvent(task, `Consul rejected service ${quote(Name)}: ${why}`);
     });
   }
 

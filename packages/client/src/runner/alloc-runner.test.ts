@@ -365,13 +365,13 @@ test("checks: servers are told of a service from its start until it passes, and 
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]));
   expect(failingWhileRunning()).not.toContain(undefined);
   const refused = answer;
-  for (const [next, told] of [
+  for (const [next, expectedChecks] of [
     [passes, undefined],
     [refused, WEB_FAILS],
   ] as const) {
     answer = next;
     await clock.advance(1000);
-    expect(reported.at(-1)?.FailingChecks).toEqual(told);
+    expect(reported.at(-1)?.FailingChecks).toEqual(expectedChecks);
   }
   void runner.stop();
   await clock.advance(10_000);
@@ -404,7 +404,7 @@ test("checks: an update in place keeps a passing service in, and one that drops 
 test.each([
   ["passing", true, undefined],
   ["failing", false, WEB_FAILS],
-])("checks: a restart of the agent leaves a %s service as it was", async (_, ok, told) => {
+])("checks: a restart of the agent leaves a %s service as it was", async (_, ok, expectedChecks) => {
   answer = { ...answer, ok };
   const job = jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]);
   (await run(job)).detach();
@@ -413,5 +413,5 @@ test.each([
   if (stored === undefined) throw new Error("nothing was stored");
   await runnerOf(job).resume(stored.snapshot);
   await clock.advance(0);
-  expect(failingWhileRunning()).toEqual([told, told]);
+  expect(failingWhileRunning()).toEqual([expectedChecks, expectedChecks]);
 });

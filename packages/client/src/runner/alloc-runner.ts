@@ -31,7 +31,7 @@ import type { CheckResult } from "../checks/allocation-checks.ts";
 import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import { AllocationNetwork, type HostMakers, networkRequest } from "../networks/group-network.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
 import { takeDisk } from "../volumes/previous-disk.ts";
 import { AllocationFence, type FenceParts } from "./allocation-fence.ts";
@@ -69,7 +69,9 @@ export interface AllocRunnerParts extends StepParts, ServicesParts, FenceParts {
 }
 
 const STORE_RETRY_MS = 1_000;
-const STARTED_WITHOUT_LEASE = happen.leaseEnded("The job is a singleton, but the task was started without its lease");
+const STARTED_WITHOUT_LEASE = taskEvents.leaseEnded(
+  "The job is a singleton, but the task was started without its lease",
+);
 
 export class AllocRunner {
   readonly #parts: AllocRunnerParts;
@@ -94,7 +96,7 @@ export class AllocRunner {
   /** The end of one task is taking the others along. */
   #isWindingDown = false;
   #detached = false;
-  #settling = false;
+  #reconciling = false;
   #isHeld = false;
   #restartsUnderWay = 0;
   #finishedMs = 0;
@@ -130,13 +132,13 @@ export class AllocRunner {
     this.#health = new HealthJudge(
       parts.clock,
       this.#closing.signal,
-      () => this.#settle(),
+      () => this.#reconcile(),
       (task, reason) => this.#tasks.get(task)?.noteUnhealthy(reason),
     );
     this.#services = new AllocationServices(this.#asServiceOwner(), parts);
     const request = () => networkRequest(this.#group, assigned, parts.node, groupVariables(this.#place));
-    const settle = () => this.#settle();
-    this.#network = new AllocationNetwork(this.#group, parts.drivers, parts.networks, request, settle);
+    const reconcile = () => this.#reconcile();
+    this.#network = new AllocationNetwork(this.#group, parts.drivers, parts.networks, request, reconcile);
     for (const task of this.#group.Tasks) this.#tasks.set(task.Name, this.#taskRunner(task));
   }
 
@@ -196,15 +198,15 @@ export class AllocRunner {
     this.waitsFor = undefined;
     if (this.#detached) return;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
-    this.#settling = true;
+    this.#reconciling = true;
     for (const task of this.#tasks.values()) {
       task.begin();
-      if (problem !== undefined) task.tell(happen.hookMessage(problem));
+      if (problem !== undefined) task.emitEvent(taskEvents.hookMessage(problem));
       // After a restart the agent would not know of the task, and would start it a second time.
-      if (refusal) void task.kill(happen.setupFailure(refusal), true, true);
+      if (refusal) void task.kill(taskEvents.setupFailure(refusal), true, true);
     }
-    this.#settling = false;
-    this.#settle();
+    this.#reconciling = false;
+    this.#reconcile();
   }
 
   /** A singleton's lease already keeps two allocations apart. */
@@ -239,7 +241,7 @@ export class AllocRunner {
 
   /** Goes on renewing a singleton's lease, ahead of `resume`. */
   resumeLease(snapshot: AllocationSnapshot): void {
-    this.#settling = true;
+    this.#reconciling = true;
     this.#resuming = snapshot;
     const hasEnded = Object.values(snapshot.tasks).every(({ state }) => state.State === "dead");
     if (snapshot.fence !== undefined && !hasEnded) this.#fence?.resume(snapshot.fence);
@@ -251,7 +253,7 @@ export class AllocRunner {
     this.#health.restore(snapshot.deployment);
     this.#services.checks.failing = snapshot.failingChecks;
     this.#receivedNs = snapshot.receivedNs ?? this.#receivedNs;
-    this.#settling = true;
+    this.#reconciling = true;
     for (const [name, runner] of this.#tasks) {
       const stored = own(snapshot.tasks, name);
       if (stored === undefined) runner.begin();
@@ -261,16 +263,16 @@ export class AllocRunner {
     // An earlier release has run it.
     if (this.#fence !== undefined && snapshot.fence === undefined && this.clientStatus === "running")
       this.#killAll(STARTED_WITHOUT_LEASE);
-    this.#settling = false;
+    this.#reconciling = false;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
-    this.#settle();
+    this.#reconcile();
   }
 
   /** The allocation as another version of its job wants it, with the same tasks: they run on. */
   update(assigned: AssignedAllocation, job: Job): void {
     const isNewDeployment = assigned.DeploymentID !== this.#assigned.DeploymentID;
-    const told = () => JSON.stringify([this.failingChecks, this.#services.resolved]);
-    const toldBefore = told();
+    const serviceReport = () => JSON.stringify([this.failingChecks, this.#services.resolved]);
+    const reportBefore = serviceReport();
     this.#assigned = { ...assigned, Singleton: this.#fence !== undefined };
     if (assigned.Singleton && this.#fence === undefined) this.#killAll(STARTED_WITHOUT_LEASE);
     if (isNewDeployment) this.#health.startOver();
@@ -282,7 +284,7 @@ export class AllocRunner {
       if (!this.#stopping) this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
     }
     // The new deployment waits to hear how it fares, though its tasks run on.
-    if (isNewDeployment || told() !== toldBefore) this.#settle();
+    if (isNewDeployment || serviceReport() !== reportBefore) this.#reconcile();
   }
 
   /** Until `proceed`, tasks that wait to start go on waiting. */
@@ -297,13 +299,13 @@ export class AllocRunner {
 
   /** Ends every task as failed, so that the servers reschedule the allocation. */
   fail(reason: string): void {
-    for (const task of this.#tasks.values()) void task.kill(happen.setupFailure(reason), true, true);
+    for (const task of this.#tasks.values()) void task.kill(taskEvents.setupFailure(reason), true, true);
   }
 
   proceed(): void {
     if (!this.#isHeld) return;
     this.#isHeld = false;
-    if (!this.terminal) this.#settle();
+    if (!this.terminal) this.#reconcile();
   }
 
   /** The servers have forgotten that they stopped it. Its reports make them replace it. */
@@ -328,7 +330,7 @@ export class AllocRunner {
       this.#stopAsked.resolve();
       this.#stopped.abort();
       const isWanted = this.#assigned.DesiredStatus === "run";
-      const because = isWanted ? happen.killedBecause(STOPPED_BY_NODE) : undefined;
+      const because = isWanted ? taskEvents.killedBecause(STOPPED_BY_NODE) : undefined;
       // Nothing has run, and a poststop task would wait for a lease that is not granted any more.
       if (this.#fence !== undefined && this.#fence.epoch === undefined) this.#killAll(because);
       else void this.#killInOrder(because);
@@ -337,7 +339,7 @@ export class AllocRunner {
   }
 
   /** All at once and without delays, poststop tasks too. */
-  #killAll(because: happen.Happening | undefined): void {
+  #killAll(because: taskEvents.TaskEventFactory | undefined): void {
     if (!this.#stopping) this.#beginToStop();
     for (const task of this.#tasks.values()) task.killNow(because);
   }
@@ -347,7 +349,7 @@ export class AllocRunner {
       allocId: this.id,
       supervisorDir: this.#dir.supervisor,
       store: () => this.#store(),
-      stop: (reason: string) => this.#killAll(happen.leaseEnded(reason)),
+      stop: (reason: string) => this.#killAll(taskEvents.leaseEnded(reason)),
       kill: () => {
         for (const task of this.#tasks.values()) task.force();
       },
@@ -377,7 +379,7 @@ export class AllocRunner {
       await Promise.all(runners.filter(({ state }) => state.State === "running").map((it) => it.restartInOrder()));
     } finally {
       this.#restartsUnderWay -= 1;
-      this.#settle();
+      this.#reconcile();
     }
   }
 
@@ -386,9 +388,9 @@ export class AllocRunner {
     this.#beginToStop();
     // Nothing is started any more, not even what runs after all others.
     for (const runner of this.#tasks.values()) {
-      if (runner.task.Lifecycle?.Hook === "poststop") void runner.kill(happen.killedBecause(RUN_TOO_LONG));
+      if (runner.task.Lifecycle?.Hook === "poststop") void runner.kill(taskEvents.killedBecause(RUN_TOO_LONG));
     }
-    await this.#killInOrder(happen.killedBecause(RUN_TOO_LONG));
+    await this.#killInOrder(taskEvents.killedBecause(RUN_TOO_LONG));
   }
 
   /** The allocation's directory. */
@@ -440,7 +442,7 @@ export class AllocRunner {
     return update;
   }
 
-  async #killInOrder(because?: happen.Happening): Promise<void> {
+  async #killInOrder(because?: taskEvents.TaskEventFactory): Promise<void> {
     const delayNs = this.#group.ShutdownDelay ?? 0;
     if (delayNs > 0 && !this.terminal && !this.#assigned.NoShutdownDelay) {
       await Promise.race([this.ended, this.#parts.clock.after(delayNs / 1e6, this.#closing.signal).catch(() => {})]);
@@ -471,14 +473,14 @@ export class AllocRunner {
   }
 
   /** After any change: lets go and kills what the change calls for, then tells. */
-  #settle(): void {
-    if (this.#settling || this.#detached) return;
-    this.#settling = true;
+  #reconcile(): void {
+    if (this.#reconciling || this.#detached) return;
+    this.#reconciling = true;
     this.#advance();
     this.#services.follow();
     this.#judgeHealth();
-    this.#settling = false;
-    this.#tell();
+    this.#reconciling = false;
+    this.#report();
   }
 
   #asServiceOwner(): ServiceOwner {
@@ -501,10 +503,10 @@ export class AllocRunner {
       restart: (task, reason) => {
         for (const runner of runnersOf(task)) runner?.restartFailing(reason);
       },
-      tell: (task, message) => {
-        for (const runner of runnersOf(task)) runner?.tell(happen.hookMessage(message));
+      emitEvent: (task, message) => {
+        for (const runner of runnersOf(task)) runner?.emitEvent(taskEvents.hookMessage(message));
       },
-      changed: () => this.#settle(),
+      changed: () => this.#reconcile(),
     };
   }
 
@@ -518,7 +520,7 @@ export class AllocRunner {
     }
     if (step.kill === undefined || stopping || this.#isWindingDown) return;
     this.#isWindingDown = true;
-    for (const name of step.kill.names) this.#tasks.get(name)?.tell(eventOf(step.kill.cause));
+    for (const name of step.kill.names) this.#tasks.get(name)?.emitEvent(eventOf(step.kill.cause));
     void this.#killInOrder();
   }
 
@@ -545,7 +547,7 @@ export class AllocRunner {
     this.#isRetryingStore = false;
   }
 
-  #tell(): void {
+  #report(): void {
     this.#store();
     this.#parts.report(this.currentUpdate());
     if (!this.terminal || this.#finishedMs !== 0) return;
@@ -603,7 +605,7 @@ export class AllocRunner {
       fence: this.#fence?.forTask(task, driverOf(first, drivers)),
       context: (attempt, additions) => taskContext(task(), attempt, this.#place, additions),
       serviceVariables: (additions) => addedServiceVariables(task(), this.#place, additions),
-      changed: () => this.#settle(),
+      changed: () => this.#reconcile(),
       maxKillTimeoutMs: this.#parts.maxKillTimeoutMs,
       clock,
       random,
@@ -635,13 +637,13 @@ function groupOf(job: Job, assigned: AssignedAllocation): TaskGroup {
   return group;
 }
 
-function eventOf(cause: GroupEnd): happen.Happening {
+function eventOf(cause: GroupEnd): taskEvents.TaskEventFactory {
   switch (cause.kind) {
     case "sibling":
-      return happen.siblingFailed(cause.task);
+      return taskEvents.siblingFailed(cause.task);
     case "leader":
-      return happen.leaderDead;
+      return taskEvents.leaderDead;
     case "main-dead":
-      return happen.mainTasksDead;
+      return taskEvents.mainTasksDead;
   }
 }

@@ -10,7 +10,7 @@ import { type Driver, DriverError, type FenceTarget } from "../drivers/driver.ts
 import { bootId, isRunning } from "../drivers/process-table.ts";
 import { killTarget } from "../fence/fence-target.ts";
 import { type FencedTask, Watchdog } from "../fence/watchdog.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { AllocationLease, type LeaseGrant } from "./allocation-lease.ts";
 
@@ -96,7 +96,7 @@ export class AllocationFence {
 
   /** Restores the lease after an agent restart. Call this before the tasks are recovered. */
   resume({ bootId, grant, tasks }: FenceSnapshot): void {
-    for (const [name, task] of tasks) if (!mayBeAnothers(task.target)) this.#tasks.set(name, task);
+    for (const [name, task] of tasks) if (!mayBeReused(task.target)) this.#tasks.set(name, task);
     this.#startLease(bootId === this.#bootId ? grant : { ...grant, signalAtMs: 0, killAtMs: 0 });
     void this.#orderWatchdog();
   }
@@ -182,7 +182,7 @@ export class AllocationFence {
       if (reason === undefined) return done.resolve();
       if (reason === noted.reason || atMs < noted.atMs + EVENT_INTERVAL_MS) return;
       noted = { reason, atMs };
-      note(happen.waitingForLease(reason));
+      note(taskEvents.waitingForLease(reason));
     };
     this.#waiters.add(wake);
     await untilOrAborted(done.promise, signal);
@@ -220,7 +220,7 @@ export class AllocationFence {
 }
 
 /** Without /proc, a process group whose leader exited while the agent was down may belong to an unrelated program. */
-function mayBeAnothers(target: FenceTarget): boolean {
+function mayBeReused(target: FenceTarget): boolean {
   return target.kind === "process" && target.leader.bootId === "" && !isRunning(target.leader);
 }
 

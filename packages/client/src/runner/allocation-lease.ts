@@ -32,7 +32,7 @@ export interface AllocationLeaseParts {
 }
 
 /** How long to wait for a response before also trying the next server. Bounds the delay that a hung server causes. */
-const PATIENCE_MS = 1_000;
+const HEDGE_AFTER_MS = 1_000;
 /** A server gives the voters 2 s, and may first have to admit the allocation in its region's log. */
 const REQUEST_TIMEOUT_MS = 5_000;
 /** The first retries are quick, because a handover waits for them. */
@@ -89,7 +89,7 @@ export class AllocationLease {
     while (!signal.aborted) {
       const responded = new AbortController();
       void this.#request(server).finally(() => responded.abort());
-      await pause(clock, PATIENCE_MS, responded.signal);
+      await pause(clock, HEDGE_AFTER_MS, responded.signal);
       const leftMs = (this.#renewAtMs ?? 0) - clock.monotonicMs();
       failures = this.#renewAtMs !== undefined && leftMs > 0 ? 0 : failures + 1;
       if (failures > 0) server += 1;

@@ -37,7 +37,7 @@ export interface ServiceOwner {
   exec(task: string, command: readonly string[]): ExecProcess;
   restart(task: string, reason: string): void;
   /** Emits a task event on the task, or on every task if `task` is empty. */
-  tell(task: string, message: string): void;
+  emitEvent(task: string, message: string): void;
   changed(): void;
 }
 

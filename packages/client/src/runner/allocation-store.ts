@@ -64,7 +64,7 @@ export class AllocationStore {
     writeFileSync(stampOf(path), "", { mode: 0o600 });
     this.#writeJob = this.#db.prepare("INSERT OR REPLACE INTO jobs (id, job) VALUES (?, ?)");
     this.#write = this.#db.prepare("INSERT OR REPLACE INTO snapshots (id, snapshot) VALUES (?, ?)");
-    this.#takeOverFiles(join(stateDir, "allocations"), logger);
+    this.#migrateFiles(join(stateDir, "allocations"), logger);
   }
 
   /**
@@ -101,7 +101,7 @@ export class AllocationStore {
   }
 
   /** Migrates the state of releases before 0.2, which kept two files per allocation. */
-  #takeOverFiles(dir: string, logger: Logger): void {
+  #migrateFiles(dir: string, logger: Logger): void {
     if (!existsSync(dir)) return;
     for (const file of readdirSync(dir).filter((name) => /^[0-9a-f-]{36}\.json$/.test(name))) {
       const id = file.slice(0, -".json".length);
@@ -168,17 +168,17 @@ function makePrivate(path: string, logger: Logger): void {
 /** Opens the database. A damaged file is set aside only after a reboot, when none of its tasks can still be running. */
 function open(path: string, logger: Logger): DatabaseSync {
   try {
-    return openSound(path);
+    return openChecked(path);
   } catch (error) {
     if (error instanceof NewerFormatError || !existsSync(path)) throw error;
     reportLoss(path, `is damaged (${(error as Error).message})`, logger, error);
     renameSync(path, `${path}.damaged`);
     for (const suffix of ["-wal", "-shm"]) rmSync(path + suffix, { force: true });
-    return openSound(path);
+    return openChecked(path);
   }
 }
 
-function openSound(path: string): DatabaseSync {
+function openChecked(path: string): DatabaseSync {
   if (!existsSync(path)) writeFileSync(path, "", { flag: "a", mode: 0o600 });
   const db = new DatabaseSync(path);
   try {

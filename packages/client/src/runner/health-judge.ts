@@ -15,19 +15,24 @@ export interface Judged {
 export class HealthJudge {
   readonly #clock: Clock;
   readonly #closing: AbortSignal;
-  readonly #lookAgain: () => void;
-  readonly #tell: (task: string, reason: string) => void;
+  readonly #reevaluate: () => void;
+  readonly #onUnhealthy: (task: string, reason: string) => void;
   #verdict: AllocDeploymentStatus | undefined;
   /** When the healthy deadline began to run. As in Nomad, the wait for the previous allocation does not count. */
   #sinceMs: number | undefined;
   #timer: AbortController | undefined;
 
   /** The last callback receives each task that made the allocation unhealthy, with the reason. */
-  constructor(clock: Clock, closing: AbortSignal, lookAgain: () => void, tell: (task: string, reason: string) => void) {
-    this.#tell = tell;
+  constructor(
+    clock: Clock,
+    closing: AbortSignal,
+    reevaluate: () => void,
+    onUnhealthy: (task: string, reason: string) => void,
+  ) {
+    this.#onUnhealthy = onUnhealthy;
     this.#clock = clock;
     this.#closing = closing;
-    this.#lookAgain = lookAgain;
+    this.#reevaluate = reevaluate;
   }
 
   get verdict(): AllocDeploymentStatus | undefined {
@@ -58,12 +63,12 @@ export class HealthJudge {
       this.#verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
       if (health.kind === "healthy") return false;
       const reasons = unhealthyReasons(rules, group, states, checks, now.wallNs);
-      for (const [task, reason] of reasons) this.#tell(task, reason);
+      for (const [task, reason] of reasons) this.#onUnhealthy(task, reason);
       return false;
     }
     const timer = new AbortController();
     this.#timer = timer;
-    clock.after(health.ms, AbortSignal.any([timer.signal, this.#closing])).then(this.#lookAgain, () => {
+    clock.after(health.ms, AbortSignal.any([timer.signal, this.#closing])).then(this.#reevaluate, () => {
       // The timer was cancelled: a task or a check changed, or the allocation ended.
     });
     return rules.usesChecks;

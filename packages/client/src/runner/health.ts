@@ -50,10 +50,10 @@ export function decideHealth(
   const passing = rules.usesChecks ? checks.map((check) => check.passingSinceNs) : [];
   if (counted.every((task) => task?.State === "running") && !passing.includes(undefined)) {
     const starts = counted.map((task) => task?.StartedAt ?? 0);
-    const wellSinceNs = Math.max(...starts, ...passing.map((sinceNs) => sinceNs ?? 0));
-    const wellMs = (now.wallNs - wellSinceNs) / 1e6;
-    if (wellMs >= rules.minHealthyMs) return { kind: "healthy" };
-    if (leftMs > 0) return { kind: "wait", ms: Math.min(rules.minHealthyMs - wellMs, leftMs) };
+    const healthySinceNs = Math.max(...starts, ...passing.map((sinceNs) => sinceNs ?? 0));
+    const healthyMs = (now.wallNs - healthySinceNs) / 1e6;
+    if (healthyMs >= rules.minHealthyMs) return { kind: "healthy" };
+    if (leftMs > 0) return { kind: "wait", ms: Math.min(rules.minHealthyMs - healthyMs, leftMs) };
   }
   return leftMs > 0 ? { kind: "wait", ms: leftMs } : { kind: "unhealthy" };
 }

@@ -12,7 +12,7 @@ let dir: string;
 let clock: StepClock;
 let step: PrestartStep;
 /** The restarts and signals that the task received. */
-let told: string[];
+let effects: string[];
 /** How many signing requests fail before one succeeds. */
 let failures: number;
 
@@ -20,7 +20,7 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "steppe-identity-"));
   mkdirSync(join(dir, "secrets"));
   clock = createStepClock();
-  told = [];
+  effects = [];
   failures = 0;
 });
 afterEach(() => {
@@ -48,14 +48,14 @@ async function start(task: Partial<Task>): Promise<Readonly<Record<string, strin
   });
   const running: Partial<RunningTask> = {
     isRunning: true,
-    restart: async (reason) => void told.push(`restart: ${reason}`),
-    signal: async (name, reason) => void told.push(`${name}: ${reason}`),
+    restart: async (reason) => void effects.push(`restart: ${reason}`),
+    signal: async (name, reason) => void effects.push(`${name}: ${reason}`),
   };
   const request: PrestartRequest = {
     context: contextOf(dir, { user: task.User ?? "" }),
     recovered: false,
     signal: new AbortController().signal,
-    note: (happening) => void told.push(happening(0).DisplayMessage),
+    note: (createEvent) => void effects.push(createEvent(0).DisplayMessage),
     task: running as RunningTask,
   };
   const given = step.run(request);
@@ -94,12 +94,12 @@ test("an identity that expires, is replaced after half of its time, and the task
   expect(contentOf("secrets/nomad_a.jwt")).toBe("a-1");
   await clock.advance(1_000);
   expect([contentOf("secrets/nomad_a.jwt"), contentOf("secrets/nomad_b.jwt")]).toEqual(["a-3", "b-4"]);
-  expect(told).toEqual(["SIGHUP: Identity[a]: new Identity token acquired"]);
+  expect(effects).toEqual(["SIGHUP: Identity[a]: new Identity token acquired"]);
 });
 
 test("while no server signs, the task waits and says for what", async () => {
   failures = 3;
   const env = await start({ Identity: WorkloadIdentity.create({ Name: "default", Env: true }) });
   expect(env).toEqual({ NOMAD_TOKEN: "default-1" });
-  expect(told).toEqual(["Waiting for identity default: no server answers"]);
+  expect(effects).toEqual(["Waiting for identity default: no server answers"]);
 });

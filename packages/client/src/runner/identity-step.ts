@@ -3,7 +3,7 @@ import { backoffMs, type Clock, type Logger, pause, type Random, retry } from "@
 import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/proto";
 import type { TaskContext } from "../drivers/driver.ts";
 import { type FileRights, writeInside } from "../inside-dir.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { taskPath } from "../task-path.ts";
 import { userNamed } from "../users.ts";
@@ -75,7 +75,7 @@ class IdentityStep implements PrestartStep {
     const attempt = () => sign(Name, signal);
     return retry(clock, signal, attempt, (error, failures) => {
       logger.warn({ err: error, identity: Name }, "failed to get a signed workload identity; retrying");
-      if (failures === 1) note(happen.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
+      if (failures === 1) note(taskEvents.hookMessage(`Waiting for identity ${Name}: ${(error as Error).message}`));
       return backoffMs(RETRY, failures, random);
     });
   }
@@ -90,7 +90,7 @@ class IdentityStep implements PrestartStep {
       ttl = signed.TTL;
       try {
         write(identity, signed.JWT, request.context, this.#parts.driver);
-        await tell(identity, request);
+        await applyChangeMode(identity, request);
       } catch (error) {
         logger.warn(
           { err: error, identity: identity.Name },
@@ -123,7 +123,10 @@ function rightsFor(user: string, driver: string): FileRights {
 }
 
 /** Applies the identity's `change_mode`. By default nothing happens, and the task must re-read the file itself. */
-async function tell({ Name, ChangeMode, ChangeSignal }: WorkloadIdentity, { task }: PrestartRequest): Promise<void> {
+async function applyChangeMode(
+  { Name, ChangeMode, ChangeSignal }: WorkloadIdentity,
+  { task }: PrestartRequest,
+): Promise<void> {
   if (!task.isRunning) return;
   if (ChangeMode === "restart") await task.restart(`Identity[${Name}]: new token acquired`);
   if (ChangeMode === "signal") await task.signal(ChangeSignal, `Identity[${Name}]: new Identity token acquired`);

@@ -3,7 +3,7 @@
 // only if the report says that the node stopped it.
 import { STOPPED_BY_NODE } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, type TaskState } from "@steppe/proto";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 
 export function asStoppedByNode(state: TaskState): TaskState {
   const Events = state.Events.map((it) => (it.Type === "Killing" ? { ...it, KillReason: STOPPED_BY_NODE } : it));
@@ -13,7 +13,7 @@ export function asStoppedByNode(state: TaskState): TaskState {
 /** Builds the final report for an allocation whose task states the node has already garbage-collected. */
 export function interruptedEnd({ ID, TaskGroup }: AssignedAllocation, job: Job, nowNs: number): AllocationUpdate {
   const { Tasks = [] } = job.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
-  const Events = [happen.killedBecause(STOPPED_BY_NODE)(nowNs), happen.killed(nowNs)];
+  const Events = [taskEvents.killedBecause(STOPPED_BY_NODE)(nowNs), taskEvents.killed(nowNs)];
   const TaskStates = Object.fromEntries(Tasks.map(({ Name }) => [Name, { State: "dead", FinishedAt: nowNs, Events }]));
   return AllocationUpdate.create({
     ID,

@@ -11,11 +11,11 @@ import { TaskApiStep } from "./task-api-step.ts";
 
 let dir: string;
 let step: TaskApiStep;
-let told: string[];
+let events: string[];
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "steppe-task-api-"));
-  told = [];
+  events = [];
   step = new TaskApiStep((socket) => socket.end("served"), silent);
 });
 afterEach(() => {
@@ -32,8 +32,8 @@ test("task API: without /proc, as on macOS, a long path works too, and nothing i
   const holders = () => readdirSync("/tmp").filter((it) => it.startsWith("steppe-socket-"));
   const [before, secrets] = [holders(), join(dir, "t".repeat(150), "secrets")];
   mkdirSync(secrets, { recursive: true });
-  await runStep(step, join(secrets, ".."), told);
-  expect(told).toEqual([]);
+  await runStep(step, join(secrets, ".."), events);
+  expect(events).toEqual([]);
   symlinkSync(secrets, join(dir, "s"));
   expect(await text(connect(join(dir, "s/api.sock")))).toBe("served");
   step.close();
@@ -47,6 +47,6 @@ test("task API: secrets that lead out of the task's directory, the task runs wit
   const [taskDir, elsewhere] = [join(dir, "t"), join(dir, "elsewhere")];
   for (const path of [taskDir, elsewhere]) mkdirSync(path);
   symlinkSync(relative(taskDir, elsewhere), join(taskDir, "secrets"));
-  expect(await runStep(step, taskDir, told)).toEqual({});
-  expect(told).toEqual([expect.stringMatching(/^Failed to create the Task API socket api\.sock: .*secrets/)]);
+  expect(await runStep(step, taskDir, events)).toEqual({});
+  expect(events).toEqual([expect.stringMatching(/^Failed to create the Task API socket api\.sock: .*secrets/)]);
 });

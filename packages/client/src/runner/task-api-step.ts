@@ -6,7 +6,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
 import { type Pinned, pinInside, unlessMissing } from "../inside-dir.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../task/prestart.ts";
 
 /** Serves HTTP on a connection from a task. */
@@ -33,7 +33,7 @@ export class TaskApiStep implements PrestartStep {
       this.#server ??= await listen(context.taskDir, this.#serve);
     } catch (error) {
       this.#logger.warn({ err: error, task: context.taskName }, "failed to create the Task API socket");
-      note(happen.hookMessage(`Failed to create the Task API socket ${NAME}: ${(error as Error).message}`));
+      note(taskEvents.hookMessage(`Failed to create the Task API socket ${NAME}: ${(error as Error).message}`));
       return {};
     }
     return { env: { NOMAD_UNIX_ADDR: `unix://${context.env.NOMAD_SECRETS_DIR}/${NAME}` } };

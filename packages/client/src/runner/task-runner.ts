@@ -24,7 +24,7 @@ import {
   type TaskUsed,
 } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import { type Additions, Prestart, PrestartError, type PrestartStep, type RunningTask } from "../task/prestart.ts";
 import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
 import type { TaskFence } from "./allocation-fence.ts";
@@ -68,7 +68,7 @@ type Phase =
   | { readonly kind: "dead" };
 
 interface KillRequest {
-  readonly because: happen.Happening | undefined;
+  readonly because: taskEvents.TaskEventFactory | undefined;
   readonly noShutdownDelay: boolean;
   /** Whether the killed task counts as failed. */
   readonly fails: boolean;
@@ -143,8 +143,8 @@ export class TaskRunner {
 
   /** Initializes a new task, which then waits for `release`. */
   begin(): void {
-    this.#note(happen.received);
-    void this.#guard(this.#fromTheStart());
+    this.#emit(taskEvents.received);
+    void this.#guard(this.#run());
   }
 
   /** Restores the task from a previous agent process's snapshot, and reattaches to it if the driver finds it. */
@@ -161,15 +161,15 @@ export class TaskRunner {
     if (handle !== undefined) {
       this.#become({ kind: "running", handle });
       this.#released.resolve();
-      this.#recovery = this.#prepareBeside();
-      void this.#guard(this.#onward(handle));
+      this.#recovery = this.#prepareRecovered();
+      void this.#guard(this.#restartLoop(handle));
       return;
     }
     if (snapshot.handle !== undefined) {
-      this.#note(happen.driverMessage("Task was not found after the node agent restarted"));
+      this.#emit(taskEvents.driverMessage("Task was not found after the node agent restarted"));
       this.#state = { ...this.#state, State: "pending" };
     }
-    void this.#guard(this.#fromTheStart());
+    void this.#guard(this.#run());
   }
 
   /** Lets a waiting task start. */
@@ -180,7 +180,7 @@ export class TaskRunner {
   }
 
   /** Resolves once the task is dead. If called repeatedly, only the first call's reason becomes a task event. */
-  async kill(because?: happen.Happening, noShutdownDelay = false, fails = false): Promise<void> {
+  async kill(because?: taskEvents.TaskEventFactory, noShutdownDelay = false, fails = false): Promise<void> {
     if (this.#phase.kind !== "dead" && this.#kill === undefined) {
       this.#kill = { because, noShutdownDelay, fails };
       this.#killed.abort();
@@ -190,8 +190,8 @@ export class TaskRunner {
   }
 
   /** Like `kill`, but skips the shutdown delay, even one that has already begun. */
-  killNow(because?: happen.Happening): void {
-    if (because !== undefined && this.#phase.kind === "killing") this.#note(because);
+  killNow(because?: taskEvents.TaskEventFactory): void {
+    if (because !== undefined && this.#phase.kind === "killing") this.#emit(because);
     this.#hurried.abort();
     void this.kill(because, true);
   }
@@ -203,7 +203,7 @@ export class TaskRunner {
   }
 
   async #force(handle: TaskHandle): Promise<void> {
-    this.#note(happen.leaseExpired);
+    this.#emit(taskEvents.leaseExpired);
     await handle.stop("SIGKILL", 0);
   }
 
@@ -211,7 +211,7 @@ export class TaskRunner {
   async restart(reason = "User requested task to restart"): Promise<void> {
     const handle = this.#running();
     this.#restartAsked = "user";
-    this.#note(happen.restartAsked(reason));
+    this.#emit(taskEvents.restartAsked(reason));
     await this.#end(handle);
   }
 
@@ -219,7 +219,7 @@ export class TaskRunner {
   async restartInOrder(): Promise<void> {
     const handle = this.#running();
     this.#restartAsked = "in-order";
-    this.#note(happen.restartAsked(RESTART_OF_ALL));
+    this.#emit(taskEvents.restartAsked(RESTART_OF_ALL));
     await this.#end(handle);
   }
 
@@ -229,24 +229,24 @@ export class TaskRunner {
     this.#history = history;
     this.#attempt = attempt;
     this.#startAgain(true);
-    void this.#guard(this.#fromTheStart());
+    void this.#guard(this.#run());
   }
 
   /** Stops a running task and counts that as a failure, so the restart policy decides whether it starts again. */
   restartFailing(reason: string): void {
     if (this.#phase.kind !== "running" || this.#restartAsked !== undefined) return;
     this.#restartAsked = "failing";
-    this.#note(happen.restartAsked(reason));
+    this.#emit(taskEvents.restartAsked(reason));
     void this.#guard(this.#end(this.#phase.handle));
   }
 
-  tell(happening: happen.Happening): void {
-    this.#note(happening);
+  emitEvent(createEvent: taskEvents.TaskEventFactory): void {
+    this.#emit(createEvent);
   }
 
   /** Emits a task event that explains why the allocation is unhealthy. */
   noteUnhealthy(reason: string): void {
-    this.#note(happen.allocationUnhealthy(reason));
+    this.#emit(taskEvents.allocationUnhealthy(reason));
   }
 
   #killTimeoutMs(): number {
@@ -259,7 +259,7 @@ export class TaskRunner {
 
   async signal(name: string, reason = ""): Promise<void> {
     const handle = this.#running();
-    this.#note(happen.signaling(name, reason));
+    this.#emit(taskEvents.signaling(name, reason));
     await handle.signal(name);
   }
 
@@ -303,7 +303,7 @@ export class TaskRunner {
 
   /** Runs the prestart steps. Throws `PrestartError`. */
   async #prepare(recovered: boolean): Promise<void> {
-    const note = (happening: happen.Happening) => this.#note(happening);
+    const note = (createEvent: taskEvents.TaskEventFactory) => this.#emit(createEvent);
     const request = { recovered, signal: this.#killed.signal, note, task: this.#asRunning() };
     await this.#prestart.run(() => this.#context(this.#attempt), request);
   }
@@ -317,49 +317,49 @@ export class TaskRunner {
       },
       restart: (reason) => this.restart(reason),
       signal: (name, reason) => this.signal(name, reason),
-      run: async (command, timeoutMs) => runBeside(this.exec(command, false), timeoutMs, this.#parts.clock),
+      run: async (command, timeoutMs) => runWithTimeout(this.exec(command, false), timeoutMs, this.#parts.clock),
       fail: (because) => void this.kill(because, false, true),
     };
   }
 
   /** Reruns the prestart steps for a recovered task. A failure becomes a task event, and the task keeps running. */
-  async #prepareBeside(): Promise<void> {
+  async #prepareRecovered(): Promise<void> {
     try {
       await this.#prepare(true);
     } catch (error) {
-      if (error instanceof PrestartError && !this.#detached) this.#note(error.event);
+      if (error instanceof PrestartError && !this.#detached) this.#emit(error.event);
     }
   }
 
-  async #guard(life: Promise<void>): Promise<void> {
+  async #guard(work: Promise<void>): Promise<void> {
     try {
-      await life;
+      await work;
     } catch (error) {
       this.#parts.logger.error({ err: error, task: this.task.Name }, "task runner failed");
-      this.#note(happen.setupFailure(String(error)));
+      this.#emit(taskEvents.setupFailure(String(error)));
       if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
       this.#die(true);
     }
   }
 
-  async #fromTheStart(): Promise<void> {
+  async #run(): Promise<void> {
     // Kill leftovers: a previous agent process may have started the task and died before storing its handle.
     if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
     await this.#released.promise;
     if (this.#detached) return;
     if (this.#kill !== undefined) return this.#dieKilled();
-    this.#note(happen.setUp);
+    this.#emit(taskEvents.setUp);
     try {
       this.#parts.prepare();
     } catch (error) {
-      this.#note(happen.setupFailure(`failed to build task directory: ${(error as Error).message}`));
+      this.#emit(taskEvents.setupFailure(`failed to build task directory: ${(error as Error).message}`));
       return this.#die(true);
     }
-    await this.#onward(await this.#start());
+    await this.#restartLoop(await this.#start());
   }
 
   /** The restart loop. Takes the result of the first start, and runs until the task is dead or detached. */
-  async #onward(first: TaskHandle | TaskEnd | "killed"): Promise<void> {
+  async #restartLoop(first: TaskHandle | TaskEnd | "killed"): Promise<void> {
     let current = first;
     for (;;) {
       const handle = typeof current === "object" && "exited" in current ? current : undefined;
@@ -400,23 +400,23 @@ export class TaskRunner {
       if (this.#recovery !== undefined) await this.#recovery;
       await this.#prepare(false);
       if (this.#killed.signal.aborted) return "killed";
-      const note = (message: string) => this.#note(happen.driverMessage(message));
+      const note = (message: string) => this.#emit(taskEvents.driverMessage(message));
       const { signal } = this.#killed;
       const guard = fence && ((target: FenceTarget) => fence.guard(target, signal));
       const handle = await driver.start({ ...this.#context(this.#attempt), guard }, { signal, note });
       this.#attempt += 1;
       this.#become({ kind: "running", handle });
       this.#state = { ...this.#state, State: "running", StartedAt: clock.wallNs() };
-      this.#note(happen.started);
+      this.#emit(taskEvents.started);
       this.#prestart.started();
       return handle;
     } catch (error) {
       if (this.#killed.signal.aborted) return "killed";
       if (error instanceof PrestartError) {
-        this.#note(error.event);
+        this.#emit(error.event);
         return { kind: "start-error", recoverable: error.recoverable };
       }
-      this.#note(happen.driverFailure(error instanceof Error ? error.message : String(error)));
+      this.#emit(taskEvents.driverFailure(error instanceof Error ? error.message : String(error)));
       return { kind: "start-error", recoverable: error instanceof DriverError && error.recoverable };
     }
   }
@@ -428,11 +428,11 @@ export class TaskRunner {
     });
     const result = await Promise.race([handle.exited, aborted]);
     if (result !== undefined) {
-      this.#note(happen.terminated(result));
+      this.#emit(taskEvents.terminated(result));
       return { kind: "exit", successful: isSuccess(result) };
     }
     if (this.#detached) return "killed";
-    this.#note(happen.terminated(await this.#stop(handle)));
+    this.#emit(taskEvents.terminated(await this.#stop(handle)));
     return "killed";
   }
 
@@ -441,13 +441,13 @@ export class TaskRunner {
     const task = this.task;
     const request = this.#kill;
     this.#become({ kind: "killing", handle });
-    if (request?.because !== undefined) this.#note(request.because);
+    if (request?.because !== undefined) this.#emit(request.because);
     if (task.ShutdownDelay > 0 && request?.noShutdownDelay !== true && !this.#hurried.signal.aborted) {
-      this.#note(happen.waitingForShutdownDelay(task.ShutdownDelay));
+      this.#emit(taskEvents.waitingForShutdownDelay(task.ShutdownDelay));
       await Promise.race([handle.exited, pause(clock, task.ShutdownDelay / 1e6, this.#hurried.signal)]);
     }
     const timeoutMs = this.#killTimeoutMs();
-    if (!this.#isForced) this.#note(happen.killing(timeoutMs));
+    if (!this.#isForced) this.#emit(taskEvents.killing(timeoutMs));
     await (this.#isForced ? this.#force(handle) : handle.stop(task.KillSignal, timeoutMs));
     return handle.exited;
   }
@@ -464,7 +464,7 @@ export class TaskRunner {
       this.#released = Promise.withResolvers();
       this.#become({ kind: "waiting" });
     }
-    this.#note(happen.restarting("Restart was requested", 0));
+    this.#emit(taskEvents.restarting("Restart was requested", 0));
     return 0;
   }
 
@@ -484,12 +484,12 @@ export class TaskRunner {
         this.#die(false);
         return undefined;
       case "fail":
-        this.#note(happen.notRestarting(decision.reason));
+        this.#emit(taskEvents.notRestarting(decision.reason));
         this.#die(true);
         return undefined;
       case "restart":
         this.#becomePausing();
-        this.#note(happen.restarting(decision.reason, decision.delayMs));
+        this.#emit(taskEvents.restarting(decision.reason, decision.delayMs));
         return decision.delayMs;
     }
   }
@@ -502,8 +502,8 @@ export class TaskRunner {
 
   #dieKilled(): void {
     // `#stop` emits the kill reason for a running task. Emit it here for a task that was not running.
-    if (this.#phase.kind !== "killing" && this.#kill?.because !== undefined) this.#note(this.#kill.because);
-    this.#note(happen.killed);
+    if (this.#phase.kind !== "killing" && this.#kill?.because !== undefined) this.#emit(this.#kill.because);
+    this.#emit(taskEvents.killed);
     this.#die(this.#kill?.fails === true);
   }
 
@@ -522,14 +522,14 @@ export class TaskRunner {
     this.#phase = phase;
   }
 
-  #note(happening: happen.Happening): void {
-    const events = [...this.#state.Events, happening(this.#parts.clock.wallNs())].slice(-happen.EVENTS_MAX);
+  #emit(createEvent: taskEvents.TaskEventFactory): void {
+    const events = [...this.#state.Events, createEvent(this.#parts.clock.wallNs())].slice(-taskEvents.EVENTS_MAX);
     this.#state = { ...this.#state, Events: events };
     this.#parts.changed();
   }
 }
 
-async function runBeside(process: ExecProcess, timeoutMs: number, clock: Clock): Promise<number> {
+async function runWithTimeout(process: ExecProcess, timeoutMs: number, clock: Clock): Promise<number> {
   const done = new AbortController();
   // Drain the output, or the command would block on a full pipe.
   process.output(() => undefined);

@@ -24,7 +24,7 @@ export interface AllocationUsage {
   readonly Timestamp: number;
 }
 
-const NOTHING: TaskUsed = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
+const NO_USAGE: TaskUsed = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
 
 interface Reading extends TaskUsed {
   readonly atNs: number;
@@ -41,11 +41,11 @@ export class UsageMeter {
 
   /** Reports zero usage if `used` is undefined. A task's first reading covers the time since it started. */
   read(task: string, used: TaskUsed | undefined, startedNs: number, nowNs: number): TaskUsage {
-    const now = { ...(used ?? NOTHING), atNs: nowNs };
+    const now = { ...(used ?? NO_USAGE), atNs: nowNs };
     const last = this.#last.get(task);
     // Ignore the last reading if the task has restarted since, or the clock has been set back.
-    const isOfBefore = last === undefined || last.atNs < startedNs || last.atNs >= nowNs;
-    const before = isOfBefore ? { ...NOTHING, atNs: startedNs } : last;
+    const isStale = last === undefined || last.atNs < startedNs || last.atNs >= nowNs;
+    const before = isStale ? { ...NO_USAGE, atNs: startedNs } : last;
     this.#last.set(task, now);
     const percent = (of: "userSeconds" | "systemSeconds") =>
       nowNs > before.atNs ? Math.max(0, (100 * (now[of] - before[of]) * 1e9) / (nowNs - before.atNs)) : 0;

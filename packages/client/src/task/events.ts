@@ -10,9 +10,9 @@ export const EVENTS_MAX = 10;
 /** The most characters in any text of an event. An error may quote a whole template, or a program's output. */
 const TEXT_MAX = 4_096;
 
-export type Happening = (timeNs: number) => TaskEvent;
+export type TaskEventFactory = (timeNs: number) => TaskEvent;
 
-function event(type: string, display: string, fields: Partial<TaskEvent> = {}): Happening {
+function event(type: string, display: string, fields: Partial<TaskEvent> = {}): TaskEventFactory {
   const texts = withTextsCut({ DisplayMessage: display, ...fields, Details: withTextsCut(fields.Details ?? {}) });
   return (timeNs) => TaskEvent.create({ Type: type, Time: timeNs, ...texts });
 }
@@ -33,44 +33,44 @@ export const setUp = event("Task Setup", "Building Task Directory", {
 
 export const started = event("Started", "Task started by client");
 
-export function driverFailure(error: string): Happening {
+export function driverFailure(error: string): TaskEventFactory {
   return event("Driver Failure", error, { DriverError: error, Details: { driver_error: error } });
 }
 
-export function setupFailure(error: string): Happening {
+export function setupFailure(error: string): TaskEventFactory {
   return event("Setup Failure", error, { SetupError: error, FailsTask: true, Details: { setup_error: error } });
 }
 
-export function stepFailed(step: string, error: unknown): Happening {
+export function stepFailed(step: string, error: unknown): TaskEventFactory {
   const text = `${step}: ${error instanceof Error ? error.message : String(error)}`;
   return event("Task hook failed", text, { Message: text, Details: { message: text } });
 }
 
-export function hookMessage(message: string): Happening {
+export function hookMessage(message: string): TaskEventFactory {
   return event("Task hook message", message, { Message: message, Details: { message } });
 }
 
 export const downloadingArtifacts = event("Downloading Artifacts", "Client is downloading artifacts");
 
-export function artifactFailed(source: string, error: unknown): Happening {
+export function artifactFailed(source: string, error: unknown): TaskEventFactory {
   const text = `failed to download artifact ${JSON.stringify(source)}: ${error instanceof Error ? error.message : String(error)}`;
   return event("Failed Artifact Download", text, { DownloadError: text, Details: { download_error: text } });
 }
 
-export function templateWaits(missing: string): Happening {
+export function templateWaits(missing: string): TaskEventFactory {
   return event("Template", `Missing: ${missing}`);
 }
 
-export function templateFailed(error: unknown): Happening {
+export function templateFailed(error: unknown): TaskEventFactory {
   const text = `Template failed: ${error instanceof Error ? error.message : String(error)}`;
   return event("Template", text, { Message: text, Details: { message: text } });
 }
 
-export function driverMessage(message: string): Happening {
+export function driverMessage(message: string): TaskEventFactory {
   return event("Driver", message, { DriverMessage: message, Details: { driver_message: message } });
 }
 
-export function terminated(result: ExitResult): Happening {
+export function terminated(result: ExitResult): TaskEventFactory {
   const parts = [`Exit Code: ${result.exitCode}`];
   if (result.signal !== 0) parts.push(`Signal: ${result.signal}`);
   if (result.message !== "") parts.push(`Exit Message: ${JSON.stringify(result.message)}`);
@@ -88,16 +88,16 @@ export function terminated(result: ExitResult): Happening {
   });
 }
 
-export function restartAsked(reason: string): Happening {
+export function restartAsked(reason: string): TaskEventFactory {
   return event("Restart Signaled", reason, { RestartReason: reason, Details: { restart_reason: reason } });
 }
 
-export function signaling(signal: string, reason = ""): Happening {
+export function signaling(signal: string, reason = ""): TaskEventFactory {
   const text = reason || `Task being sent signal ${signal}`;
   return event("Signaling", text, { TaskSignal: signal, Details: { signal } });
 }
 
-export function restarting(reason: string, delayMs: number): Happening {
+export function restarting(reason: string, delayMs: number): TaskEventFactory {
   const delayNs = Math.round(delayMs * 1e6);
   const text = `Task restarting in ${formatDuration(delayNs)}`;
   return event("Restarting", reason === WITHIN_POLICY ? text : `${reason} - ${text}`, {
@@ -107,7 +107,7 @@ export function restarting(reason: string, delayMs: number): Happening {
   });
 }
 
-export function notRestarting(reason: string): Happening {
+export function notRestarting(reason: string): TaskEventFactory {
   return event("Not Restarting", reason, {
     RestartReason: reason,
     FailsTask: true,
@@ -115,12 +115,12 @@ export function notRestarting(reason: string): Happening {
   });
 }
 
-export function waitingForShutdownDelay(delayNs: number): Happening {
+export function waitingForShutdownDelay(delayNs: number): TaskEventFactory {
   const text = `Waiting for shutdown_delay of ${formatDuration(delayNs)} before killing the task.`;
   return event("Waiting for Shutdown Delay", text);
 }
 
-export function killing(timeoutMs: number): Happening {
+export function killing(timeoutMs: number): TaskEventFactory {
   const timeoutNs = timeoutMs * 1e6;
   const timeout = formatDuration(timeoutNs);
   return event("Killing", `Sent interrupt. Waiting ${timeout} before force killing`, {
@@ -129,22 +129,22 @@ export function killing(timeoutMs: number): Happening {
   });
 }
 
-export function killedBecause(reason: string): Happening {
+export function killedBecause(reason: string): TaskEventFactory {
   return event("Killing", reason, { KillReason: reason, Details: { kill_reason: reason } });
 }
 
-export function waitingForLease(reason: string): Happening {
+export function waitingForLease(reason: string): TaskEventFactory {
   return hookMessage(`Waiting for the singleton's lease: ${reason}`);
 }
 
 /** The kill reason `STOPPED_BY_NODE` makes the servers replace the allocation. */
-export function leaseEnded(reason: string): Happening {
+export function leaseEnded(reason: string): TaskEventFactory {
   return event("Killing", reason, { KillReason: STOPPED_BY_NODE, Details: { kill_reason: reason } });
 }
 
 export const leaseExpired = event("Killing", "The singleton's lease is about to expire. Force killing");
 
-export function allocationUnhealthy(reason: string): Happening {
+export function allocationUnhealthy(reason: string): TaskEventFactory {
   return event("Alloc Unhealthy", reason, { Message: reason, Details: { message: reason } });
 }
 
@@ -154,7 +154,7 @@ export const leaderDead = event("Leader Task Dead", "Leader Task in Group dead")
 
 export const mainTasksDead = event("Main Tasks Dead", "Main tasks in the group died");
 
-export function siblingFailed(task: string): Happening {
+export function siblingFailed(task: string): TaskEventFactory {
   return event("Sibling Task Failed", `Task's sibling "${task}" failed`, {
     FailedSibling: task,
     Details: { failed_sibling: task },

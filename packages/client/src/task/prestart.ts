@@ -5,7 +5,7 @@
 // 3. For a task that is still running after an agent restart, the steps run in the background with `recovered` set.
 import type { GroupNetwork, Mount, TaskContext } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
-import * as happen from "./events.ts";
+import * as taskEvents from "./events.ts";
 
 /** A step's contribution to the task's context. It replaces the result of that step's previous run. */
 export interface Additions {
@@ -26,7 +26,7 @@ export interface RunningTask {
   /** Resolves with the exit code. */
   run(command: readonly string[], timeoutMs: number): Promise<number>;
   /** Kills the task and marks it as failed. */
-  fail(because: happen.Happening): void;
+  fail(because: taskEvents.TaskEventFactory): void;
 }
 
 export interface PrestartRequest {
@@ -35,7 +35,7 @@ export interface PrestartRequest {
   readonly recovered: boolean;
   /** Aborts when the task is killed or the agent detaches from it. */
   readonly signal: AbortSignal;
-  readonly note: (happening: happen.Happening) => void;
+  readonly note: (createEvent: taskEvents.TaskEventFactory) => void;
   readonly task: RunningTask;
 }
 
@@ -53,10 +53,10 @@ export interface PrestartStep {
 }
 
 export class PrestartError extends Error {
-  readonly event: happen.Happening;
+  readonly event: taskEvents.TaskEventFactory;
   readonly recoverable: boolean;
 
-  constructor(event: happen.Happening, recoverable: boolean, options?: ErrorOptions) {
+  constructor(event: taskEvents.TaskEventFactory, recoverable: boolean, options?: ErrorOptions) {
     super("a prestart hook failed", options);
     this.name = "PrestartError";
     this.event = event;
@@ -92,7 +92,7 @@ export class Prestart {
         this.#given.set(step.name, await step.run({ ...request, context: context() }));
       } catch (error) {
         if (error instanceof PrestartError) throw error;
-        throw new PrestartError(happen.stepFailed(step.name, error), false, { cause: error });
+        throw new PrestartError(taskEvents.stepFailed(step.name, error), false, { cause: error });
       }
     }
   }

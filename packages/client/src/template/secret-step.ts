@@ -10,7 +10,7 @@ import { interpolate, type Variables } from "../drivers/interpolate.ts";
 import { excerpt, parseJson } from "../http-reply.ts";
 import type { Query } from "../query.ts";
 import * as is from "../shape.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { SecretQueries } from "../vault/secret-queries.ts";
 import { Answers } from "./answers.ts";
@@ -50,12 +50,12 @@ async function itemsOf(
 ): Promise<Items> {
   if (Provider === "nomad") {
     const variable = new Queries(parts).variable(`${Path}@${Config.namespace ?? parts.namespace}`);
-    return (await untilThere(variable, parts, request))?.Items ?? {};
+    return (await waitForValue(variable, parts, request))?.Items ?? {};
   }
   if (Provider === "vault") {
     if (parts.vault === undefined)
       throw new Error(`secret provider "vault" requires vault to be enabled in the node agent's configuration`);
-    const { data } = (await untilThere(new SecretQueries(parts.vault, parts.clock).read(Path), parts, request)) ?? {};
+    const { data } = (await waitForValue(new SecretQueries(parts.vault, parts.clock).read(Path), parts, request)) ?? {};
     return ((Config.engine === "kv_v2" ? data?.data : data) ?? {}) as Items;
   }
   const asked = Object.entries(Env).map(([name, value]) => [name, interpolate(value, known)]);
@@ -69,7 +69,7 @@ async function itemsOf(
 }
 
 /** Waits until the query has a value. Resolves with undefined if the task is killed first. */
-async function untilThere<T>(
+async function waitForValue<T>(
   query: Query<T>,
   parts: TemplateStepParts,
   request: PrestartRequest,
@@ -81,13 +81,13 @@ async function untilThere<T>(
   signal.addEventListener("abort", wake);
   try {
     answers.follow(new Map([[query.name, query]]), false);
-    for (let isTold = false; !signal.aborted; isTold = true) {
+    for (let isReported = false; !signal.aborted; isReported = true) {
       await changed.promise;
       changed = Promise.withResolvers();
       answers.throwIfRefused();
       const value = answers.recall(query)?.value;
       if (value !== undefined) return value;
-      if (!isTold) note(happen.templateWaits(answers.describe(query.name)));
+      if (!isReported) note(taskEvents.templateWaits(answers.describe(query.name)));
     }
     return undefined;
   } finally {

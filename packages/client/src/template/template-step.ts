@@ -7,7 +7,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { ChangeScript, Task } from "@steppe/proto";
 import type { ConsulApi } from "../consul/consul-api.ts";
 import type { Query } from "../query.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
 import { SecretQueries } from "../vault/secret-queries.ts";
 import type { VaultAccess } from "../vault/vault-api.ts";
@@ -82,7 +82,7 @@ class TemplateStep implements PrestartStep {
     const scripts = this.#isFirstStart ? this.#firstScripts() : [];
     this.#isFirstStart = false;
     void this.#runScripts(scripts);
-    if (this.#dirty.size > 0) void this.#act();
+    if (this.#dirty.size > 0) void this.#applyChangeModes();
   }
 
   async pending(signal: AbortSignal): Promise<string | undefined> {
@@ -118,12 +118,12 @@ class TemplateStep implements PrestartStep {
       if (signal.aborted) return;
       this.#templates = templates;
     } catch (error) {
-      throw new PrestartError(happen.templateFailed(error), false, { cause: error });
+      throw new PrestartError(taskEvents.templateFailed(error), false, { cause: error });
     }
     const once = task.Templates.every(({ Once }) => Once === true);
     if (once) this.#answers.close();
     else void this.#follow();
-    if (recovered && this.#dirty.size > 0) void this.#act();
+    if (recovered && this.#dirty.size > 0) void this.#applyChangeModes();
   }
 
   async #untilRendered(templates: readonly TaskTemplate[], { note, signal }: PrestartRequest): Promise<void> {
@@ -131,11 +131,11 @@ class TemplateStep implements PrestartStep {
     const waited = new AbortController();
     const stop = () => this.#changed.resolve();
     signal.addEventListener("abort", stop, { once: true });
-    let told = "";
-    let mayTell = false;
+    let reported = "";
+    let mayReport = false;
     clock.after(MISSING_AFTER_MS, waited.signal).then(
       () => {
-        mayTell = true;
+        mayReport = true;
         this.#changed.resolve();
       },
       () => undefined,
@@ -146,8 +146,8 @@ class TemplateStep implements PrestartStep {
       if (missing.length === 0) break;
       this.#answers.throwIfRefused();
       const text = this.#describe(missing);
-      if (mayTell && text !== told) note(happen.templateWaits(text));
-      if (mayTell) told = text;
+      if (mayReport && text !== reported) note(taskEvents.templateWaits(text));
+      if (mayReport) reported = text;
       await this.#changed.promise;
     }
     waited.abort();
@@ -190,17 +190,17 @@ class TemplateStep implements PrestartStep {
     signal.addEventListener("abort", () => this.#changed.resolve(), { once: true });
     while (!signal.aborted) {
       await this.#changed.promise;
-      await this.#untilQuiet();
+      await this.#debounce();
       if (signal.aborted) return;
       this.#renderAgain();
-      await this.#act();
+      await this.#applyChangeModes();
     }
   }
 
   /**
    * Debounces changes: waits for `wait.min` of quiet, but at most `wait.max`. The smallest values of all blocks win.
    */
-  async #untilQuiet(): Promise<void> {
+  async #debounce(): Promise<void> {
     const { clock } = this.#parts;
     const waits = this.#templates.map(({ block: { Wait } }) => Wait);
     const minMs = Math.min(...waits.map((wait) => wait?.Min ?? WAIT.minNs)) / 1e6;
@@ -224,12 +224,12 @@ class TemplateStep implements PrestartStep {
     try {
       this.#render(this.#templates);
     } catch (error) {
-      this.#request?.note(happen.templateFailed(error));
+      this.#request?.note(taskEvents.templateFailed(error));
     }
   }
 
   /** Applies the `change_mode` of the changed templates, after a random fraction of their splay. */
-  async #act(): Promise<void> {
+  async #applyChangeModes(): Promise<void> {
     const { clock, random } = this.#parts;
     const acting = [...this.#dirty].filter(({ block }) => block.ChangeMode !== "noop");
     const splayNs = Math.max(0, ...acting.map(({ block }) => block.Splay ?? SPLAY_NS));
@@ -248,7 +248,7 @@ class TemplateStep implements PrestartStep {
       }
     } catch (error) {
       // Ignore the error if the task has just exited by itself: its next start sees the new files.
-      if (task.isRunning) task.fail(happen.templateFailed(error));
+      if (task.isRunning) task.fail(taskEvents.templateFailed(error));
     }
     await this.#runScripts(changed.flatMap(({ block }) => (block.ChangeMode === "script" ? scriptOf(block) : [])));
   }
@@ -271,9 +271,9 @@ class TemplateStep implements PrestartStep {
     );
     if (this.#closing.signal.aborted) return;
     if (problem === undefined)
-      return note(happen.hookMessage(`Template successfully ran script ${shown}. Exit code: 0`));
-    note(happen.stepFailed("template", `script ${shown} failed: ${problem}`));
-    if (FailOnError) task.fail(happen.templateFailed("change_script failed, task is being killed"));
+      return note(taskEvents.hookMessage(`Template successfully ran script ${shown}. Exit code: 0`));
+    note(taskEvents.stepFailed("template", `script ${shown} failed: ${problem}`));
+    if (FailOnError) task.fail(taskEvents.templateFailed("change_script failed, task is being killed"));
   }
 }
 

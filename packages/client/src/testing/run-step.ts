@@ -7,7 +7,7 @@ export function runStep(step: PrestartStep, taskDir: string, events: string[] = 
     context: contextOf(taskDir, { env: { NOMAD_SECRETS_DIR: "/secrets" } }),
     recovered: false,
     signal: new AbortController().signal,
-    note: (happening) => void events.push(happening(0).DisplayMessage),
+    note: (createEvent) => void events.push(createEvent(0).DisplayMessage),
     task: {} as RunningTask,
   });
 }

@@ -81,8 +81,8 @@ export class VolumeNode {
       maxKillTimeoutMs: 30_000,
       ...noLeases,
       networks: { own: undefined, cni: undefined },
-      report: (told) => {
-        this.update = told;
+      report: (update) => {
+        this.update = update;
       },
       clock: this.clock,
       random: seededRandom(),

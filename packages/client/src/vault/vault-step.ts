@@ -7,7 +7,7 @@ import type { TaskContext } from "../drivers/driver.ts";
 import { readIfThere } from "../durable-files.ts";
 import { pinInside, readInside, unlessMissing, writeInside } from "../inside-dir.ts";
 import { ApiError } from "../json-api.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
 import type { VaultAccess, VaultApi, VaultToken } from "./vault-api.ts";
 
@@ -70,7 +70,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     try {
       return await this.#derive();
     } catch (error) {
-      throw new PrestartError(happen.stepFailed("vault", error), mayPass(error), { cause: error });
+      throw new PrestartError(taskEvents.stepFailed("vault", error), mayPass(error), { cause: error });
     }
   }
 
@@ -119,7 +119,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     } catch (error) {
       if (signal.aborted) return;
       logger.warn({ err: error }, "failed to renew or replace a task's Vault token");
-      this.#request?.task.fail(happen.killedBecause(`Vault: ${(error as Error).message}`));
+      this.#request?.task.fail(taskEvents.killedBecause(`Vault: ${(error as Error).message}`));
     }
   }
 
