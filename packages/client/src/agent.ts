@@ -37,7 +37,7 @@ import { NodeMetadata } from "./node-metadata.ts";
 import { type NodeGauge, nodeGauges, taskGauges } from "./node-metrics.ts";
 import { NodeSession } from "./node-session.ts";
 import { HostMeter } from "./requests/host-stats.ts";
-import { createAnswerer, type NodeAccess } from "./requests/methods.ts";
+import { createRequestHandler, type NodeAccess } from "./requests/methods.ts";
 import { RequestServer } from "./requests/request-server.ts";
 import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
 import { AllocationStore, type StoredAllocation } from "./runner/allocation-store.ts";
@@ -163,7 +163,7 @@ class Agent implements NodeAgent {
     this.#requests = new RequestServer({
       identity: identityOf(this.node),
       pool: this.#pool,
-      answer: createAnswerer(this.#access()),
+      answer: createRequestHandler(this.#access()),
       clock,
       random,
       logger,

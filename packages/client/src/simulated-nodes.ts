@@ -16,7 +16,7 @@ import {
   WITHOUT_TASKS,
 } from "./simulated/behaviour.ts";
 import { simulatedNode } from "./simulated/node.ts";
-import { Sayings } from "./simulated/sayings.ts";
+import { ReportCache } from "./simulated/report-cache.ts";
 import { TimerWheel } from "./simulated/timer-wheel.ts";
 import { type Deliver, type OutboxLimits, StatusOutbox } from "./status-outbox.ts";
 
@@ -71,7 +71,7 @@ export interface SimulatedStats {
 const NODES_PER_STREAM = 500;
 const OUTBOX: OutboxLimits = { gatherMs: 50, sendAt: 1000, batchMax: 1000, parallel: 2 };
 /** Sends identical updates only once, since most simulated allocations report the same state. */
-const together: Deliver<Report> = (server, { updates, nodes, requestId }, signal) =>
+const deliverPacked: Deliver<Report> = (server, { updates, nodes, requestId }, signal) =>
   server.reportAllocations({ Reports: packReports(updates), Nodes: nodes, RequestID: requestId }, signal);
 const DRIVERS = ["mock_driver", "raw_exec", "exec", "docker", "java"];
 
@@ -128,15 +128,15 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
   const pool = new ServerPool(options.servers, options.connect, clock, random);
   const identities = nodes.map(({ ID, SecretID }) => ({ NodeID: ID, SecretID }));
   const identityOf = new Map(identities.map((identity) => [identity.NodeID, identity]));
-  const outbox = new StatusOutbox(pool, identities, together, OUTBOX, clock, random, logger);
+  const outbox = new StatusOutbox(pool, identities, deliverPacked, OUTBOX, clock, random, logger);
   const counts = { started: 0, ended: 0 };
-  const sayings = new Sayings();
+  const reports = new ReportCache();
   const jobs = new JobCache();
   const behaviours = new Map<string, GroupBehaviour>();
 
   const end = (id: string, nodeId: string, standing: Standing, startedNs: number) => {
     counts.ended += 1;
-    const said = sayings.of(standing, clock.wallNs(), startedNs);
+    const said = reports.of(standing, clock.wallNs(), startedNs);
     outbox.add({ ID: id, DeploymentID: "", said }, identityOf.get(nodeId));
   };
   const wheel = new TimerWheel<Ending>(clock, (endings) => {
@@ -161,9 +161,9 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
     if (behaviour.runForMs === undefined || wheel.has(id)) return;
     wheel.add(id, { id, nodeId, behaviour, startedNs: clock.wallNs() }, behaviour.runForMs);
   };
-  const tellRunning = (assigned: AssignedAllocation, behaviour: GroupBehaviour) => {
+  const reportRunning = (assigned: AssignedAllocation, behaviour: GroupBehaviour) => {
     const { ID, NodeID, DeploymentID } = assigned;
-    outbox.add({ ID, DeploymentID, said: sayings.of(behaviour.running, clock.wallNs()) }, identityOf.get(NodeID));
+    outbox.add({ ID, DeploymentID, said: reports.of(behaviour.running, clock.wallNs()) }, identityOf.get(NodeID));
     watchEnd(assigned, behaviour);
   };
   const act = (assigned: AssignedAllocation) => {
@@ -174,13 +174,13 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
         // The allocation was already reported as running, but this server has not seen the report yet.
         if ((wheel.has(assigned.ID) && !isUnknown) || outbox.has(assigned.ID)) return;
         if (!isUnknown) counts.started += 1;
-        return tellRunning(assigned, behaviour);
+        return reportRunning(assigned, behaviour);
       }
       case "tell": {
         const behaviour = behaviourOf(assigned);
         // The outbox may hold the allocation's terminal report, which a "running" report must not replace.
         if (outbox.has(assigned.ID) && behaviour.runForMs !== undefined) return;
-        return tellRunning(assigned, behaviour);
+        return reportRunning(assigned, behaviour);
       }
       case "resume":
         // The outbox may hold the allocation's terminal report, in which case its timer must not start again.

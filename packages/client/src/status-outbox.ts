@@ -186,10 +186,10 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     // A successful heartbeat ends the backoff, since the servers trust a live node's statuses to be current.
     const after = (ms: number) => this.#clock.after(ms, AbortSignal.any([this.#closing.signal, this.#pool.heard]));
     await retry({ after }, this.#closing.signal, send, (err, failures) => {
-      if (isRefusedForGood(err)) throw err;
+      if (isPermanentRejection(err)) throw err;
       this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; retrying");
       return backoffMs(RETRY, failures, this.#random);
-    }).catch((refusal: unknown) => this.#divide(batch, refusal));
+    }).catch((refusal: unknown) => this.#bisect(batch, refusal));
   }
 
   /** Lists only the nodes that the batch concerns, because the servers check the secret of every listed node. */
@@ -204,7 +204,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   }
 
   /** Bisects a rejected batch to isolate the bad update. Nothing was applied, so each half gets a new request ID. */
-  async #divide(batch: readonly T[], error: unknown): Promise<void> {
+  async #bisect(batch: readonly T[], error: unknown): Promise<void> {
     if (batch.length === 1) {
       this.#logger.error({ err: error, alloc: batch[0]?.ID }, "the server rejected an allocation update; dropping it");
       return;
@@ -215,7 +215,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   }
 }
 
-function isRefusedForGood(error: unknown): boolean {
+function isPermanentRejection(error: unknown): boolean {
   if (!(error instanceof SteppeError)) return false;
   return error.code === "invalid" || error.code === "too-large" || error.code === "permission-denied";
 }

@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { type Clock, pause } from "@steppe/model";
 import type { FailingChecks } from "@steppe/proto";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";
-import type { Answer, Probe } from "./probe.ts";
+import type { Probe, ProbeResult } from "./probe.ts";
 
 export interface AllocationChecksParts {
   readonly allocId: string;
@@ -22,7 +22,7 @@ export interface AllocationChecksParts {
   /** Restarts the task, or all tasks of the group if `task` is empty. */
   readonly restart: (task: string, reason: string) => void;
   /** Called with the result of every probe. */
-  readonly answered: (plan: CheckPlan, answer: Answer) => void;
+  readonly answered: (plan: CheckPlan, answer: ProbeResult) => void;
 }
 
 /** A check's latest result, in the API's format. */
@@ -53,7 +53,7 @@ const PENDING_OUTPUT = "nomad: waiting to run";
 
 export class AllocationChecks {
   readonly #parts: AllocationChecksParts;
-  readonly #watched = new Map<string, Watched>();
+  readonly #runners = new Map<string, CheckRunner>();
   /** The failing checks to report to the servers, or undefined if all pass. Updated by `follow`. */
   failing: FailingChecks | undefined;
 
@@ -62,24 +62,24 @@ export class AllocationChecks {
   }
 
   get isEmpty(): boolean {
-    return this.#watched.size === 0 && this.failing === undefined;
+    return this.#runners.size === 0 && this.failing === undefined;
   }
 
   /** Starts and stops checks to match `plans`. Call this whenever the job or a task's state changes. */
   follow(plans: readonly CheckPlan[], runs: (task: string) => boolean): void {
     const wanted = new Map(plans.map((plan) => [plan.key, plan]));
-    for (const [key, watched] of this.#watched) {
+    for (const [key, runner] of this.#runners) {
       if (wanted.has(key)) continue;
-      watched.pause();
-      this.#watched.delete(key);
+      runner.pause();
+      this.#runners.delete(key);
     }
     for (const [key, plan] of wanted) {
-      const watched = this.#watched.get(key) ?? new Watched(plan, this.#parts);
-      this.#watched.set(key, watched);
-      if (runs(plan.task)) watched.begin();
-      else watched.pause();
+      const runner = this.#runners.get(key) ?? new CheckRunner(plan, this.#parts);
+      this.#runners.set(key, runner);
+      if (runs(plan.task)) runner.begin();
+      else runner.pause();
     }
-    const failing = [...this.#watched.values()].filter(({ isAwaited, plan, result }) =>
+    const failing = [...this.#runners.values()].filter(({ isAwaited, plan, result }) =>
       isAwaited ? this.failing?.Services.includes(plan.serviceKey) : result.Status !== "success",
     );
     const Services = [...new Set(failing.map(({ plan }) => plan.serviceKey))];
@@ -88,55 +88,55 @@ export class AllocationChecks {
   }
 
   results(): Record<string, CheckResult> {
-    return Object.fromEntries([...this.#watched.values()].map(({ result }) => [result.ID, result]));
+    return Object.fromEntries([...this.#runners.values()].map(({ result }) => [result.ID, result]));
   }
 
   standing(counts: (plan: CheckPlan) => boolean = () => true): CheckStanding[] {
-    const waitedFor = [...this.#watched.values()].filter(({ plan }) => plan.mode === "healthiness" && counts(plan));
+    const waitedFor = [...this.#runners.values()].filter(({ plan }) => plan.mode === "healthiness" && counts(plan));
     return waitedFor.map(({ plan: { service, task }, passingSinceNs }) => ({ service, task, passingSinceNs }));
   }
 
   close(): void {
-    for (const watched of this.#watched.values()) watched.pause();
+    for (const runner of this.#runners.values()) runner.pause();
   }
 }
 
-class Watched {
+class CheckRunner {
   readonly plan: CheckPlan;
   readonly #parts: AllocationChecksParts;
   readonly #id: string;
   result: CheckResult;
   passingSinceNs: number | undefined;
-  #asking: AbortController | undefined;
+  #probing: AbortController | undefined;
 
   constructor(plan: CheckPlan, parts: AllocationChecksParts) {
     this.plan = plan;
     this.#parts = parts;
     this.#id = createHash("sha256").update(`${parts.allocId} ${plan.key}`).digest("hex").slice(0, 32);
-    this.result = this.#told("pending", PENDING_OUTPUT, 0);
+    this.result = this.#newResult("pending", PENDING_OUTPUT, 0);
   }
 
   /** Whether the check is running but has no result yet. */
   get isAwaited(): boolean {
-    return this.#asking !== undefined && this.result.Status === "pending";
+    return this.#probing !== undefined && this.result.Status === "pending";
   }
 
   begin(): void {
-    if (this.#asking !== undefined) return;
-    this.#asking = new AbortController();
-    void this.#ask(this.#asking.signal);
+    if (this.#probing !== undefined) return;
+    this.#probing = new AbortController();
+    void this.#probeLoop(this.#probing.signal);
   }
 
   pause(): void {
-    if (this.#asking === undefined) return;
-    this.#asking.abort();
-    this.#asking = undefined;
+    if (this.#probing === undefined) return;
+    this.#probing.abort();
+    this.#probing = undefined;
     this.passingSinceNs = undefined;
-    this.result = this.#told("pending", PENDING_OUTPUT, 0);
+    this.result = this.#newResult("pending", PENDING_OUTPUT, 0);
   }
 
   /** Probes at the check's interval until the signal aborts. Never rejects. */
-  async #ask(signal: AbortSignal): Promise<void> {
+  async #probeLoop(signal: AbortSignal): Promise<void> {
     const { clock, probe } = this.#parts;
     const { question, timeoutMs, intervalMs, restart } = this.plan;
     const beganMs = clock.monotonicMs();
@@ -144,9 +144,9 @@ class Watched {
       const answer = await probe(question, timeoutMs, signal);
       if (signal.aborted) return;
       const counts = restart !== undefined && clock.monotonicMs() - beganMs >= restart.graceMs;
-      const isWell = answer.isWarning ? restart?.ignoresWarnings || answer.ok : answer.ok;
-      failures = isWell || !counts ? 0 : failures + 1;
-      this.#tell(answer.ok, answer.output, answer.statusCode);
+      const isHealthy = answer.isWarning ? restart?.ignoresWarnings || answer.ok : answer.ok;
+      failures = isHealthy || !counts ? 0 : failures + 1;
+      this.#record(answer.ok, answer.output, answer.statusCode);
       this.#parts.answered(this.plan, answer);
       if (restart !== undefined && failures >= restart.limit) {
         failures = 0;
@@ -156,10 +156,10 @@ class Watched {
     }
   }
 
-  #tell(ok: boolean, output: string, statusCode: number): void {
+  #record(ok: boolean, output: string, statusCode: number): void {
     const before = this.result.Status;
     this.passingSinceNs = ok ? (this.passingSinceNs ?? this.#parts.clock.wallNs()) : undefined;
-    this.result = this.#told(ok ? "success" : "failure", output, statusCode);
+    this.result = this.#newResult(ok ? "success" : "failure", output, statusCode);
     if (this.result.Status !== before) this.#parts.changed();
   }
 
@@ -167,7 +167,7 @@ class Watched {
     this.#parts.restart(task, `healthcheck: check ${JSON.stringify(this.plan.check)} unhealthy`);
   }
 
-  #told(Status: CheckResult["Status"], Output: string, statusCode: number): CheckResult {
+  #newResult(Status: CheckResult["Status"], Output: string, statusCode: number): CheckResult {
     const { mode, task, service, check } = this.plan;
     return {
       ID: this.#id,

@@ -6,7 +6,7 @@ import { readBody } from "../http-reply.ts";
 import { requestOutside } from "../http-request.ts";
 import type { Question } from "./check-plan.ts";
 
-export interface Answer {
+export interface ProbeResult {
   readonly ok: boolean;
   /** Consul's "warning" status, between passing and critical. The service still receives traffic. */
   readonly isWarning?: boolean;
@@ -18,26 +18,26 @@ export interface Answer {
 export type NetworkQuestion = Exclude<Question, { kind: "script" }>;
 
 /** Never rejects. If `signal` aborts, the result is a failure. */
-export type Probe = (question: Question, timeoutMs: number, signal: AbortSignal) => Promise<Answer>;
-export type NetworkProbe = (question: NetworkQuestion, timeoutMs: number, signal: AbortSignal) => Promise<Answer>;
+export type Probe = (question: Question, timeoutMs: number, signal: AbortSignal) => Promise<ProbeResult>;
+export type NetworkProbe = (question: NetworkQuestion, timeoutMs: number, signal: AbortSignal) => Promise<ProbeResult>;
 
 /** Bytes of a failing reply's body that are kept. */
 const OUTPUT_MAX = 3 * 1024;
 
 export const probeNetwork: NetworkProbe = async (question, timeoutMs, signal) => {
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    return await ASK[question.kind](question as never, patience);
+    return await PROBES[question.kind](question as never, deadline);
   } catch (error) {
-    const why = patience.aborted ? `timed out after ${timeoutMs} ms` : (error as Error).message;
+    const why = deadline.aborted ? `timed out after ${timeoutMs} ms` : (error as Error).message;
     const output = question.kind === "http" ? `nomad: ${why}` : `dial tcp ${question.host}:${question.port}: ${why}`;
     return { ok: false, output, statusCode: 0 };
   }
 };
 
-const ASK = { tcp: askTcp, http: askHttp, grpc: askGrpc } as const;
+const PROBES = { tcp: probeTcp, http: probeHttp, grpc: probeGrpc } as const;
 
-function askTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise<Answer> {
+function probeTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise<ProbeResult> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port });
     const stop = () => socket.destroy(new Error("aborted"));
@@ -51,7 +51,7 @@ function askTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise<A
   });
 }
 
-async function askHttp(question: Question & { kind: "http" }, signal: AbortSignal): Promise<Answer> {
+async function probeHttp(question: Question & { kind: "http" }, signal: AbortSignal): Promise<ProbeResult> {
   const { host, port, path, method, body, verify, serverName, isStrict } = question;
   const origin = `${question.tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
   // Unwrap single values: Node.js rejects an array for a header that cannot be repeated, such as Host.
@@ -66,14 +66,14 @@ async function askHttp(question: Question & { kind: "http" }, signal: AbortSigna
 }
 
 async function beginningOf(reply: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
+  const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const piece of reply as AsyncIterable<Buffer>) {
-    pieces.push(piece);
-    bytes += piece.length;
+  for await (const chunk of reply as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
     if (bytes >= OUTPUT_MAX) break;
   }
-  return Buffer.concat(pieces).subarray(0, OUTPUT_MAX).toString("utf8");
+  return Buffer.concat(chunks).subarray(0, OUTPUT_MAX).toString("utf8");
 }
 
 const HEALTH_METHOD = "/grpc.health.v1.Health/Check";
@@ -81,7 +81,7 @@ const HEALTH_METHOD = "/grpc.health.v1.Health/Check";
 const SERVING = Buffer.from([0x08, 0x01]);
 
 /** Uses the gRPC health checking protocol: one unary call, whose request holds only the service name. */
-async function askGrpc(question: NetworkQuestion & { kind: "grpc" }, signal: AbortSignal): Promise<Answer> {
+async function probeGrpc(question: NetworkQuestion & { kind: "grpc" }, signal: AbortSignal): Promise<ProbeResult> {
   const { host, port, tls, verify, service } = question;
   const session = connectHttp2(`${tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`, {
     rejectUnauthorized: verify,

@@ -1,7 +1,7 @@
 // Runs a script check inside its task, in the same way as `alloc exec`.
 import type { ExecProcess } from "../drivers/driver.ts";
 import type { Question } from "./check-plan.ts";
-import type { Answer } from "./probe.ts";
+import type { ProbeResult } from "./probe.ts";
 
 type ScriptQuestion = Question & { kind: "script" };
 
@@ -15,20 +15,20 @@ export async function probeScript(
   exec: (task: string, command: readonly string[]) => ExecProcess,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<Answer> {
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+): Promise<ProbeResult> {
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   let output = "";
   try {
     const command = exec(question.task, question.command);
     const stop = () => command.kill();
-    patience.addEventListener("abort", stop, { once: true });
+    deadline.addEventListener("abort", stop, { once: true });
     command.output((_, data) => {
       if (data !== undefined && output.length < OUTPUT_MAX) output += Buffer.from(data).toString("utf8");
     });
     command.closeInput();
     const { exitCode } = await command.exited;
-    patience.removeEventListener("abort", stop);
-    if (patience.aborted) return { ok: false, output: `timed out after ${timeoutMs} ms`, statusCode: 0 };
+    deadline.removeEventListener("abort", stop);
+    if (deadline.aborted) return { ok: false, output: `timed out after ${timeoutMs} ms`, statusCode: 0 };
     const isWarning = exitCode === WARNING;
     return {
       ok: exitCode === 0 || (isWarning && question.warningIsWell),

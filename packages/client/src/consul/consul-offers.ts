@@ -3,7 +3,7 @@ import { checkedService, quote } from "@steppe/model";
 import type { AssignedAllocation, TaskGroup } from "@steppe/proto";
 import type { CheckStanding } from "../checks/allocation-checks.ts";
 import { type CheckPlan, type PlacedService, plansOf } from "../checks/check-plan.ts";
-import type { Answer } from "../checks/probe.ts";
+import type { ProbeResult } from "../checks/probe.ts";
 import { type ConsulService, checkId, consulService } from "./offered-services.ts";
 import type { ConsulRegistry } from "./registry.ts";
 
@@ -55,7 +55,7 @@ export class ConsulOffers {
     return this.#offered.some(({ placed }) => checkedService(placed.task, placed.written) === serviceKey);
   }
 
-  answered(plan: CheckPlan, { ok, isWarning, output }: Answer): void {
+  answered(plan: CheckPlan, { ok, isWarning, output }: ProbeResult): void {
     if (plan.question.kind !== "script") return;
     const status = isWarning ? "warning" : ok ? "passing" : "critical";
     for (const { entry } of this.#offered) {
@@ -87,11 +87,11 @@ export class ConsulOffers {
 
   #passes(placed: PlacedService, entry: ConsulService): boolean {
     const plans = plansOf(placed);
-    const isWell = ({ OnUpdate }: PlacedService["service"]["Checks"][number], n: number) => {
+    const isHealthy = ({ OnUpdate }: PlacedService["service"]["Checks"][number], n: number) => {
       const status = this.#registry.statusOf(checkId(entry.ID, plans[n] as CheckPlan));
       return OnUpdate === "ignore" || status === "passing" || (status === "warning" && OnUpdate === "ignore_warnings");
     };
-    return this.#registry.isRegistered(entry) && placed.service.Checks.every(isWell);
+    return this.#registry.isRegistered(entry) && placed.service.Checks.every(isHealthy);
   }
 }
 

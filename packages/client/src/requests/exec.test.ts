@@ -19,23 +19,23 @@ function exec(script: string, messages: () => AsyncGenerator<Uint8Array, void> =
   const command = execProcess(context, "/bin/sh", ["-c", script], false);
   const caller = new AbortController();
   onTestFinished(() => caller.abort());
-  const pieces = execInTask(command, { signal: caller.signal, input: { messages } as CallContext["input"] });
-  return { command, caller, pieces };
+  const chunks = execInTask(command, { signal: caller.signal, input: { messages } as CallContext["input"] });
+  return { command, caller, chunks };
 }
 
-async function* outputOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Output> {
-  for await (const piece of pieces) if (piece.length > 0) yield JSON.parse(Buffer.from(piece).toString());
+async function* outputOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Output> {
+  for await (const chunk of chunks) if (chunk.length > 0) yield JSON.parse(Buffer.from(chunk).toString());
 }
 
 const bytesOf = (stream: Output["stdout"]) => Buffer.from(stream?.data ?? "", "base64");
 
 test("a caller that reads slowly holds the command back, and gets all of its output", async () => {
-  const { command, pieces } = exec(`head -c ${16 * MIB} /dev/zero`);
+  const { command, chunks } = exec(`head -c ${16 * MIB} /dev/zero`);
   let [taken, given, aheadMax] = [0, 0, 0];
   command.output((_, data) => {
     given += data?.length ?? 0;
   });
-  for await (const { stdout } of outputOf(pieces)) {
+  for await (const { stdout } of outputOf(chunks)) {
     taken += bytesOf(stdout).length;
     aheadMax = Math.max(aheadMax, given - taken);
     for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
@@ -45,7 +45,7 @@ test("a caller that reads slowly holds the command back, and gets all of its out
 });
 
 test("a caller that leaves while the command is held back: the command ends", async () => {
-  const { command, caller, pieces } = exec("cat /dev/zero");
+  const { command, caller, chunks } = exec("cat /dev/zero");
   const heldBack = Promise.withResolvers<void>();
   const { output } = command;
   command.output = (listener) =>
@@ -54,7 +54,7 @@ test("a caller that leaves while the command is held back: the command ends", as
       if (room !== undefined) heldBack.resolve();
       return room;
     });
-  await pieces.next();
+  await chunks.next();
   await heldBack.promise;
   caller.abort();
   expect(await command.exited).toEqual({ exitCode: 128 });
@@ -62,11 +62,11 @@ test("a caller that leaves while the command is held back: the command ends", as
 
 test("a command that leaves more than 256 MiB of input unread is ended, and the caller is told why", async () => {
   const message = Buffer.from(JSON.stringify({ stdin: { data: Buffer.alloc(4 * MIB).toString("base64") } }));
-  const { pieces } = exec("sleep 600", async function* () {
+  const { chunks } = exec("sleep 600", async function* () {
     for (let n = 0; n < 66; n++) yield message;
   });
   const output: Output[] = [];
-  for await (const it of outputOf(pieces)) output.push(it);
+  for await (const it of outputOf(chunks)) output.push(it);
   expect(output.map(({ stderr }) => bytesOf(stderr)).join("")).toContain("256 MiB");
   expect(output.at(-1)?.result).toEqual({ exit_code: 128 });
 });

@@ -27,9 +27,9 @@ export async function* execInTask(
   let room: PromiseWithResolvers<void> | undefined;
   let isStopped = false;
   const push = (message: object | undefined) => {
-    const piece = message && Buffer.from(JSON.stringify(message));
-    queue.push(piece);
-    bytes += piece?.length ?? 0;
+    const chunk = message && Buffer.from(JSON.stringify(message));
+    queue.push(chunk);
+    bytes += chunk?.length ?? 0;
     wake();
     if (bytes >= OUTPUT_BYTES_MAX) room ??= Promise.withResolvers();
     return room?.promise;

@@ -36,8 +36,8 @@ export class FrameWriter {
           continue;
         }
         if (result.done === true) return;
-        const piece = this.#plain ? result.value.Data : encode(result.value);
-        if (piece.length > 0) yield piece;
+        const chunk = this.#plain ? result.value.Data : encode(result.value);
+        if (chunk.length > 0) yield chunk;
         next = frames.next();
       }
     } finally {

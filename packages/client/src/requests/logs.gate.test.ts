@@ -25,6 +25,6 @@ test("logs: a device, a FIFO and links with a log file's name are passed over", 
   const from = (offset: number) =>
     streamLogs(source, { offset, fromEnd: false, follow: false, plain: true }, createClock(), signal);
 
-  for await (const piece of from(0)) expect(["", "own"]).toContain(String(piece));
+  for await (const chunk of from(0)) expect(["", "own"]).toContain(String(chunk));
   expect(await text(from(1))).toBe("wn");
 });

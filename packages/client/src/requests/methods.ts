@@ -8,7 +8,7 @@ import { argumentsOf, flagOf, numberOf, textOf, textsOf } from "./arguments.ts";
 import { execInTask } from "./exec.ts";
 import { describeFile, listFiles, readFile, type StreamOptions, streamFile } from "./files.ts";
 import { streamLogs } from "./logs.ts";
-import type { Answerer, CallContext } from "./request-server.ts";
+import type { CallContext, RequestHandler } from "./request-server.ts";
 
 /** What the methods need of the agent. */
 export interface NodeAccess {
@@ -87,7 +87,7 @@ function volumeMethod(action: VolumeAction): Method {
 }
 
 /** Returns a handler that dispatches each call to its method. */
-export function createAnswerer(access: NodeAccess): Answerer {
+export function createRequestHandler(access: NodeAccess): RequestHandler {
   return async function* ({ Method, AllocID, Arguments }: NodeCall, context: CallContext) {
     if (Method.startsWith("agent.") && access.agent !== undefined) {
       yield* access.agent(Method, Arguments, context.signal);

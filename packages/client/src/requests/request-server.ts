@@ -52,12 +52,12 @@ export interface CallContext {
 }
 
 /** Yields the chunks of a call's response. Throws `SteppeError` to reject the call. */
-export type Answerer = (call: NodeCall, context: CallContext) => AsyncIterable<Uint8Array>;
+export type RequestHandler = (call: NodeCall, context: CallContext) => AsyncIterable<Uint8Array>;
 
 export interface RequestServerParts {
   readonly identity: NodeIdentity;
   readonly pool: ServerPool;
-  readonly answer: Answerer;
+  readonly answer: RequestHandler;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -144,19 +144,19 @@ export class RequestServer {
 
   /** Sends the response's chunks. Resolves with the handler's error, if it threw one. */
   async #pump(
-    pieces: AsyncIterable<Uint8Array>,
+    chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
     send: (fields: { Data: Uint8Array }) => Promise<{ readonly Gone: boolean }>,
   ): Promise<{ Code: string; Message: string } | undefined> {
-    const iterator = pieces[Symbol.asyncIterator]();
+    const iterator = chunks[Symbol.asyncIterator]();
     try {
       for (;;) {
         const next = await this.#next(iterator, signal);
         if ("refusal" in next) return next.refusal;
         if (next.done || signal.aborted) return undefined;
         // An empty chunk is sent too: it signals that the response has begun.
-        for (let at = 0; at === 0 || at < next.piece.length; at += PIECE_MAX) {
-          const { Gone } = await send({ Data: next.piece.subarray(at, at + PIECE_MAX) });
+        for (let at = 0; at === 0 || at < next.chunk.length; at += CHUNK_BYTES_MAX) {
+          const { Gone } = await send({ Data: next.chunk.subarray(at, at + CHUNK_BYTES_MAX) });
           if (Gone) return undefined;
         }
       }
@@ -168,9 +168,9 @@ export class RequestServer {
   async #next(iterator: AsyncIterator<Uint8Array>, signal: AbortSignal) {
     try {
       const { done, value } = await iterator.next();
-      return { done: done === true, piece: value ?? EMPTY };
+      return { done: done === true, chunk: value ?? EMPTY };
     } catch (error) {
-      if (signal.aborted) return { done: true, piece: EMPTY };
+      if (signal.aborted) return { done: true, chunk: EMPTY };
       if (!(error instanceof SteppeError))
         this.#parts.logger.warn({ err: error }, "failed to handle a node API request");
       const Code = error instanceof SteppeError ? error.code : "refused";
@@ -180,4 +180,4 @@ export class RequestServer {
 }
 
 /** The most response bytes in one message. */
-const PIECE_MAX = 256 * 1024;
+const CHUNK_BYTES_MAX = 256 * 1024;

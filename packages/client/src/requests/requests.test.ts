@@ -23,9 +23,9 @@ afterEach(() => rm(root, { recursive: true, force: true }));
 
 const signal = () => new AbortController().signal;
 
-async function textOf(pieces: AsyncIterable<Uint8Array>): Promise<string> {
+async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const all: Uint8Array[] = [];
-  for await (const piece of pieces) all.push(piece);
+  for await (const chunk of chunks) all.push(chunk);
   return Buffer.concat(all).toString();
 }
 
@@ -83,11 +83,11 @@ describe("files", () => {
 
   test("followed: what is added arrives, and the end is told when the file goes", async () => {
     const framed = { ...PLAIN, plain: false, follow: true };
-    const pieces = streamFile(root, "alloc/text", framed, clock, signal());
+    const chunks = streamFile(root, "alloc/text", framed, clock, signal());
     const frames: { Data?: string; FileEvent?: string }[] = [];
-    for await (const piece of pieces) {
-      if (piece.length === 0) continue;
-      const frame = JSON.parse(Buffer.from(piece).toString());
+    for await (const chunk of chunks) {
+      if (chunk.length === 0) continue;
+      const frame = JSON.parse(Buffer.from(chunk).toString());
       frames.push(frame);
       if (frames.length === 1) await appendFile(join(root, "alloc/text"), "more");
       if (frame.Data === Buffer.from("more").toString("base64")) await rm(join(root, "alloc/text"));
@@ -98,9 +98,9 @@ describe("files", () => {
   test("followed: a link that takes the file's place is checked like the first", async () => {
     await writeFile(join(root, "task/secrets/token"), "longer than the text, and secret");
     const follow = async () => {
-      for await (const piece of streamFile(root, "alloc/text", { ...PLAIN, follow: true }, clock, signal())) {
-        if (piece.length === 0) continue;
-        expect(String(piece)).toBe("0123456789");
+      for await (const chunk of streamFile(root, "alloc/text", { ...PLAIN, follow: true }, clock, signal())) {
+        if (chunk.length === 0) continue;
+        expect(String(chunk)).toBe("0123456789");
         await symlink("../task/secrets/token", join(root, "alloc/link"));
         await rename(join(root, "alloc/link"), join(root, "alloc/text"));
       }
@@ -132,8 +132,8 @@ describe("logs", () => {
     let ended = false;
     const following = streamLogs({ ...source(false), ended: () => ended }, { ...PLAIN, follow: true }, clock, signal());
     let text = "";
-    for await (const piece of following) {
-      text += Buffer.from(piece).toString();
+    for await (const chunk of following) {
+      text += Buffer.from(chunk).toString();
       if (text === "one ") {
         await write(0, "one two ");
         await write(1, "three");

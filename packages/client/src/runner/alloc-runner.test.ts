@@ -15,7 +15,7 @@ import {
   type TaskState,
 } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { Answer } from "../checks/probe.ts";
+import type { ProbeResult } from "../checks/probe.ts";
 import type { NetworkMaker } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
@@ -29,7 +29,7 @@ let dir: string;
 let reported: AllocationUpdate[];
 let runners: AllocRunner[];
 /** The result that every probe returns. */
-let answer: Answer;
+let answer: ProbeResult;
 /** The target of the last probe. */
 let asked: string;
 
@@ -272,7 +272,7 @@ const http = (check: Partial<ServiceCheck> = {}) =>
     Address: "127.0.0.1",
     Checks: [ServiceCheck.create({ Name: "up", Type: "http", Path: "/", Interval: 1e9, Timeout: 1e9, ...check })],
   });
-const passes: Answer = { ok: true, output: "nomad: http ok", statusCode: 200 };
+const passes: ProbeResult = { ok: true, output: "nomad: http ok", statusCode: 200 };
 const healthy = () => reported.at(-1)?.DeploymentStatus?.Healthy;
 
 test("checks: failing at first, the allocation is healthy once they have passed for the minimum time", async () => {

@@ -31,7 +31,7 @@ export function playThrough(jobType: string, group: TaskGroup): Phase[] {
   const phases: Phase[] = [];
   for (let fromMs = 0; fromMs !== NEVER; ) {
     for (const it of tasks) if (it.endsMs === fromMs) end(it, exitFails(jobType, it.task));
-    settle(tasks, fromMs);
+    advanceLifecycle(tasks, fromMs);
     const untilMs = Math.min(...tasks.map(({ endsMs }) => endsMs));
     phases.push({ fromMs, untilMs, states: new Map(tasks.map((it) => [it.task.Name, it.state])) });
     fromMs = untilMs;
@@ -51,7 +51,7 @@ export function becomesHealthy(rules: HealthRules, group: TaskGroup, phases: rea
   return false;
 }
 
-function settle(tasks: readonly PlayedTask[], nowMs: number): void {
+function advanceLifecycle(tasks: readonly PlayedTask[], nowMs: number): void {
   for (let step = nextStep(tasks); step.kill !== undefined || step.release.length > 0; step = nextStep(tasks)) {
     for (const it of tasks) {
       if (step.kill?.names.includes(it.task.Name)) end(it, false);

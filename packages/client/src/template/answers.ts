@@ -21,7 +21,7 @@ const REFUSALS_MAX = 12;
 /** Limits the watched queries that the last rendering did not read. They accumulate while any result is missing. */
 const OTHERS_MAX = 1_000;
 
-interface Followed {
+interface QueryWatch {
   readonly query: Query;
   readonly closing: AbortController;
   /** Resolves once the first try has ended. */
@@ -35,7 +35,7 @@ interface Followed {
 
 export class Answers {
   readonly #parts: AnswersParts;
-  readonly #followed = new Map<string, Followed>();
+  readonly #watches = new Map<string, QueryWatch>();
   #closed = false;
 
   constructor(parts: AnswersParts) {
@@ -44,32 +44,32 @@ export class Answers {
 
   /** The query's latest result, or undefined before the first one. */
   recall<T>({ name }: Query<T>): { readonly value: T } | undefined {
-    return this.#followed.get(name)?.answer as { readonly value: T } | undefined;
+    return this.#watches.get(name)?.answer as { readonly value: T } | undefined;
   }
 
   /** The query's name, followed by its last error if it has one. */
   describe(name: string): string {
-    const problem = this.#followed.get(name)?.problem ?? "";
+    const problem = this.#watches.get(name)?.problem ?? "";
     return problem === "" ? name : `${name} (${problem})`;
   }
 
   /** Whether the servers' current value differs from the cached result. */
   async isBehind({ name }: Query, signal: AbortSignal): Promise<boolean> {
-    const followed = this.#followed.get(name);
-    if (followed?.query.peek === undefined) return false;
-    return !isDeepStrictEqual(await followed.query.peek(signal), followed.answer?.value);
+    const watch = this.#watches.get(name);
+    if (watch?.query.peek === undefined) return false;
+    return !isDeepStrictEqual(await watch.query.peek(signal), watch.answer?.value);
   }
 
   throwIfRefused(): void {
     const { refusalsMax = REFUSALS_MAX } = this.#parts;
-    for (const [name, { refusals }] of this.#followed) {
+    for (const [name, { refusals }] of this.#watches) {
       if (refusalsMax > 0 && refusals > refusalsMax) throw new Error(this.describe(name));
     }
   }
 
   /** Refetches the secrets that Vault revokes along with the old token. Resolves after one attempt for each. */
   async replaceLeased(): Promise<void> {
-    const leased = [...this.#followed.values()].filter((it) => it.answer && it.query.endsWithToken?.(it.answer.value));
+    const leased = [...this.#watches.values()].filter((it) => it.answer && it.query.endsWithToken?.(it.answer.value));
     for (const { closing } of leased) closing.abort();
     if (!this.#closed) await Promise.all(leased.map(({ query, answer }) => this.#begin(query, answer).tried.promise));
   }
@@ -77,31 +77,31 @@ export class Answers {
   /** Watches `queries`. Stops watching all other queries, unless `keepsOthers` is set. */
   follow(queries: ReadonlyMap<string, Query>, keepsOthers: boolean): void {
     if (this.#closed) return;
-    for (const [name, { closing }] of this.#followed) {
-      if (queries.has(name) || (keepsOthers && this.#followed.size < queries.size + OTHERS_MAX)) continue;
+    for (const [name, { closing }] of this.#watches) {
+      if (queries.has(name) || (keepsOthers && this.#watches.size < queries.size + OTHERS_MAX)) continue;
       closing.abort();
-      this.#followed.delete(name);
+      this.#watches.delete(name);
     }
-    for (const [name, query] of queries) if (!this.#followed.has(name)) this.#begin(query, undefined);
+    for (const [name, query] of queries) if (!this.#watches.has(name)) this.#begin(query, undefined);
   }
 
-  #begin(query: Query, answer: Followed["answer"]): Followed {
+  #begin(query: Query, answer: QueryWatch["answer"]): QueryWatch {
     const [closing, tried] = [new AbortController(), Promise.withResolvers<void>()];
-    const followed: Followed = { query, closing, tried, answer, problem: "", refusals: 0 };
-    this.#followed.set(query.name, followed);
-    void this.#ask(followed).finally(tried.resolve);
-    return followed;
+    const watch: QueryWatch = { query, closing, tried, answer, problem: "", refusals: 0 };
+    this.#watches.set(query.name, watch);
+    void this.#fetchLoop(watch).finally(tried.resolve);
+    return watch;
   }
 
   close(): void {
     this.#closed = true;
-    for (const { closing } of this.#followed.values()) closing.abort();
-    this.#followed.clear();
+    for (const { closing } of this.#watches.values()) closing.abort();
+    this.#watches.clear();
   }
 
-  async #ask(followed: Followed): Promise<void> {
+  async #fetchLoop(watch: QueryWatch): Promise<void> {
     const { changed, clock, random, logger } = this.#parts;
-    const { query, closing, tried } = followed;
+    const { query, closing, tried } = watch;
     const { signal } = closing;
     let index: number | undefined;
     for (let failures = 0; !signal.aborted; ) {
@@ -110,20 +110,20 @@ export class Answers {
         const answer = await query.fetch(index === undefined ? 0 : Math.max(1, index), signal);
         if (signal.aborted) return;
         failures = 0;
-        followed.problem = "";
-        followed.refusals = 0;
+        watch.problem = "";
+        watch.refusals = 0;
         if (answer.index === index) continue;
         // Accept a lower index too: it means that the region was rebuilt.
         index = answer.index;
-        followed.answer = { value: answer.value };
+        watch.answer = { value: answer.value };
         tried.resolve();
         changed();
       } catch (error) {
         if (signal.aborted) return;
-        followed.problem = error instanceof Error ? error.message : String(error);
-        followed.refusals = error instanceof Refusal ? followed.refusals + 1 : 0;
+        watch.problem = error instanceof Error ? error.message : String(error);
+        watch.refusals = error instanceof Refusal ? watch.refusals + 1 : 0;
         tried.resolve();
-        if (followed.refusals > 0 && followed.answer === undefined) changed();
+        if (watch.refusals > 0 && watch.answer === undefined) changed();
         logger.debug({ err: error, query: query.name }, "template query failed; retrying");
         await pause(clock, backoffMs(RETRY, failures++, random), signal);
       }

@@ -2,7 +2,7 @@ import { setOwn } from "@steppe/model";
 
 const LINE = /^(?:export\s+)?([A-Za-z_][\w./]*)\s*=\s*(.*)$/s;
 /** One token of a value: a JSON string, a single-quoted literal, a comment, or unquoted text. */
-const PIECE = /("(?:[^"\\]|\\.)*")|'([^']*)'|(#.*)|([^"'#]+)/y;
+const TOKEN = /("(?:[^"\\]|\\.)*")|'([^']*)'|(#.*)|([^"'#]+)/y;
 
 /** Parses `KEY=value` lines. Throws an error with the line number if a line is malformed. */
 export function parseEnvFile(text: string): Record<string, string> {
@@ -19,9 +19,9 @@ export function parseEnvFile(text: string): Record<string, string> {
 
 function readValue(text: string, line: number): string {
   let value = "";
-  for (let at = 0; at < text.length; at = PIECE.lastIndex) {
-    PIECE.lastIndex = at;
-    const [, json, quoted, comment, plain] = PIECE.exec(text) ?? [];
+  for (let at = 0; at < text.length; at = TOKEN.lastIndex) {
+    TOKEN.lastIndex = at;
+    const [, json, quoted, comment, plain] = TOKEN.exec(text) ?? [];
     if (comment !== undefined) return value.trimEnd();
     if (json !== undefined) value += unquoted(json, line);
     else if (quoted === undefined && plain === undefined) throw new Error(`line ${line}: unmatched ${text[at]}`);

@@ -66,10 +66,10 @@ function answerGit(
     stdio: ["pipe", "pipe", "inherit"],
   });
   request.pipe(child.stdin);
-  const pieces: Buffer[] = [];
-  child.stdout.on("data", (data: Buffer) => pieces.push(data));
+  const chunks: Buffer[] = [];
+  child.stdout.on("data", (data: Buffer) => chunks.push(data));
   child.once("close", () => {
-    const answer = Buffer.concat(pieces);
+    const answer = Buffer.concat(chunks);
     const end = answer.indexOf("\r\n\r\n");
     for (const line of answer.subarray(0, end).toString().split("\r\n")) {
       const [name = "", value = ""] = line.split(": ");

@@ -29,10 +29,10 @@ export async function startJsonServer(
   answer: (request: JsonRequest) => Promise<JsonReply> | JsonReply,
 ): Promise<JsonServer> {
   const server = createServer(async (request, response) => {
-    const pieces: Buffer[] = [];
-    for await (const piece of request as AsyncIterable<Buffer>) pieces.push(piece);
+    const chunks: Buffer[] = [];
+    for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
     const url = new URL(request.url ?? "", "http://server");
-    const text = Buffer.concat(pieces).toString();
+    const text = Buffer.concat(chunks).toString();
     const { method = "", headers } = request;
     const asked = { method, path: decodeURIComponent(url.pathname), query: url.searchParams, headers };
     const reply = await answer({ ...asked, body: text === "" ? {} : JSON.parse(text) });

@@ -61,7 +61,7 @@ export class SecretQueries {
       const full = await this.#inEngine(trimmed(written), ["metadata"], signal);
       return (await api.list(full, token(), signal).catch(unlessMissing))?.toSorted() ?? [];
     };
-    return this.#followed(`vault.list(${trimmed(written)})`, get, () => this.#nowMs + READ_AGAIN_MS);
+    return this.#blockingQuery(`vault.list(${trimmed(written)})`, get, () => this.#nowMs + READ_AGAIN_MS);
   }
 
   /** Reuses the certificate in the template's file until it is due for renewal, so an agent restart issues none. */
@@ -77,7 +77,7 @@ export class SecretQueries {
       if (issued === undefined) throw new Refusal(`Vault returned no certificate for ${trimmed(written)}`);
       return issued;
     };
-    return this.#followed(`vault.pki(${trimmed(written)} -> ${digestOf({ ...body, file })})`, get, renewalOf);
+    return this.#blockingQuery(`vault.pki(${trimmed(written)} -> ${digestOf({ ...body, file })})`, get, renewalOf);
   }
 
   get #nowMs(): number {
@@ -93,12 +93,12 @@ export class SecretQueries {
 
   #secret(name: string, isRead: boolean, get: Getter<VaultSecret | undefined>): Query<VaultSecret | undefined> {
     const dueMs = (secret: VaultSecret | undefined) => this.#nowMs + keptForMs(secret, isRead, this.#nowMs);
-    const query = this.#followed(name, get, dueMs, (secret, signal) => this.#renew(secret, signal));
+    const query = this.#blockingQuery(name, get, dueMs, (secret, signal) => this.#renew(secret, signal));
     return { ...query, endsWithToken: (secret) => Boolean(secret?.lease_id || secret?.auth) };
   }
 
   /** Emulates a blocking query: later fetches resolve only with a changed value. A failure keeps the due time. */
-  #followed<T>(name: string, get: Getter<T>, dueMsOf: (value: T) => number, renew?: Renewer<T>): Query<T> {
+  #blockingQuery<T>(name: string, get: Getter<T>, dueMsOf: (value: T) => number, renew?: Renewer<T>): Query<T> {
     let last: { readonly value: T; dueMs: number; isRenewed: boolean } | undefined;
     const next = async (index: number, signal: AbortSignal) => {
       for (;;) {

@@ -54,7 +54,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     this.#request = request;
     if (this.#current === undefined) {
       this.#current = (request.recovered ? recoveredToken(request.context) : undefined) ?? (await this.#first());
-      if (!vault.AllowTokenExpiration) void this.#keep();
+      if (!vault.AllowTokenExpiration) void this.#keepRenewing();
     }
     if (vault.Env === false) return {};
     const { namespace } = this.api.config;
@@ -70,7 +70,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     try {
       return await this.#derive();
     } catch (error) {
-      throw new PrestartError(taskEvents.stepFailed("vault", error), mayPass(error), { cause: error });
+      throw new PrestartError(taskEvents.stepFailed("vault", error), isTransient(error), { cause: error });
     }
   }
 
@@ -102,7 +102,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
     return this.api.childToken(`${allocId}-${taskName}`, Policies, role);
   }
 
-  async #keep(): Promise<void> {
+  async #keepRenewing(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { signal } = this.#closing;
     try {
@@ -127,7 +127,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   async #patiently(call: () => Promise<VaultToken>): Promise<VaultToken> {
     const { clock, random } = this.#parts;
     const token = await retry(clock, this.#closing.signal, call, (error, failures) => {
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
       return backoffMs(RETRY, failures, random);
     });
     if (token === undefined) throw this.#closing.signal.reason;
@@ -162,6 +162,6 @@ function recoveredToken(context: TaskContext): VaultToken | undefined {
 }
 
 /** Whether the error is transient: Vault is unreachable, sealed, failing or rate-limiting. */
-function mayPass(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 0 || error.status >= 500 || error.status === 429);
 }
