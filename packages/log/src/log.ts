@@ -23,8 +23,8 @@ export interface ReplicatedLog {
 
   /**
    * Delivers every record after index `after`, in order and without gaps, and resolves when the signal aborts. Survives
-   * lost connections. Calls to `deliver` never overlap. If given, `kept` resolves once the delivered records are also
-   * durable on the local disk.
+   * lost connections. Calls to `deliver` never overlap. If given, `durable` resolves once the delivered records are
+   * synced to the local disk.
    *
    * Rejects with `LogGapError` if:
    * - the next records were compacted (restart from a newer snapshot),
@@ -33,7 +33,7 @@ export interface ReplicatedLog {
    */
   tail(
     after: number,
-    deliver: (records: readonly LogRecord[], kept?: Promise<void>) => void | Promise<void>,
+    deliver: (records: readonly LogRecord[], durable?: Promise<void>) => void | Promise<void>,
     signal: AbortSignal,
     seen?: RecordMark,
   ): Promise<void>;

@@ -15,9 +15,9 @@ function world(machine = new TallyMachine(), clock = createStepClock()) {
   const log: Pick<ReplicatedLog, "tail"> = {
     tail(from, take, signal) {
       after = from;
-      deliver = async (records, kept) => {
+      deliver = async (records, durable) => {
         try {
-          await take(records, kept);
+          await take(records, durable);
         } catch (error) {
           tail.reject(error);
         }
@@ -33,7 +33,7 @@ function world(machine = new TallyMachine(), clock = createStepClock()) {
     clock,
     tail,
     deliver: (...records: LogRecord[]) => deliver(records),
-    deliverAhead: (kept: Promise<void>, ...records: LogRecord[]) => deliver(records, kept),
+    deliverAhead: (durable: Promise<void>, ...records: LogRecord[]) => deliver(records, durable),
     after: () => after,
   };
 }
@@ -75,13 +75,13 @@ test("applier: records that are still being written here, apply at once and are 
   applier.start();
   void applier.waitForApplied(2).then(() => heard.push("waited until applied"));
   void applier.waitFor(1).then(() => heard.push("waited until kept"));
-  const kept = Promise.withResolvers<void>();
-  const done = deliverAhead(kept.promise, record(1), record(2));
+  const durable = Promise.withResolvers<void>();
+  const done = deliverAhead(durable.promise, record(1), record(2));
   await settle();
   expect(heard).toEqual(["applied 1", "applied 2", "waited until applied"]);
   expect([applier.appliedIndex, applier.durableIndex]).toEqual([2, 0]);
 
-  kept.resolve();
+  durable.resolve();
   await done;
   await settle();
   expect(heard.slice(3)).toEqual(["kept 1", "kept 2", "waited until kept"]);
@@ -90,15 +90,15 @@ test("applier: records that are still being written here, apply at once and are 
 
 test("applier: records cannot be kept here, stops and tells nobody of them", async () => {
   const { applier, deliverAhead } = world();
-  const kept: number[] = [];
-  applier.onDurable(({ index }) => kept.push(index));
+  const durable: number[] = [];
+  applier.onDurable(({ index }) => durable.push(index));
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
   const waiter = applier.waitFor(1);
   await deliverAhead(Promise.reject(new Error("disk gone")), record(1));
   expect((await fatal).message).toBe("disk gone");
   await expect(waiter).rejects.toThrow("disk gone");
-  expect(kept).toEqual([]);
+  expect(durable).toEqual([]);
 });
 
 test("applier: waiters for different indexes, each goes on at its own", async () => {

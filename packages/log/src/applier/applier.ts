@@ -95,7 +95,7 @@ class LogApplier<Changes> implements Applier<Changes> {
   readonly #waiters = new IndexWaiters();
   readonly #appliedWaiters = new IndexWaiters();
   readonly #listeners = new Set<(applied: Applied<Changes>) => void>();
-  readonly #keptListeners = new Set<(applied: Applied<Changes>) => void>();
+  readonly #durableListeners = new Set<(applied: Applied<Changes>) => void>();
   readonly #fatalListeners: ((error: Error) => void)[] = [];
   readonly #stop = new AbortController();
   /** Set while a `hold` is running; resolves when that hold ends. */
@@ -148,8 +148,8 @@ class LogApplier<Changes> implements Applier<Changes> {
   }
 
   onDurable(listener: (applied: Applied<Changes>) => void): () => void {
-    this.#keptListeners.add(listener);
-    return () => this.#keptListeners.delete(listener);
+    this.#durableListeners.add(listener);
+    return () => this.#durableListeners.delete(listener);
   }
 
   onFatal(listener: (error: Error) => void): void {
@@ -177,32 +177,38 @@ class LogApplier<Changes> implements Applier<Changes> {
 
   async #run(): Promise<void> {
     try {
-      await this.#log.tail(this.#machine.index, (records, kept) => this.#deliver(records, kept), this.#stop.signal);
+      await this.#log.tail(
+        this.#machine.index,
+        (records, durable) => this.#deliver(records, durable),
+        this.#stop.signal,
+      );
     } catch (error) {
       // A log that is closed before the replica is not a failure of the replica.
       if (!this.#stop.signal.aborted) this.#fail(error);
     }
   }
 
-  #deliver(records: readonly LogRecord[], kept: Promise<void> | undefined): void | Promise<void> {
-    return kept === undefined ? this.#take(records, (applied) => this.#keep(applied)) : this.#takeAhead(records, kept);
+  #deliver(records: readonly LogRecord[], durable: Promise<void> | undefined): void | Promise<void> {
+    return durable === undefined
+      ? this.#applyBatch(records, (applied) => this.#markDurable(applied))
+      : this.#applyAhead(records, durable);
   }
 
-  async #takeAhead(records: readonly LogRecord[], kept: Promise<void>): Promise<void> {
+  async #applyAhead(records: readonly LogRecord[], durable: Promise<void>): Promise<void> {
     const ahead: Applied<Changes>[] = [];
-    await this.#take(records, (applied) => ahead.push(applied));
-    await kept;
-    for (const applied of ahead) this.#keep(applied);
+    await this.#applyBatch(records, (applied) => ahead.push(applied));
+    await durable;
+    for (const applied of ahead) this.#markDurable(applied);
   }
 
   /** Applies the records from position `from` on. `decoded` is the entry at that position, if already decoded. */
-  #take(
+  #applyBatch(
     records: readonly LogRecord[],
     done: (applied: Applied<Changes>) => void,
     from = 0,
     decoded?: Entry,
   ): void | Promise<void> {
-    if (this.#held !== undefined) return this.#held.then(() => this.#take(records, done, from, decoded));
+    if (this.#held !== undefined) return this.#held.then(() => this.#applyBatch(records, done, from, decoded));
     const sliceEnd = this.#clock.monotonicMs() + SLICE_MS;
     for (let i = from; i < records.length; i++) {
       // After `close`, no further entry is started.
@@ -210,16 +216,16 @@ class LogApplier<Changes> implements Applier<Changes> {
       const record = records[i] as LogRecord;
       const entry = i === from ? decoded : undefined;
       if (entry === undefined && record.payload.length > LARGE_BYTES) {
-        return this.#decodeApart(record).then((it) => this.#take(records, done, i, it));
+        return this.#decodeYielding(record).then((it) => this.#applyBatch(records, done, i, it));
       }
       done(this.#apply(record, entry ?? decode(record)));
       if (i + 1 < records.length && this.#clock.monotonicMs() >= sliceEnd) {
-        return new Promise((resolve) => setImmediate(resolve)).then(() => this.#take(records, done, i + 1));
+        return new Promise((resolve) => setImmediate(resolve)).then(() => this.#applyBatch(records, done, i + 1));
       }
     }
   }
 
-  async #decodeApart(record: LogRecord): Promise<Entry> {
+  async #decodeYielding(record: LogRecord): Promise<Entry> {
     await giveWay(this.#clock);
     const entry = decode(record);
     await giveWay(this.#clock);
@@ -237,9 +243,9 @@ class LogApplier<Changes> implements Applier<Changes> {
     return applied;
   }
 
-  #keep(applied: Applied<Changes>): void {
+  #markDurable(applied: Applied<Changes>): void {
     this.#durableIndex = applied.index;
-    for (const listener of this.#keptListeners) listener(applied);
+    for (const listener of this.#durableListeners) listener(applied);
     this.#waiters.reached(applied.index);
   }
 

@@ -13,31 +13,31 @@ export interface Freshness {
 }
 
 export function createFreshness(log: Pick<ReplicatedLog, "lastIndex">, proposer: Pick<Proposer, "barrier">): Freshness {
-  let underWay: Promise<number> | undefined;
+  let inFlight: Promise<number> | undefined;
   let next: Promise<number> | undefined;
 
-  const ask = () => {
-    const question = log.lastIndex().then((index) => index ?? proposer.barrier());
-    underWay = question;
+  const startQuery = () => {
+    const query = log.lastIndex().then((index) => index ?? proposer.barrier());
+    inFlight = query;
     const done = () => {
-      if (underWay === question) underWay = undefined;
+      if (inFlight === query) inFlight = undefined;
     };
-    question.then(done, done);
-    return question;
+    query.then(done, done);
+    return query;
   };
 
-  const askNext = async (previous: Promise<number>) => {
+  const startNextQuery = async (previous: Promise<number>) => {
     await previous.catch(() => undefined);
     next = undefined;
-    return ask();
+    return startQuery();
   };
 
   return {
     lastIndex(signal) {
       if (signal?.aborted) return Promise.reject(signal.reason);
       let answer: Promise<number>;
-      if (underWay === undefined && next === undefined) answer = ask();
-      else answer = next ??= askNext(underWay as Promise<number>);
+      if (inFlight === undefined && next === undefined) answer = startQuery();
+      else answer = next ??= startNextQuery(inFlight as Promise<number>);
       return signal === undefined ? answer : orAborted(answer, signal);
     },
   };

@@ -14,23 +14,23 @@ interface Listeners {
   readonly servers: Serve[];
 }
 
-interface Asking {
+interface PendingRequest {
   /** Monotonic time, in milliseconds. */
   readonly deadline: number;
   readonly reject: (error: unknown) => void;
-  readonly late: () => BusError;
+  readonly timeoutError: () => BusError;
 }
 
 /** The in-process bus of a single-process region. As with NATS, messages are never delivered synchronously. */
 export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
   const subjects = new Map<string, Listeners>();
   const closing = new AbortController();
-  const asking = new Set<Asking>();
+  const pending = new Set<PendingRequest>();
   const alarm = new DeadlineAlarm(clock, (nowMs) => {
     let earliest = Number.POSITIVE_INFINITY;
-    for (const one of [...asking]) {
-      if (one.deadline <= nowMs) one.reject(one.late());
-      else earliest = Math.min(earliest, one.deadline);
+    for (const request of [...pending]) {
+      if (request.deadline <= nowMs) request.reject(request.timeoutError());
+      else earliest = Math.min(earliest, request.deadline);
     }
     return earliest;
   });
@@ -49,7 +49,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
     if (payload.length > PAYLOAD_MAX) throw new PayloadTooLargeError(payload.length, PAYLOAD_MAX);
   };
 
-  const tell = (subject: string, handle: Handle, payload: Uint8Array) => {
+  const notify = (subject: string, handle: Handle, payload: Uint8Array) => {
     try {
       handle(payload);
     } catch (error) {
@@ -67,7 +67,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
   /** Delivers to all current subscribers and to one request handler. Resolves with the response, if any. */
   const deliver = async (subject: string, payload: Uint8Array) => {
     const listeners = listenersOf(subject);
-    for (const handle of [...listeners.subscribers]) tell(subject, handle, payload);
+    for (const handle of [...listeners.subscribers]) notify(subject, handle, payload);
     const serve = nextServer(listeners);
     if (serve === undefined) return undefined;
     try {
@@ -109,22 +109,22 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
       signal?.throwIfAborted();
       if (closing.signal.aborted) throw closed();
       return await new Promise<Uint8Array>((resolve, reject) => {
-        const one: Asking = {
+        const request: PendingRequest = {
           deadline: clock.monotonicMs() + timeoutMs,
           reject: (error) => {
             leave();
             reject(error);
           },
-          late: () => new BusError("timeout", `no answer on ${subject} within ${timeoutMs} ms`),
+          timeoutError: () => new BusError("timeout", `no answer on ${subject} within ${timeoutMs} ms`),
         };
-        const abort = () => one.reject(signal?.reason);
+        const abort = () => request.reject(signal?.reason);
         const leave = () => {
-          asking.delete(one);
+          pending.delete(request);
           signal?.removeEventListener("abort", abort);
         };
-        asking.add(one);
+        pending.add(request);
         signal?.addEventListener("abort", abort, { once: true });
-        alarm.watch(one.deadline);
+        alarm.watch(request.deadline);
         void deliver(subject, copy).then((answer) => {
           if (answer === undefined) return;
           leave();
@@ -155,7 +155,7 @@ export function createLocalBus(clock: Clock, logger: Logger): RegionBus {
     async close() {
       closing.abort();
       alarm.stop();
-      for (const one of [...asking]) one.reject(closed());
+      for (const request of [...pending]) request.reject(closed());
       subjects.clear();
     },
   };

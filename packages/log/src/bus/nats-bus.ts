@@ -114,7 +114,7 @@ export function createNatsBus(
       if (signal.aborted || closing.signal.aborted) return;
       here.serve(subject, handle, signal);
       count(subject, 1);
-      for (const tell of pending) tell(subject);
+      for (const notify of pending) notify(subject);
       signal.addEventListener("abort", () => count(subject, -1), { once: true });
     },
 

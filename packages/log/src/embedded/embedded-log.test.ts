@@ -23,11 +23,11 @@ async function snapshotFile(folder: string, index: number, content: Uint8Array):
   const path = join(folder, "a.snapshot");
   const about = { index, region: "us", digest: 7, time: 9, version: "1", log: { epoch: 0, id: "", base: 0 } };
   await rm(path, { force: true });
-  await writeFile(path, encodeSnapshotFile(about, inPieces(content)));
+  await writeFile(path, encodeSnapshotFile(about, inChunks(content)));
   return path;
 }
 
-function* inPieces(content: Uint8Array): Generator<Uint8Array> {
+function* inChunks(content: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at < content.length; at += 100_000) yield content.subarray(at, at + 100_000);
 }
 
@@ -62,11 +62,11 @@ describe("embedded log", () => {
     const seen = new Set<ArrayBufferLike>();
     let count = 0;
     async function* pieces() {
-      for await (const piece of log.pieces(5, 30)) {
-        seen.add(piece.buffer);
+      for await (const chunk of log.pieces(5, 30)) {
+        seen.add(chunk.buffer);
         count += 1;
         // Copy the chunk, because the next chunk reuses its buffer.
-        yield new Uint8Array(piece);
+        yield new Uint8Array(chunk);
         await log.append(payload(99));
       }
     }
@@ -75,7 +75,7 @@ describe("embedded log", () => {
     expect(all.map(({ index }) => index)).toEqual(range(5, 30));
     expect(all.map(numberOf)).toEqual(range(5, 30));
     expect([seen.size, count]).toEqual([1, 6]);
-    for await (const piece of log.pieces(40, 40)) expect(seen).toContain(piece.buffer);
+    for await (const chunk of log.pieces(40, 40)) expect(seen).toContain(chunk.buffer);
     await log.truncate(10);
     await expect(log.pieces(10, 30).next()).rejects.toBeInstanceOf(LogGapError);
   });

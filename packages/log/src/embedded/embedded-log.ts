@@ -195,7 +195,7 @@ class SqliteLog implements EmbeddedLog {
     while (!signal.aborted) {
       const { next } = reader;
       if (this.#ended !== undefined) throw this.#ended;
-      this.#assertKept(next);
+      this.#assertNotCompacted(next);
       if (after > this.#last)
         throw new LogGapError(`the log ends at ${this.#last}, before ${after}: its newest entries were lost`);
       if (next > this.#last) {
@@ -207,7 +207,7 @@ class SqliteLog implements EmbeddedLog {
       const busy = deliver(records);
       if (busy !== undefined) await busy;
       reader.next += records.length;
-      this.#letGo();
+      this.#evictDelivered();
     }
   }
 
@@ -215,13 +215,13 @@ class SqliteLog implements EmbeddedLog {
    * Evicts the cached records that all tails have read. A payload retained for a second reaches V8's old generation,
    * where the bytes held in buffers trigger major garbage collections long before the heap's size would.
    */
-  #letGo(): void {
+  #evictDelivered(): void {
     let through = Number.POSITIVE_INFINITY;
     for (const { next } of this.#tails) through = Math.min(through, next - 1);
     this.#recent.dropThrough(through);
   }
 
-  #assertKept(index: number): void {
+  #assertNotCompacted(index: number): void {
     if (index < this.#first)
       throw new LogGapError(`log entry ${index} was compacted; the oldest remaining entry is ${this.#first}`);
   }
@@ -231,7 +231,7 @@ class SqliteLog implements EmbeddedLog {
     const into = this.#spareBuffers.pop() ?? new Uint8Array(new SharedArrayBuffer(bytesMax));
     try {
       for (let next = from; next <= to; ) {
-        this.#assertKept(next);
+        this.#assertNotCompacted(next);
         const { records, bytes } = await this.#call({ name: "copy", from: next, to, into });
         if (records === 0) throw new RangeError(`the log ends before entry ${next}`);
         yield into.subarray(0, bytes);
@@ -271,7 +271,7 @@ class SqliteLog implements EmbeddedLog {
   saveSnapshotFile(index: number, path: string, signal: AbortSignal): Promise<void> {
     return this.#save(index, async () => {
       signal.throwIfAborted();
-      await assertOf(index, path);
+      await assertSnapshotIndex(index, path);
       const snapshot = this.#nextSnapshot++;
       const file = fileOf(this.#path, snapshot);
       await linkOrCopy(path, file);
@@ -317,9 +317,9 @@ class SqliteLog implements EmbeddedLog {
   async #saveChunks(index: number, data: SnapshotData): Promise<SnapshotHead> {
     const snapshot = this.#nextSnapshot++;
     let [chunks, bytes] = [0, 0];
-    for await (const piece of inChunks(data)) {
-      await this.#call({ name: "snapshot-chunk", snapshot, n: chunks++, data: new Uint8Array(piece) });
-      bytes += piece.length;
+    for await (const chunk of inChunks(data)) {
+      await this.#call({ name: "snapshot-chunk", snapshot, n: chunks++, data: new Uint8Array(chunk) });
+      bytes += chunk.length;
     }
     return { index, chunks, bytes, snapshot };
   }
@@ -334,11 +334,11 @@ class SqliteLog implements EmbeddedLog {
     // For a snapshot file, `head.bytes` includes the framing, so the buffer is trimmed below.
     const data = new Uint8Array(head.bytes);
     let filled = 0;
-    for await (const piece of head.isFile === true
+    for await (const chunk of head.isFile === true
       ? recordsAt(fileOf(this.#path, head.snapshot))
       : this.#chunks(head)) {
-      data.set(piece, filled);
-      filled += piece.length;
+      data.set(chunk, filled);
+      filled += chunk.length;
     }
     return { index: head.index, data: data.subarray(0, filled) };
   }
@@ -455,7 +455,7 @@ async function* recordsAt(file: string): AsyncGenerator<Uint8Array> {
  * Throws unless the snapshot file has the given index. Reads only the header: the file was just synced, and its
  * checksums are verified when the snapshot is loaded.
  */
-async function assertOf(index: number, path: string): Promise<void> {
+async function assertSnapshotIndex(index: number, path: string): Promise<void> {
   const stream = createReadStream(path);
   try {
     const { about } = await readSnapshotFile(stream);

@@ -60,7 +60,7 @@ export interface StreamState {
 
 const EMPTY = new Uint8Array(0);
 /** Resend interval. A request that arrives while the stream has no leader may never get a response. */
-const ASK_AGAIN_MS = 500;
+const RESEND_MS = 500;
 
 /**
  * Fetches the stream's state from its leader. Rejects with `RequestError` if the response comes from a replica that may
@@ -72,21 +72,21 @@ export async function streamState(
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<StreamState> {
-  const answer = await requests.request(`$JS.API.STREAM.INFO.${stream}`, EMPTY, timeoutMs, signal, ASK_AGAIN_MS);
+  const answer = await requests.request(`$JS.API.STREAM.INFO.${stream}`, EMPTY, timeoutMs, signal, RESEND_MS);
   const { created, config, state, cluster } = parse<{
     created: string;
     config: { num_replicas: number; description?: string; sealed?: boolean };
     state: { first_seq: number; last_seq: number; messages: number };
     cluster?: ClusterInfo;
   }>(answer);
-  const told = { replicas: config.num_replicas, copies: copiesOf(cluster) };
-  const heardMs = majorityHeardMs(told);
+  const status = { replicas: config.num_replicas, copies: replicasOf(cluster) };
+  const heardMs = majorityHeardMs(status);
   if (heardMs === undefined) {
     const text = `stream ${stream} has no leader with a quorum, according to the connected NATS node`;
     throw new RequestError("no-answer", text);
   }
   return {
-    ...told,
+    ...status,
     majorityHeardMs: heardMs,
     created,
     description: config.description ?? "",
@@ -110,7 +110,7 @@ export interface ClusterInfo {
   }[];
 }
 
-export function copiesOf(cluster: ClusterInfo | undefined): LogReplica[] {
+export function replicasOf(cluster: ClusterInfo | undefined): LogReplica[] {
   const { leader = "", replicas = [] } = cluster ?? {};
   const leading = { name: leader || "nats", leader: true, current: true, offline: false, lag: 0, silentMs: 0 };
   const others = replicas.map(({ name, current, offline = false, lag = 0, active }) => {
@@ -180,7 +180,7 @@ NEVER_LAST.set("Nats-Expected-Last-Sequence", String(Number.MAX_SAFE_INTEGER));
  * replicated like a record.
  */
 export async function lastSequence(requests: NatsRequests, subject: string): Promise<number | undefined> {
-  const { message } = await requests.request(subject, EMPTY, ASK_AGAIN_MS, undefined, undefined, NEVER_LAST);
+  const { message } = await requests.request(subject, EMPTY, RESEND_MS, undefined, undefined, NEVER_LAST);
   const { error } = message.json<{ error?: { err_code?: number; description?: string } }>();
   const digits = error?.err_code === ERR.wrongLastSequence ? /: (\d+)$/.exec(error.description ?? "")?.[1] : undefined;
   return digits === undefined ? undefined : Number(digits);

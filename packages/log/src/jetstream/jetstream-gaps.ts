@@ -13,12 +13,12 @@ export interface GapContext {
  * How long records must appear to be missing before they count as lost. A newly elected stream leader may respond
  * before it has applied all committed records.
  */
-const DOUBT_MS = 5000;
+const LOSS_GRACE_MS = 5000;
 
 /** Distinguishes lost records from transient gaps. Each method throws `LogGapError` once a loss is confirmed. */
 export class GapJudge {
   readonly #context: GapContext;
-  #doubtSince: number | undefined;
+  #suspectedSince: number | undefined;
   #hole: number | undefined;
   #holeSeen = 0;
 
@@ -34,15 +34,15 @@ export class GapJudge {
     const [first, last] = [base + state.firstSeq, base + state.lastSeq];
     if (first > next) throw new LogGapError(`log entry ${next} was compacted; the oldest remaining entry is ${first}`);
     if (last + 1 >= next) {
-      this.#doubtSince = undefined;
+      this.#suspectedSince = undefined;
       return true;
     }
-    this.#doubt(`the log ends at ${last}, before ${next - 1}: its newest entries were lost`);
+    this.#suspectLoss(`the log ends at ${last}, before ${next - 1}: its newest entries were lost`);
     return false;
   }
 
   vanished(): void {
-    this.#doubt(`stream ${this.#context.stream} no longer exists`);
+    this.#suspectLoss(`stream ${this.#context.stream} no longer exists`);
   }
 
   /** Notes that a consumer delivered index `to` instead of `next`. The third skip at one index confirms a gap. */
@@ -53,9 +53,9 @@ export class GapJudge {
     if (this.#holeSeen >= 3) throw new LogGapError(`entries ${next} to ${to - 1} are missing from the log`);
   }
 
-  #doubt(what: string): void {
+  #suspectLoss(what: string): void {
     const now = this.#context.clock.monotonicMs();
-    this.#doubtSince ??= now;
-    if (now - this.#doubtSince >= DOUBT_MS) throw new LogGapError(what);
+    this.#suspectedSince ??= now;
+    if (now - this.#suspectedSince >= LOSS_GRACE_MS) throw new LogGapError(what);
   }
 }

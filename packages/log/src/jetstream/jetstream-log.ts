@@ -181,7 +181,7 @@ class JetStreamLog implements RegionLog {
       this.#watch.tookRecord(term);
       return index;
     } catch (error) {
-      if (error instanceof JetStreamRefusal && error.code === ERR.sealed) this.#watch.isSealed();
+      if (error instanceof JetStreamRefusal && error.code === ERR.sealed) this.#watch.markSealed();
       throw error instanceof AppendError ? error : appendError(error);
     }
   }
@@ -211,17 +211,17 @@ class JetStreamLog implements RegionLog {
   }
 
   async lastIndex(signal?: AbortSignal): Promise<number | undefined> {
-    const lastSeq = (await this.#lastOfBelievedLeader()) ?? (await this.#lastOfState(signal));
+    const lastSeq = (await this.#lastOfTrustedLeader()) ?? (await this.#lastOfState(signal));
     return lastSeq === undefined ? undefined : Math.max(this.identity.base + lastSeq, this.#highest);
   }
 
-  async #lastOfBelievedLeader(): Promise<number | undefined> {
+  async #lastOfTrustedLeader(): Promise<number | undefined> {
     const { leader } = this.#watch;
     const { clock } = this.#options;
-    if (!leader.isBelieved(clock.monotonicMs())) return undefined;
+    if (!leader.isTrusted(clock.monotonicMs())) return undefined;
     const { term } = leader;
     const lastSeq = await lastSequence(this.#requests, this.#names.logSubject).catch(() => undefined);
-    return term === leader.term && leader.isBelieved(clock.monotonicMs()) ? lastSeq : undefined;
+    return term === leader.term && leader.isTrusted(clock.monotonicMs()) ? lastSeq : undefined;
   }
 
   async #lastOfState(signal: AbortSignal | undefined): Promise<number | undefined> {
@@ -232,7 +232,7 @@ class JetStreamLog implements RegionLog {
     const state = await this.#watch.state(this.#timeoutMs, signal);
     if (!leader.knowsEnd(state)) return undefined;
     // Before nats-server 2.12, `lastSequence` is not usable, so every read fetches the stream's state.
-    if (isAtLeast(connection.info?.version ?? "", "2.12")) leader.believe(state, askedMs);
+    if (isAtLeast(connection.info?.version ?? "", "2.12")) leader.trust(state, askedMs);
     return state.lastSeq;
   }
 

@@ -3,15 +3,15 @@
 import { jetstreamManager } from "@nats-io/jetstream";
 import { errors, headers, type NatsConnection } from "@nats-io/nats-core";
 import type { RaftGroup } from "../log.ts";
-import { type ClusterInfo, copiesOf, JetStreamRefusal, LEADER_ELECTED, parse } from "./jetstream-api.ts";
+import { type ClusterInfo, JetStreamRefusal, LEADER_ELECTED, parse, replicasOf } from "./jetstream-api.ts";
 import { SNAPSHOT_STREAM_PREFIX } from "./jetstream-snapshots.ts";
 import { identityOf } from "./jetstream-stream.ts";
 import { epochOf, logStreams, streamNames } from "./region-logs.ts";
 import { logNames, regionNames } from "./region-name.ts";
 
 /** Query timeout. A group without a leader does not respond, and no caller can afford to wait for an election. */
-const ASK_MS = 1000;
-const CHANGE_MS = 5000;
+const QUERY_TIMEOUT_MS = 1000;
+const CHANGE_TIMEOUT_MS = 5000;
 const NOT_A_MEMBER = 10044;
 /** Expects a stream name that cannot exist, so the leader rejects the message without replicating it. */
 const NEVER_STORED = headers();
@@ -79,7 +79,7 @@ export async function inspectNode(system: NatsConnection, region: string): Promi
   ).at(-1);
   const { cluster } = streams.find(({ name }) => name === stream) ?? {};
   // A follower does not list itself.
-  const members = [...new Set([system.info?.server_name ?? "", ...copiesOf(cluster).map(({ name }) => name)])].sort();
+  const members = [...new Set([system.info?.server_name ?? "", ...replicasOf(cluster).map(({ name }) => name)])].sort();
   const group = cluster?.leader && cluster.raft_group;
   return {
     isEnabled: report.disabled !== true,
@@ -98,7 +98,7 @@ export async function inspectNode(system: NatsConnection, region: string): Promi
 /** The Raft group of all nodes, which places streams, as its leader sees it. Rejects while there is no leader. */
 export async function metadataGroup(system: NatsConnection): Promise<RaftGroup> {
   const { data } = await request<{ data: JetStreamReport }>(system, "$SYS.REQ.SERVER.PING.JSZ", { leader_only: true });
-  return { name: "metadata", size: data.meta_cluster?.cluster_size ?? 0, members: copiesOf(data.meta_cluster) };
+  return { name: "metadata", size: data.meta_cluster?.cluster_size ?? 0, members: replicasOf(data.meta_cluster) };
 }
 
 /**
@@ -107,7 +107,7 @@ export async function metadataGroup(system: NatsConnection): Promise<RaftGroup> 
  */
 export async function streamGroups(connection: NatsConnection, region: string): Promise<StreamGroup[]> {
   const names = regionNames(region);
-  const all = await streamNames(await jetstreamManager(connection, { checkAPI: false, timeout: ASK_MS }));
+  const all = await streamNames(await jetstreamManager(connection, { checkAPI: false, timeout: QUERY_TIMEOUT_MS }));
   const log = logStreams(all, names).at(-1);
   if (log === undefined) return [];
   const info = await streamInfo(connection, log);
@@ -117,7 +117,7 @@ export async function streamGroups(connection: NatsConnection, region: string): 
   const groupOf = (name: string, { config, cluster }: StreamInfo): RaftGroup => ({
     name,
     size: config.num_replicas,
-    members: copiesOf(cluster),
+    members: replicasOf(cluster),
   });
   const ofSnapshot = (name: string) =>
     streamInfo(connection, name).then(
@@ -136,7 +136,7 @@ export async function streamGroups(connection: NatsConnection, region: string): 
  */
 export async function isUnrouted(connection: NatsConnection, subject: string): Promise<boolean> {
   try {
-    await connection.request(subject, "", { timeout: ASK_MS, headers: NEVER_STORED });
+    await connection.request(subject, "", { timeout: QUERY_TIMEOUT_MS, headers: NEVER_STORED });
     return false;
   } catch (error) {
     return error instanceof errors.RequestError && error.isNoResponders();
@@ -144,7 +144,7 @@ export async function isUnrouted(connection: NatsConnection, subject: string): P
 }
 
 export async function setReplicas(connection: NatsConnection, stream: string, count: number): Promise<void> {
-  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: CHANGE_MS });
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: CHANGE_TIMEOUT_MS });
   await manager.streams.update(stream, { num_replicas: count });
 }
 
@@ -152,7 +152,7 @@ export async function setReplicas(connection: NatsConnection, stream: string, co
 export async function stepDownFromStreams(connection: NatsConnection, region: string): Promise<string | undefined> {
   const stepDown = async ({ name, members }: RaftGroup) => {
     if (members.find(({ leader }) => leader)?.name !== connection.info?.server_name) return undefined;
-    const elected = connection.subscribe(LEADER_ELECTED + name, { max: 1, timeout: ASK_MS });
+    const elected = connection.subscribe(LEADER_ELECTED + name, { max: 1, timeout: QUERY_TIMEOUT_MS });
     await request(connection, `$JS.API.STREAM.LEADER.STEPDOWN.${name}`);
     for await (const advisory of elected) return advisory.json<{ leader: string }>().leader;
     return undefined;
@@ -204,7 +204,7 @@ export async function transferLeadership(
 export async function removeNode(system: NatsConnection, node: string): Promise<boolean> {
   for (const body of [{ peer: node }, { peer_id: node }]) {
     try {
-      await request(system, "$JS.API.SERVER.REMOVE", body, CHANGE_MS);
+      await request(system, "$JS.API.SERVER.REMOVE", body, CHANGE_TIMEOUT_MS);
       return true;
     } catch (error) {
       if (!(error instanceof JetStreamRefusal && error.code === NOT_A_MEMBER)) throw error;
@@ -219,6 +219,11 @@ async function streamInfo(connection: NatsConnection, stream: string): Promise<S
   return info;
 }
 
-async function request<T>(connection: NatsConnection, subject: string, body = {}, timeout = ASK_MS): Promise<T> {
+async function request<T>(
+  connection: NatsConnection,
+  subject: string,
+  body = {},
+  timeout = QUERY_TIMEOUT_MS,
+): Promise<T> {
   return parse<T>({ message: await connection.request(subject, JSON.stringify(body), { timeout }), repeated: false });
 }

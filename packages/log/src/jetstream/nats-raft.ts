@@ -10,7 +10,7 @@ import { own } from "@steppe/model";
 
 export const METADATA_GROUP = "_meta_";
 export const EARLY_ELECTIONS_VERSION = "2.15";
-const ASK_MS = 500;
+const QUERY_TIMEOUT_MS = 500;
 
 /** One node's view of a Raft group. Members appear by NATS server name, which is empty for a member never seen. */
 export interface RaftView {
@@ -48,7 +48,7 @@ export async function raftViews(system: NatsConnection, accounts: readonly strin
   const { server_id: serverId, server_name: self = "" } = system.info ?? {};
   const viewsOf = async (account: string): Promise<RaftView[]> => {
     const body = JSON.stringify({ account });
-    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, { timeout: ASK_MS });
+    const reply = await system.request(`$SYS.REQ.SERVER.${serverId}.RAFTZ`, body, { timeout: QUERY_TIMEOUT_MS });
     const { data = {} } = reply.json<{ data?: Record<string, Record<string, RaftStatus>> }>();
     return Object.entries(own(data, account) ?? {}).map(([group, { id, term, leader, peers, ...status }]) => ({
       group,

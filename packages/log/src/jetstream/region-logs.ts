@@ -51,7 +51,7 @@ const SNAPSHOT_LOAD_TIMEOUT_MS = 120_000;
 const SNAPSHOT_RETRY_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 2000;
 /** Resend interval for listing streams. Short, since NATS drops requests during an election and startup is waiting. */
-const LIST_AGAIN_MS = 100;
+const LIST_RESEND_MS = 100;
 const LIST_TIMEOUT_MS = 1000;
 
 export interface RegionLogsOptions {
@@ -134,7 +134,7 @@ async function streamNamesOnceElected(requests: NatsRequests): Promise<string[]>
   const names: string[] = [];
   for (;;) {
     const body = new TextEncoder().encode(JSON.stringify({ offset: names.length }));
-    const answer = await requests.request("$JS.API.STREAM.NAMES", body, LIST_TIMEOUT_MS, undefined, LIST_AGAIN_MS);
+    const answer = await requests.request("$JS.API.STREAM.NAMES", body, LIST_TIMEOUT_MS, undefined, LIST_RESEND_MS);
     const { streams, total } = parse<{ streams: string[] | null; total: number }>(answer);
     names.push(...(streams ?? []));
     if (!streams?.length || names.length >= total) return names;

@@ -20,19 +20,19 @@ describe("an answer about the stream", () => {
     ["nobody leads", answer([100, 900], false), undefined],
     ["five copies, two followers gone", answer([50, 9000, 70, 9000]), 70],
     ["five copies, three followers gone", answer([50, 9000, 9000, 9000]), undefined],
-  ])("%s: heard from a majority %s", (_, told, heardMs) => {
-    expect(majorityHeardMs(told)).toBe(heardMs);
+  ])("%s: heard from a majority %s", (_, status, heardMs) => {
+    expect(majorityHeardMs(status)).toBe(heardMs);
   });
 });
 
 describe("where the log ends", () => {
   test("a leader is believed until its most silent follower could stand for election, or another leads", () => {
     const leader = new StreamLeader(() => true);
-    expect(leader.isBelieved(0)).toBe(false);
-    leader.believe(answer([100, 900]), 10_000);
-    expect([leader.isBelieved(12_099), leader.isBelieved(12_100)]).toEqual([true, false]);
+    expect(leader.isTrusted(0)).toBe(false);
+    leader.trust(answer([100, 900]), 10_000);
+    expect([leader.isTrusted(12_099), leader.isTrusted(12_100)]).toEqual([true, false]);
     leader.became("b");
-    expect(leader.isBelieved(10_001)).toBe(false);
+    expect(leader.isTrusted(10_001)).toBe(false);
   });
 
   test("told by a leader only after it took a record, and while it hears from all followers", () => {
@@ -47,13 +47,13 @@ describe("where the log ends", () => {
   test("told and believed only under the read leases of all replicas", () => {
     let granted = ["a", "b", "c"];
     const leader = new StreamLeader((nodes) => nodes.every((node) => granted.includes(node)));
-    const told = answer([100, 900]);
-    leader.answered(told);
+    const status = answer([100, 900]);
+    leader.answered(status);
     leader.tookRecord(leader.term);
-    leader.believe(told, 0);
-    expect([leader.knowsEnd(told), leader.isBelieved(1)]).toEqual([true, true]);
+    leader.trust(status, 0);
+    expect([leader.knowsEnd(status), leader.isTrusted(1)]).toEqual([true, true]);
     granted = ["a", "b"];
-    expect([leader.knowsEnd(told), leader.isBelieved(1)]).toEqual([false, false]);
+    expect([leader.knowsEnd(status), leader.isTrusted(1)]).toEqual([false, false]);
   });
 
   test("a record sent before another leader was elected says nothing of that one", () => {
@@ -69,15 +69,15 @@ describe("where the log ends", () => {
   test("a stream of one copy has nobody else to ask", () => {
     const leader = new StreamLeader();
     leader.answered(answer([]));
-    leader.believe(answer([]), 0);
-    expect([leader.isWorthAsking(), leader.knowsEnd(answer([])), leader.isBelieved(1)]).toEqual([true, true, true]);
+    leader.trust(answer([]), 0);
+    expect([leader.isWorthAsking(), leader.knowsEnd(answer([])), leader.isTrusted(1)]).toEqual([true, true, true]);
   });
 
   test("never told by the leader of an outside NATS with several copies, which is then not asked", () => {
     const leader = new StreamLeader();
-    const told = answer([100, 900]);
-    leader.answered(told);
+    const status = answer([100, 900]);
+    leader.answered(status);
     leader.tookRecord(leader.term);
-    expect([leader.isWorthAsking(), leader.knowsEnd(told)]).toEqual([false, false]);
+    expect([leader.isWorthAsking(), leader.knowsEnd(status)]).toEqual([false, false]);
   });
 });

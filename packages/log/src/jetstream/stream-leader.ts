@@ -36,8 +36,8 @@ export interface CopiesTold {
  * Milliseconds since the responding leader last heard from a majority, itself included. Undefined if that was too long
  * ago, or there is no leader (rule 1).
  */
-export function majorityHeardMs(told: CopiesTold): number | undefined {
-  const heardMs = lastHeardMs(told.copies, Math.floor(votersOf(told) / 2) + 1);
+export function majorityHeardMs(status: CopiesTold): number | undefined {
+  const heardMs = lastHeardMs(status.copies, Math.floor(votersOf(status) / 2) + 1);
   return heardMs < HEARD_MS ? heardMs : undefined;
 }
 
@@ -68,8 +68,8 @@ export class StreamLeader {
   #name: string | undefined;
   #term = 0;
   #tookRecord = false;
-  #believedUntilMs = Number.NEGATIVE_INFINITY;
-  #lastAnswer: CopiesTold | undefined;
+  #trustedUntilMs = Number.NEGATIVE_INFINITY;
+  #lastStatus: CopiesTold | undefined;
 
   constructor(holdsReadLeases: HoldsReadLeases = () => false) {
     this.#holdsReadLeases = holdsReadLeases;
@@ -85,13 +85,13 @@ export class StreamLeader {
     this.#name = name;
     this.#term++;
     this.#tookRecord = false;
-    this.#believedUntilMs = Number.NEGATIVE_INFINITY;
+    this.#trustedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Records a response that satisfies rule 1. Returns true if its leader differs from a previously known leader. */
-  answered(told: CopiesTold): boolean {
-    this.#lastAnswer = told;
-    const name = told.copies.find(({ leader }) => leader)?.name;
+  answered(status: CopiesTold): boolean {
+    this.#lastStatus = status;
+    const name = status.copies.find(({ leader }) => leader)?.name;
     if (name === this.#name) return false;
     const isOther = this.#name !== undefined;
     this.became(name);
@@ -105,23 +105,23 @@ export class StreamLeader {
 
   /** False if a response could not be trusted anyway, because a known replica's read lease is missing (rule 5). */
   isWorthAsking(): boolean {
-    const told = this.#lastAnswer;
-    return told === undefined || votersOf(told) === 1 || this.#holdsReadLeases(nodesOf(told));
+    const status = this.#lastStatus;
+    return status === undefined || votersOf(status) === 1 || this.#holdsReadLeases(nodesOf(status));
   }
 
   /** Whether the last index in this response, which must be the latest response, can be trusted (rules 2, 3 and 5). */
-  knowsEnd(told: CopiesTold): boolean {
-    if (votersOf(told) === 1) return true;
-    const hearsAll = lastHeardMs(told.copies, votersOf(told)) < HEARD_MS;
-    return this.#tookRecord && hearsAll && this.#holdsReadLeases(nodesOf(told));
+  knowsEnd(status: CopiesTold): boolean {
+    if (votersOf(status) === 1) return true;
+    const hearsAll = lastHeardMs(status.copies, votersOf(status)) < HEARD_MS;
+    return this.#tookRecord && hearsAll && this.#holdsReadLeases(nodesOf(status));
   }
 
   /** Starts the trust period of rule 4 for a response that passed `knowsEnd`. `askedMs` is the request's send time. */
-  believe(told: CopiesTold, askedMs: number): void {
-    this.#believedUntilMs = askedMs + HEARD_MS - lastHeardMs(told.copies, votersOf(told));
+  trust(status: CopiesTold, askedMs: number): void {
+    this.#trustedUntilMs = askedMs + HEARD_MS - lastHeardMs(status.copies, votersOf(status));
   }
 
-  isBelieved(nowMs: number): boolean {
-    return nowMs < this.#believedUntilMs && this.isWorthAsking();
+  isTrusted(nowMs: number): boolean {
+    return nowMs < this.#trustedUntilMs && this.isWorthAsking();
   }
 }

@@ -95,7 +95,7 @@ export class StreamWatch {
   }
 
   /** Notes that the stream is sealed, which means that a newer log replaces this log. */
-  isSealed(): void {
+  markSealed(): void {
     this.#replaced.abort();
   }
 
@@ -161,8 +161,8 @@ export class StreamWatch {
     while (!signal.aborted) {
       // A NATS node may have several addresses. If the reconnect reached the same node again, move on immediately.
       const nextMs = connection.info?.server_id === leftServer ? 0 : NEXT_NODE_MS;
-      const wordMs = Math.max(this.#heardMs, this.#missedMs);
-      const stayUntilMs = Math.max(wordMs + LEADER_SILENCE_MAX_MS, movedMs + nextMs);
+      const lastContactMs = Math.max(this.#heardMs, this.#missedMs);
+      const stayUntilMs = Math.max(lastContactMs + LEADER_SILENCE_MAX_MS, movedMs + nextMs);
       if (clock.monotonicMs() >= stayUntilMs && replicas > 1 && link.connected) {
         movedMs = clock.monotonicMs();
         leftServer = connection.info?.server_id;

@@ -29,7 +29,7 @@ interface Segment {
   readonly first: number;
   /** Index of its last record; `first - 1` when it has none. */
   last: number;
-  readonly places: Places;
+  readonly offsets: SparseIndex;
 }
 
 const SEGMENT_BYTES = 16 * 1024 * 1024;
@@ -109,7 +109,7 @@ export class Journal {
       const segment = readSegment(bytes);
       const expected = this.#segments.length === 0 ? segment?.header.first : this.last + 1;
       const follows =
-        segment !== undefined && segment.header.first === expected && this.#isOfThis(segment.header.identity);
+        segment !== undefined && segment.header.first === expected && this.#isSameLog(segment.header.identity);
       if (!follows) {
         await this.#setAside(names.slice(n), "does not continue the previous segment");
         break;
@@ -117,10 +117,10 @@ export class Journal {
       this.#identity = segment.header.identity;
       const lastRecord = segment.records.at(-1);
       if (lastRecord !== undefined) this.#mark = markOf(lastRecord);
-      const places = new Places();
-      places.add(segment.records.map(placed), segment.headerSize);
+      const offsets = new SparseIndex();
+      offsets.add(segment.records.map(sized), segment.headerSize);
       const { first } = segment.header;
-      this.#segments.push({ path, first, last: first + segment.records.length - 1, places });
+      this.#segments.push({ path, first, last: first + segment.records.length - 1, offsets });
       this.#durable = segment.size;
       if (segment.size < bytes.length) {
         logger.warn(
@@ -146,7 +146,7 @@ export class Journal {
     await files.syncFolder(folder);
   }
 
-  #isOfThis(identity: LogIdentity): boolean {
+  #isSameLog(identity: LogIdentity): boolean {
     return this.#identity === undefined || sameLog(this.#identity, identity);
   }
 
@@ -179,7 +179,7 @@ export class Journal {
     this.#identity = identity;
     this.#mark = undefined;
     this.#broken = false;
-    await this.#begin(base + 1);
+    await this.#startSegment(base + 1);
   }
 
   /** Empties the journal, renaming its segments to `*.unused`. */
@@ -212,12 +212,12 @@ export class Journal {
     if (first.index !== this.last + 1) throw new Error(`journal: entry ${first.index} does not follow ${this.last}`);
     if (this.#broken) throw new Error("the journal has to be repaired first");
     try {
-      if (this.#durable >= (this.#options.segmentBytes ?? SEGMENT_BYTES)) await this.#begin(first.index);
+      if (this.#durable >= (this.#options.segmentBytes ?? SEGMENT_BYTES)) await this.#startSegment(first.index);
       const segment = this.#segments.at(-1) as Segment;
       this.#file ??= await this.#options.files.open(segment.path);
       await this.#file.append(Buffer.concat(records.map(encodeRecord)));
       await this.#file.sync();
-      this.#durable = segment.places.add(records.map(placed), this.#durable);
+      this.#durable = segment.offsets.add(records.map(sized), this.#durable);
       segment.last = lastRecord.index;
       this.#mark = markOf(lastRecord);
     } catch (error) {
@@ -239,13 +239,13 @@ export class Journal {
   /** Reads a batch of records from one segment, starting at index `from`. Empty if the journal lacks that index. */
   async read(from: number): Promise<LogRecord[]> {
     const segment = this.#segments.find(({ first, last }) => first <= from && from <= last);
-    const place = segment?.places.before(from);
-    if (segment === undefined || place === undefined) return [];
+    const start = segment?.offsets.before(from);
+    if (segment === undefined || start === undefined) return [];
     // Read no more than remains: read replicas fetch every few records, and each read allocates its full length.
-    const left = segment === this.#segments.at(-1) ? this.#durable - place.offset : READ_BYTES;
+    const left = segment === this.#segments.at(-1) ? this.#durable - start.offset : READ_BYTES;
     for (let length = Math.min(READ_BYTES, left); ; length *= 4) {
-      const bytes = await this.#options.files.read(segment.path, place.offset, length);
-      const records = readRecords(bytes, place.index).filter(({ index }) => index >= from && index <= segment.last);
+      const bytes = await this.#options.files.read(segment.path, start.offset, length);
+      const records = readRecords(bytes, start.index).filter(({ index }) => index >= from && index <= segment.last);
       if (records.length > 0) return records;
       // Unless the file has ended, the record may just be larger than the read, so retry with a larger length.
       if (bytes.length < length) {
@@ -276,7 +276,7 @@ export class Journal {
     this.#file = undefined;
   }
 
-  async #begin(first: number): Promise<void> {
+  async #startSegment(first: number): Promise<void> {
     const { files, folder } = this.#options;
     await this.#file?.close();
     this.#file = undefined;
@@ -291,41 +291,41 @@ export class Journal {
       await file.close().catch(() => undefined);
     }
     this.#durable = file.size;
-    this.#segments.push({ path, first, last: first - 1, places: new Places() });
+    this.#segments.push({ path, first, last: first - 1, offsets: new SparseIndex() });
   }
 }
 
-function placed(record: LogRecord): { readonly index: number; readonly bytes: number } {
+function sized(record: LogRecord): { readonly index: number; readonly bytes: number } {
   return { index: record.index, bytes: sizeOf(record) };
 }
 
 /** Where in a segment a record begins. */
-interface Place {
+interface RecordOffset {
   readonly index: number;
   /** Bytes from the segment's start. */
   readonly offset: number;
 }
 
 /** Spacing of the sparse index, and so the most bytes that a read scans before the requested record. */
-const EVERY_BYTES = 128 * 1024;
+const INDEX_INTERVAL_BYTES = 128 * 1024;
 
 /** A sparse index of record offsets in a segment, so that a read need not scan from the segment's start. */
-class Places {
-  readonly #kept: Place[] = [];
+class SparseIndex {
+  readonly #entries: RecordOffset[] = [];
 
   /** Indexes consecutive records that start at byte offset `from`. Returns the offset after the last record. */
   add(records: readonly { readonly index: number; readonly bytes: number }[], from: number): number {
     let offset = from;
     for (const { index, bytes } of records) {
-      const last = this.#kept.at(-1);
-      if (last === undefined || offset - last.offset >= EVERY_BYTES) this.#kept.push({ index, offset });
+      const last = this.#entries.at(-1);
+      if (last === undefined || offset - last.offset >= INDEX_INTERVAL_BYTES) this.#entries.push({ index, offset });
       offset += bytes;
     }
     return offset;
   }
 
   /** The nearest indexed record at or before `index`, which must be in this segment. */
-  before(index: number): Place | undefined {
-    return this.#kept.findLast((place) => place.index <= index);
+  before(index: number): RecordOffset | undefined {
+    return this.#entries.findLast((start) => start.index <= index);
   }
 }

@@ -64,11 +64,11 @@ async function world() {
   let failure: Error | undefined;
   const ended = log.tail(
     0,
-    async (records, kept) => {
+    async (records, durable) => {
       const told = records.map(({ index }) => index).join(",");
       heard.push(`handed on ${told}`);
       if (failure !== undefined) throw failure;
-      await kept;
+      await durable;
       heard.push(`kept ${told}`);
     },
     stop.signal,

@@ -56,17 +56,17 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
       }
       const take = async (records: readonly LogRecord[]) => {
         let failed = false;
-        const kept = write(records, signal, () => !failed);
+        const durable = write(records, signal, () => !failed);
         // Avoids an unhandled rejection if the reader fails before awaiting this promise.
-        kept.catch(() => undefined);
+        durable.catch(() => undefined);
         try {
-          await deliver(records, kept);
+          await deliver(records, durable);
         } catch (error) {
           failed = true;
           throw error;
         } finally {
           // Never return while a journal write is still in flight.
-          await kept.catch(() => undefined);
+          await durable.catch(() => undefined);
         }
       };
       while (!signal.aborted) {
@@ -78,7 +78,7 @@ export function journaledLog({ log, journal, fence, clock, logger }: JournaledLo
         await log.tail(journal.last, take, AbortSignal.any([signal, broken]), journal.lastMark);
       }
     },
-    lastIndex: (signal) => fence.question(() => log.lastIndex(signal), signal),
+    lastIndex: (signal) => fence.query(() => log.lastIndex(signal), signal),
     firstIndex: (signal) => log.firstIndex(signal),
     truncate: (index) => log.truncate(index),
     saveSnapshot: (index, data) => log.saveSnapshot(index, data),

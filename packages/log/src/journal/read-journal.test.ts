@@ -76,23 +76,23 @@ describe("reading a journal beside its server", () => {
 describe("records in pieces", () => {
   const bytes = Buffer.concat(records(5, 30).map(encodeRecord));
 
-  async function* inPieces(of: Uint8Array, size: number) {
+  async function* inChunks(of: Uint8Array, size: number) {
     for (let at = 0; at < of.length; at += size) yield of.subarray(at, at + size);
   }
 
-  async function all(pieces: AsyncIterable<Uint8Array>): Promise<LogRecord[]> {
+  async function all(chunks: AsyncIterable<Uint8Array>): Promise<LogRecord[]> {
     const found: LogRecord[] = [];
-    for await (const some of recordsIn(pieces, 5)) found.push(...some);
+    for await (const some of recordsIn(chunks, 5)) found.push(...some);
     return found;
   }
 
   test.each([1, 3, 16, 100, 10_000])("of %i bytes", async (size) => {
-    expect(textOf(await all(inPieces(bytes, size)))).toEqual(textOf(records(5, 30)));
+    expect(textOf(await all(inChunks(bytes, size)))).toEqual(textOf(records(5, 30)));
   });
 
   test("cut at any byte: those that are whole", async () => {
     for (let length = 0; length < bytes.length; length++) {
-      const found = await all(inPieces(bytes.subarray(0, length), 50));
+      const found = await all(inChunks(bytes.subarray(0, length), 50));
       expect(textOf(found)).toEqual(textOf(records(5, 30).slice(0, found.length)));
       expect(Buffer.concat(found.map(encodeRecord)).length).toBeLessThanOrEqual(length);
     }
@@ -101,6 +101,6 @@ describe("records in pieces", () => {
   test("one that is whole and wrong ends them, whatever follows", async () => {
     const wrong = Buffer.from(bytes);
     wrong[encodeRecord(record(5)).length + 8] = 1;
-    expect(textOf(await all(inPieces(wrong, 50)))).toEqual(textOf([record(5)]));
+    expect(textOf(await all(inChunks(wrong, 50)))).toEqual(textOf([record(5)]));
   });
 });

@@ -46,13 +46,13 @@ export async function segmentNames(files: Files, folder: string): Promise<string
 }
 
 async function* readSegmentFile(files: Files, path: string, log: LogIdentity): AsyncGenerator<readonly LogRecord[]> {
-  const pieces = readInPieces(files, path);
-  const { value: begin } = await pieces.next();
+  const chunks = readInPieces(files, path);
+  const { value: begin } = await chunks.next();
   const header = begin && readHeader(begin);
   // A segment that is still being created has no complete header, and no records.
   if (begin === undefined || header === undefined) return;
   if (!sameLog(header.identity, log)) throw new Error(`the journal at ${path} belongs to a different log`);
-  yield* recordsIn(after(begin.subarray(header.size), pieces), header.first);
+  yield* recordsIn(after(begin.subarray(header.size), chunks), header.first);
 }
 
 async function* after(begin: Uint8Array, rest: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -65,13 +65,13 @@ async function* after(begin: Uint8Array, rest: AsyncIterable<Uint8Array>): Async
  * the first incomplete or damaged record.
  */
 export async function* recordsIn(
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   next: number,
 ): AsyncGenerator<readonly LogRecord[]> {
   let rest: Uint8Array = new Uint8Array();
   let following = next;
-  for await (const piece of pieces) {
-    const bytes = rest.length === 0 ? piece : Buffer.concat([rest, piece]);
+  for await (const chunk of chunks) {
+    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     const records = readRecords(bytes, following);
     following += records.length;
     rest = bytes.subarray(records.reduce((sum, record) => sum + sizeOf(record), 0));

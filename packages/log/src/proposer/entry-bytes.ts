@@ -47,26 +47,26 @@ export function encodeCommand(
 }
 
 /** Room for a chunk's encoding overhead, beyond its data and its two IDs. */
-const PIECE_HEADROOM = 64;
+const CHUNK_HEADROOM = 64;
 const NO_SEED = new Uint8Array(0);
 
 /**
- * Splits an encoded command into `CommandPiece` commands that each fit an entry of `payloadMax` bytes. `cut` is the ID
- * that the chunks share. The state machine reassembles and applies the command when the last chunk arrives.
+ * Splits an encoded command into `CommandPiece` commands that each fit an entry of `payloadMax` bytes. All chunks
+ * share `splitId`. The state machine reassembles and applies the command when the last chunk arrives.
  */
-export function cutCommand(
+export function splitCommand(
   command: Uint8Array,
   requestId: string,
-  cut: string,
+  splitId: string,
   payloadMax: number,
 ): readonly Uint8Array[] {
-  const room = payloadMax - TIME_BYTES_MAX - PIECE_HEADROOM - Buffer.byteLength(requestId) - Buffer.byteLength(cut);
+  const room = payloadMax - TIME_BYTES_MAX - CHUNK_HEADROOM - Buffer.byteLength(requestId) - Buffer.byteLength(splitId);
   const count = Math.ceil(command.length / room);
   return Array.from({ length: count }, (_, number) => {
     const last = number === count - 1;
     const bytes = command.subarray(number * room, (number + 1) * room);
-    const piece = { Cut: cut, Number: number, Bytes: bytes, Last: last };
-    return encodeCommand(last ? requestId : "", NO_SEED, { $case: "CommandPiece", value: piece });
+    const chunk = { Cut: splitId, Number: number, Bytes: bytes, Last: last };
+    return encodeCommand(last ? requestId : "", NO_SEED, { $case: "CommandPiece", value: chunk });
   });
 }
 

@@ -15,7 +15,7 @@ export interface Queued {
 }
 
 /** An entry that was sent and is not acknowledged. */
-export interface Ahead {
+export interface SentEntry {
   readonly sinceMs: number;
   readonly commands: number;
   /** Whether an attempt to append the entry has failed. */
@@ -23,15 +23,15 @@ export interface Ahead {
 }
 
 /** The burst of writes expected after an entry with many callers, most of whom write again right after the response. */
-export interface Crowd {
+export interface Burst {
   /** The next entry waits until this many commands are queued, or until `untilMs`. */
   readonly commands: number;
   readonly untilMs: number;
 }
 
-export interface Standing {
+export interface BatchingState {
   readonly queue: readonly Queued[];
-  readonly crowd: Crowd | undefined;
+  readonly burst: Burst | undefined;
   readonly nowMs: number;
   /** When the last entry was sent. */
   readonly sentMs: number;
@@ -40,7 +40,7 @@ export interface Standing {
    * probes the log or backs off.
    */
   readonly senders: number;
-  readonly ahead: Ahead | undefined;
+  readonly ahead: SentEntry | undefined;
 }
 
 export interface EntryOptions {
@@ -51,19 +51,22 @@ export interface EntryOptions {
   /** Deferrable commands wait until `gatherMs` after the previous entry, or until they exceed `gatherBytes`. */
   readonly gatherMs: number;
   readonly gatherBytes: number;
-  /** After responding to at least `crowdMin` callers of one entry, wait up to `lingerMs` for their next writes. */
-  readonly crowdMin: number;
+  /** After responding to at least `burstMin` callers of one entry, wait up to `lingerMs` for their next writes. */
+  readonly burstMin: number;
   readonly lingerMs: number;
 }
 
 /** When to send the next entry. Infinite if the queue is empty or must wait for an entry in flight. */
-export function nextEntryMs({ queue, crowd, nowMs, sentMs, senders, ahead }: Standing, options: EntryOptions): number {
+export function nextEntryMs(
+  { queue, burst, nowMs, sentMs, senders, ahead }: BatchingState,
+  options: EntryOptions,
+): number {
   if (queue.length === 0 || senders > 1) return Number.POSITIVE_INFINITY;
   if (senders === 1) {
     const isWell = ahead !== undefined && !ahead.failed && nowMs - ahead.sinceMs < options.slowMs;
     if (!isWell || 2 * queue.length < ahead.commands) return Number.POSITIVE_INFINITY;
   }
-  if (crowd !== undefined && queue.length < crowd.commands && nowMs < crowd.untilMs) return crowd.untilMs;
+  if (burst !== undefined && queue.length < burst.commands && nowMs < burst.untilMs) return burst.untilMs;
   let size = 0;
   for (const { bytes, deferrable } of queue) {
     size += bytes.length;

@@ -335,13 +335,13 @@ describe("proposer", () => {
     expect((await large).Index).toBe(3);
     expect(log.appends.map(requestIds)).toEqual([[""], [""], ["large"]]);
     for (const { payload } of log.appends) expect(payload.length).toBeLessThanOrEqual(1000);
-    const pieces = log.appends.map(({ entry }) => entry.Commands[0]?.Kind?.value as CommandPiece);
-    expect(pieces.map(({ Number: number, Last }) => [number, Last])).toEqual([
+    const chunks = log.appends.map(({ entry }) => entry.Commands[0]?.Kind?.value as CommandPiece);
+    expect(chunks.map(({ Number: number, Last }) => [number, Last])).toEqual([
       [0, false],
       [1, false],
       [2, true],
     ]);
-    const whole = Command.decode(Buffer.concat(pieces.map(({ Bytes }) => Bytes)));
+    const whole = Command.decode(Buffer.concat(chunks.map(({ Bytes }) => Bytes)));
     expect(whole).toMatchObject({ RequestID: "large", Kind: kind("x".repeat(2500)) });
   });
 

@@ -27,15 +27,15 @@ import type { Applied, Applier } from "../applier/applier.ts";
 import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS } from "../log.ts";
 import { conflictsOf } from "./conflicts.ts";
 import { DeadlineAlarm } from "./deadline-alarm.ts";
-import { cutCommand, encodeCommand, encodeEntry, entrySizeOf } from "./entry-bytes.ts";
+import { encodeCommand, encodeEntry, entrySizeOf, splitCommand } from "./entry-bytes.ts";
 import {
-  type Ahead,
-  type Crowd,
+  type Burst,
   type EntryOptions,
   isDeferrable,
   isRecurring,
   nextEntryLength,
   nextEntryMs,
+  type SentEntry,
 } from "./next-entry.ts";
 import { type Batch, type CommandKind, noQuorum, type Proposal, Proposals } from "./proposals.ts";
 import { needsVersionMarker, VERSION_MARKER } from "./version-marker.ts";
@@ -85,7 +85,7 @@ const DEFAULTS: ProposerOptions = {
   slowMs: 250,
   gatherMs: 50,
   gatherBytes: 32 * 1024,
-  crowdMin: 8,
+  burstMin: 8,
   lingerMs: 10,
   silenceMaxMs: SILENCE_MAX_MS,
   retryMinMs: 20,
@@ -114,7 +114,7 @@ const SEED_BYTES = 16;
 const WARN_EVERY_MS = 2000;
 
 /** An entry in flight: sent, but not yet stored or abandoned. */
-interface UnderWay extends Ahead {
+interface InFlightEntry extends SentEntry {
   readonly batch: Batch;
   failed: boolean;
   /** Called when this replica has applied the entry, which may happen before the acknowledgement arrives. */
@@ -131,19 +131,19 @@ class LogProposer implements Proposer {
   readonly #proposals: Proposals;
   readonly #stopListening: () => void;
   /** Fires when commands that were held back for batching are due. */
-  readonly #gathered: DeadlineAlarm;
+  readonly #batchAlarm: DeadlineAlarm;
   #queue: Proposal[] = [];
   #queuedBarrier: Proposal | undefined;
   /** Number of running send loops, at most two. Each loop sends one entry at a time. */
   #senders = 0;
   /** Whether a send loop is scheduled but has not started yet. */
-  #beginning = false;
+  #sendScheduled = false;
   /** When the last entry was sent, on the monotonic clock. */
   #sentMs = Number.NEGATIVE_INFINITY;
-  #crowd: Crowd | undefined;
+  #burst: Burst | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
   #inDoubt = false;
-  readonly #underWay: UnderWay[] = [];
+  readonly #inFlight: InFlightEntry[] = [];
   #closed: SteppeError | undefined;
 
   constructor({ log, applier, clock, random, logger, mayCut = () => true, options }: ProposerDependencies) {
@@ -154,8 +154,8 @@ class LogProposer implements Proposer {
     this.#options = { ...DEFAULTS, ...options };
     this.#mayCut = mayCut;
     this.#proposals = new Proposals(clock);
-    this.#gathered = new DeadlineAlarm(clock, () => {
-      this.#go();
+    this.#batchAlarm = new DeadlineAlarm(clock, () => {
+      this.#scheduleSend();
       return Number.POSITIVE_INFINITY;
     });
     this.#stopListening = applier.onDurable((applied) => this.#answer(applied));
@@ -189,24 +189,24 @@ class LogProposer implements Proposer {
   async close(): Promise<void> {
     this.#closed ??= new SteppeError("no-quorum", "the server is shutting down");
     await this.#proposals.close();
-    this.#gathered.stop();
+    this.#batchAlarm.stop();
     this.#stopListening();
   }
 
   #answer({ index, entry, outcomes }: Applied<unknown>): void {
     const batch = this.#proposals.applied(entry.Commands, index, outcomes);
     if (batch === undefined) return;
-    this.#underWay.find((sent) => sent.batch === batch)?.seenApplied();
-    this.#expectAgain(batch, this.#queue, this.#options.lingerMs);
-    if (this.#queue.length > 0) this.#go();
+    this.#inFlight.find((sent) => sent.batch === batch)?.seenApplied();
+    this.#expectBurst(batch, this.#queue, this.#options.lingerMs);
+    if (this.#queue.length > 0) this.#scheduleSend();
   }
 
   /** Holds the next entry up to `ms` for this batch's callers to write again (rule 9). `others` are already queued. */
-  #expectAgain(batch: Batch, others: Batch, ms: number): void {
+  #expectBurst(batch: Batch, others: Batch, ms: number): void {
     const callers = batch.filter(({ recurring }) => recurring).length;
-    if (callers < this.#options.crowdMin) return;
+    if (callers < this.#options.burstMin) return;
     const commands = callers + others.filter(({ recurring }) => recurring).length;
-    this.#crowd = { commands, untilMs: this.#clock.monotonicMs() + ms };
+    this.#burst = { commands, untilMs: this.#clock.monotonicMs() + ms };
   }
 
   #stop(error: Error): void {
@@ -248,22 +248,22 @@ class LogProposer implements Proposer {
       marked: needsVersionMarker(kind, rememberLong),
     });
     this.#queue.push(proposal);
-    this.#go();
+    this.#scheduleSend();
     return proposal;
   }
 
   /** Starts a send loop once the queued commands are due, unless they must wait for an entry in flight. */
-  #go(): void {
-    if (this.#beginning) return;
+  #scheduleSend(): void {
+    if (this.#sendScheduled) return;
     const dueMs = this.#dueMs(this.#senders);
     if (dueMs > this.#clock.monotonicMs()) {
-      this.#gathered.watch(dueMs);
+      this.#batchAlarm.watch(dueMs);
       return;
     }
-    this.#beginning = true;
+    this.#sendScheduled = true;
     // Defer the start, so that requests from the same event loop turn share an entry.
     const begin = () => {
-      this.#beginning = false;
+      this.#sendScheduled = false;
       void this.#run();
     };
     if (this.#clock.afterTurn === undefined) queueMicrotask(begin);
@@ -273,9 +273,9 @@ class LogProposer implements Proposer {
   /** The monotonic time at which the next entry is due, given the number of other running send loops. */
   #dueMs(senders: number): number {
     const nowMs = this.#clock.monotonicMs();
-    const [ahead] = this.#underWay;
+    const [ahead] = this.#inFlight;
     return nextEntryMs(
-      { queue: this.#queue, nowMs, crowd: this.#crowd, sentMs: this.#sentMs, senders, ahead },
+      { queue: this.#queue, nowMs, burst: this.#burst, sentMs: this.#sentMs, senders, ahead },
       this.#options,
     );
   }
@@ -292,7 +292,7 @@ class LogProposer implements Proposer {
       failures = sent ? 0 : failures + 1;
     }
     this.#senders -= 1;
-    if (this.#queue.length > 0) this.#go();
+    if (this.#queue.length > 0) this.#scheduleSend();
   }
 
   #isDue(): boolean {
@@ -333,33 +333,33 @@ class LogProposer implements Proposer {
       if (batch.some(({ marked }) => marked)) commands.push(VERSION_MARKER);
       return await this.#sendEntry(batch, commands);
     }
-    const pieces = cutCommand(first.bytes, first.requestId, this.#random.id(), payloadMax);
-    for (const piece of pieces.slice(0, -1)) {
-      if (!(await this.#sendEntry(batch, [piece], "piece"))) return false;
+    const chunks = splitCommand(first.bytes, first.requestId, this.#random.id(), payloadMax);
+    for (const chunk of chunks.slice(0, -1)) {
+      if (!(await this.#sendEntry(batch, [chunk], "chunk"))) return false;
       if (!this.#proposals.isWanted(first)) return true;
     }
-    return await this.#sendEntry(batch, pieces.slice(-1));
+    return await this.#sendEntry(batch, chunks.slice(-1));
   }
 
   /**
-   * Sends one entry, with retries (rule 3), and returns false if the send loop should back off. `piece` marks a chunk
+   * Sends one entry, with retries (rule 3), and returns false if the send loop should back off. `chunk` marks a chunk
    * other than the last, which cannot make the command take effect.
    */
-  async #sendEntry(batch: Batch, commands: readonly Uint8Array[], piece?: "piece"): Promise<boolean> {
+  async #sendEntry(batch: Batch, commands: readonly Uint8Array[], chunk?: "chunk"): Promise<boolean> {
     const payload = encodeEntry(this.#clock.wallNs(), commands);
-    if (piece === undefined) this.#proposals.send(batch);
+    if (chunk === undefined) this.#proposals.send(batch);
     this.#sentMs = this.#clock.monotonicMs();
-    this.#expectAgain(batch, [], this.#options.gatherMs);
-    const entry: UnderWay = {
+    this.#expectBurst(batch, [], this.#options.gatherMs);
+    const entry: InFlightEntry = {
       batch,
       commands: commands.length,
       sinceMs: this.#sentMs,
       failed: false,
       seenApplied: () => undefined,
     };
-    this.#underWay.push(entry);
+    this.#inFlight.push(entry);
     try {
-      return await this.#sendUntilTaken(payload, entry);
+      return await this.#sendUntilStored(payload, entry);
     } catch (error) {
       if (!(error instanceof PayloadTooLargeError)) throw error;
       this.#leave(entry);
@@ -370,12 +370,12 @@ class LogProposer implements Proposer {
     }
   }
 
-  #leave(entry: UnderWay): void {
-    const at = this.#underWay.indexOf(entry);
-    if (at >= 0) this.#underWay.splice(at, 1);
+  #leave(entry: InFlightEntry): void {
+    const at = this.#inFlight.indexOf(entry);
+    if (at >= 0) this.#inFlight.splice(at, 1);
   }
 
-  async #sendUntilTaken(payload: Uint8Array, entry: UnderWay): Promise<boolean> {
+  async #sendUntilStored(payload: Uint8Array, entry: InFlightEntry): Promise<boolean> {
     const { batch } = entry;
     let maybeStored = false;
     for (let failures = 1; ; failures++) {
@@ -408,7 +408,7 @@ class LogProposer implements Proposer {
   }
 
   /** Resolves when the log acknowledges the entry or this replica applies it, whichever happens first. */
-  async #append(payload: Uint8Array, entry: UnderWay): Promise<void> {
+  async #append(payload: Uint8Array, entry: InFlightEntry): Promise<void> {
     const seenApplied = new Promise<void>((resolve) => {
       entry.seenApplied = resolve;
     });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { judge, type LogSight, mostAdvanced, nextMove, type Position, type Report } from "./decide.ts";
+import { judge, mostAdvanced, nextMove, type ObservedLog, type Position, type Report } from "./decide.ts";
 
 const FIRST = { epoch: 0, id: "", base: 0 };
 const SECOND = { epoch: 1, id: "a", base: 50 };
@@ -10,7 +10,7 @@ const own = (last: number, crc: number | undefined = 7, identity: Position["iden
   mark: crc === undefined ? undefined : { index: last, crc },
 });
 const NOTHING: Position = { identity: undefined, last: 0, mark: undefined };
-const log = (last: number, crc: number | undefined = 7, identity = FIRST): LogSight => ({
+const log = (last: number, crc: number | undefined = 7, identity = FIRST): ObservedLog => ({
   identity,
   first: identity.base + 1,
   last,
@@ -18,7 +18,7 @@ const log = (last: number, crc: number | undefined = 7, identity = FIRST): LogSi
 });
 
 describe("what a server's copy and the log say about each other", () => {
-  test.each<[string, Position, LogSight | undefined, string]>([
+  test.each<[string, Position, ObservedLog | undefined, string]>([
     ["nothing held and no log", NOTHING, undefined, "new"],
     ["nothing held", NOTHING, log(10), "follow"],
     ["the log goes further", own(10), log(20), "follow"],

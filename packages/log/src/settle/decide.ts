@@ -12,7 +12,7 @@ export interface Position {
 }
 
 /** The observed state of the region's newest unsealed log. */
-export interface LogSight {
+export interface ObservedLog {
   readonly identity: LogIdentity;
   readonly first: number;
   readonly last: number;
@@ -33,7 +33,7 @@ export type Verdict =
   | { readonly kind: "new" };
 
 /** Compares a server's position with the log. `who` names that server in the verdict's message. */
-export function judge(own: Position, log: LogSight | undefined, who = "this server"): Verdict {
+export function judge(own: Position, log: ObservedLog | undefined, who = "this server"): Verdict {
   if (own.identity === undefined) return log === undefined ? { kind: "new" } : { kind: "follow" };
   if (log === undefined) return lost("the region's log is missing");
   const { identity, skipped = 0 } = log;

@@ -9,7 +9,7 @@ import type { RecordMark } from "../identity.ts";
 import { LogGapError } from "../log.ts";
 import type { Position, Report } from "./decide.ts";
 import { Fence } from "./fence.ts";
-import { answerOthers, type Hearing, heardEnough, NO_OTHERS, type OtherServers } from "./others.ts";
+import { answerOthers, isPollComplete, NO_OTHERS, type OtherServers, type PollState } from "./others.ts";
 
 const FIRST = { epoch: 0, id: "", base: 0 };
 const logger = silentLogger;
@@ -195,7 +195,7 @@ describe("fence", () => {
     it.log.break();
     expect(first.aborted).toBe(true);
     const sent = watched(it.fence.append(async () => 1));
-    const asked = watched(it.fence.question(async () => 10));
+    const asked = watched(it.fence.query(async () => 10));
     await it.clock.advance(500);
     expect([sent.state, asked.state]).toEqual(["open", "open"]);
     await it.fence.pass(it.signal);
@@ -208,7 +208,7 @@ describe("fence", () => {
     await it.fence.pass(it.signal);
     const answers = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
     let asked = 0;
-    const told = it.fence.question(() => (answers[asked++] as (typeof answers)[number]).promise);
+    const told = it.fence.query(() => (answers[asked++] as (typeof answers)[number]).promise);
     it.log.break();
     answers[0]?.resolve(4);
     await settle();
@@ -222,7 +222,7 @@ describe("fence", () => {
     const it = world(new FakeLog(9), held(10), { quorum: 1 });
     const passed = watched(it.fence.pass(it.signal));
     const sent = watched(it.fence.append(async () => 1));
-    const asked = watched(it.fence.question(async () => 10));
+    const asked = watched(it.fence.query(async () => 10));
     await it.clock.advance(1010);
     expect(sent.error).toMatchObject({ name: "AppendError", outcome: "refused" });
     await it.clock.advance(4000);
@@ -275,14 +275,14 @@ describe("fence", () => {
 });
 
 /** `names` lists all other servers. If absent, no server is known yet, and more may exist. */
-interface Given extends Partial<Pick<Hearing, "waitedMs" | "quorum">> {
+interface Given extends Partial<Pick<PollState, "waitedMs" | "quorum">> {
   readonly names?: string[];
   readonly answered?: string[];
   readonly refused?: string[];
 }
 
 describe("who is still waited for", () => {
-  const hearing = (given: Given): Hearing => ({
+  const hearing = (given: Given): PollState => ({
     waitedMs: given.waitedMs ?? 10,
     quorum: given.quorum,
     known: { names: given.names ?? [], mayBeMore: given.names === undefined },
@@ -290,7 +290,7 @@ describe("who is still waited for", () => {
     unreached: new Set(given.refused ?? []),
   });
 
-  test.each<[string, Hearing, boolean]>([
+  test.each<[string, PollState, boolean]>([
     ["nobody is known yet", hearing({}), false],
     ["nobody is known yet, the second is over", hearing({ waitedMs: 1000 }), true],
     ["nobody is known yet, one server of one", hearing({ quorum: 1 }), true],
@@ -305,6 +305,6 @@ describe("who is still waited for", () => {
     ["one was not reached for a while", hearing({ names: ["b"], refused: ["b"], waitedMs: 300 }), true],
     ["one was not reached, another is silent", hearing({ names: ["b", "c"], refused: ["b"], waitedMs: 300 }), false],
   ])("%s: enough %s", (_, given, enough) => {
-    expect(heardEnough(given)).toBe(enough);
+    expect(isPollComplete(given)).toBe(enough);
   });
 });

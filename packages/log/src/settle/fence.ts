@@ -17,22 +17,22 @@ import { type Logger, pause, timer } from "@steppe/model";
 import { AppendError, LogGapError, type RegionLog } from "../log.ts";
 import { noQuorum } from "../proposer/proposals.ts";
 import { createSignalGate } from "../waiting.ts";
-import { judge, type LogSight, type Report } from "./decide.ts";
-import { type HearNeeds, hearOthers } from "./others.ts";
+import { judge, type ObservedLog, type Report } from "./decide.ts";
+import { type PollNeeds, pollOthers } from "./others.ts";
 
 /** How long entries must be missing before the log counts as lost. A newly elected leader may still be catching up. */
-export const DOUBT_MS = 5000;
+export const LOSS_GRACE_MS = 5000;
 const RETRY_MS = 50;
 /** How long an append waits for the fence to come down before it is rejected unsent. */
 const HOLD_MS = 1000;
 /** How long a query waits for the fence to come down. Matches the log's own query timeout. */
-const ASK_MS = 5000;
+const QUERY_TIMEOUT_MS = 5000;
 /** Appends that stall for this long suggest a coming leader change, so the other servers are polled in advance. */
 const STALLED_MS = 500;
 /** How long a server that missed a poll counts as absent: until the next poll would have ended. */
 const ABSENT_MS = 1200;
 
-export interface FenceNeeds extends HearNeeds {
+export interface FenceNeeds extends PollNeeds {
   readonly log: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "silenceMs">;
   readonly logger: Logger;
   /** Resolves with this server's position once no journal write is in flight. */
@@ -47,7 +47,7 @@ export class Fence {
   #breaks = 0;
   #why = "this server is starting";
   /** Set while the log is trusted, and aborted at the next break. Undefined while the fence is up. */
-  #sound: AbortController | undefined;
+  #trusted: AbortController | undefined;
   #closed = false;
   /** Cancels stall detection, which runs from the start of an append until an append succeeds. */
   #stopWatching: (() => void) | undefined;
@@ -59,7 +59,7 @@ export class Fence {
   }
 
   get isUp(): boolean {
-    return this.#sound === undefined;
+    return this.#trusted === undefined;
   }
 
   /**
@@ -79,9 +79,9 @@ export class Fence {
       "verified the log against the servers' journals",
     );
     this.#endWatch();
-    this.#sound = new AbortController();
+    this.#trusted = new AbortController();
     this.#down.open();
-    return this.#sound.signal;
+    return this.#trusted.signal;
   }
 
   /** Calls `send` once the fence is down. Rejects with a "refused" `AppendError` if it stays up for `HOLD_MS`. */
@@ -95,10 +95,10 @@ export class Fence {
     return index;
   }
 
-  /** Runs a query of the log once the fence is down. Rejects with `no-quorum` if it stays up for `ASK_MS`. */
-  async question<T>(ask: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  /** Runs a query of the log once the fence is down. Rejects with `no-quorum` if it stays up for `QUERY_TIMEOUT_MS`. */
+  async query<T>(ask: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     for (;;) {
-      if (this.isUp && !(await this.#isDownWithin(ASK_MS, signal))) throw noQuorum();
+      if (this.isUp && !(await this.#isDownWithin(QUERY_TIMEOUT_MS, signal))) throw noQuorum();
       const breaks = this.#breaks;
       const answer = await ask();
       // Retry if a break occurred during the query, because the response may come from an unverified log.
@@ -114,15 +114,15 @@ export class Fence {
   }
 
   #watchForStall(): () => void {
-    let hearing: AbortController | undefined;
+    let polling: AbortController | undefined;
     const stopTimer = timer(this.#needs.clock, STALLED_MS, () => {
-      hearing = new AbortController();
+      polling = new AbortController();
       // Polling rejects when it is cancelled or the bus is closed.
-      this.#hearAhead(hearing.signal).catch(() => undefined);
+      this.#pollAhead(polling.signal).catch(() => undefined);
     });
     return () => {
       stopTimer();
-      hearing?.abort();
+      polling?.abort();
     };
   }
 
@@ -131,11 +131,11 @@ export class Fence {
     this.#stopWatching = undefined;
   }
 
-  async #hearAhead(signal: AbortSignal): Promise<void> {
+  async #pollAhead(signal: AbortSignal): Promise<void> {
     const { clock, log, others } = this.#needs;
     while (!signal.aborted && !this.#closed) {
       const wasInTouch = log.silenceMs() === 0;
-      const heard = await hearOthers(this.#needs, signal);
+      const heard = await pollOthers(this.#needs, signal);
       // A server that is still selecting its log responds only on the bus, so a poll without the bus proves nothing.
       const asked = wasInTouch && log.silenceMs() === 0 ? others.known().names : [];
       const names = asked.filter((name) => !heard.some((it) => it.name === name));
@@ -147,8 +147,8 @@ export class Fence {
   #raise(why: string): void {
     this.#breaks++;
     this.#why = why;
-    this.#sound?.abort();
-    this.#sound = undefined;
+    this.#trusted?.abort();
+    this.#trusted = undefined;
   }
 
   /** Waits up to `ms` for the fence to come down. Also true after `close`, so that the log raises its own error. */
@@ -169,43 +169,43 @@ export class Fence {
     const breaks = this.#breaks;
     const own = await this.#needs.own();
     const absent = clock.monotonicMs() < this.#absent.untilMs ? this.#absent.names : [];
-    let others = await hearOthers(this.#needs, signal, absent);
-    let doubtSince: number | undefined;
+    let others = await pollOthers(this.#needs, signal, absent);
+    let suspectedSince: number | undefined;
     while (breaks === this.#breaks) {
       try {
-        const lacking = await this.#lacking([own, ...others], signal);
-        if (lacking === undefined) return;
+        const gap = await this.#findGap([own, ...others], signal);
+        if (gap === undefined) return;
         const now = clock.monotonicMs();
-        doubtSince ??= now;
-        if (now - doubtSince >= DOUBT_MS) throw lacking;
-        logger.debug({ why: lacking.message }, "the log does not hold what its servers do, so far");
-        const heard = await hearOthers(this.#needs, signal);
+        suspectedSince ??= now;
+        if (now - suspectedSince >= LOSS_GRACE_MS) throw gap;
+        logger.debug({ why: gap.message }, "the log does not hold what its servers do, so far");
+        const heard = await pollOthers(this.#needs, signal);
         // Keep the earlier reports of silent servers: a server that finds the log lost is silent while it restarts.
         others = [...heard, ...others.filter(({ name }) => !heard.some((it) => it.name === name))];
       } catch (error) {
         if (error instanceof LogGapError) throw error;
         signal.throwIfAborted();
         // A leaderless NATS cluster is no evidence of lost entries, so restart the grace period.
-        doubtSince = undefined;
+        suspectedSince = undefined;
         logger.debug({ err: error }, "cannot look at the log now");
       }
       await clock.after(RETRY_MS, signal);
     }
   }
 
-  async #lacking(reports: readonly Report[], signal: AbortSignal): Promise<LogGapError | undefined> {
+  async #findGap(reports: readonly Report[], signal: AbortSignal): Promise<LogGapError | undefined> {
     const span = await this.#needs.log.span(signal);
     for (const report of reports) {
       const { position } = report;
       const isOwn = report === reports[0];
       const who = isOwn ? undefined : report.name;
-      const verdict = judge(position, span && (await this.#sight(span, position.last, signal)), who);
+      const verdict = judge(position, span && (await this.#observe(span, position.last, signal)), who);
       if (verdict.kind === "lost") return new LogGapError(verdict.why, isOwn ? undefined : report);
     }
     return undefined;
   }
 
-  async #sight(span: { first: number; last: number }, index: number, signal: AbortSignal): Promise<LogSight> {
+  async #observe(span: { first: number; last: number }, index: number, signal: AbortSignal): Promise<ObservedLog> {
     const { log } = this.#needs;
     const { first, last } = span;
     const has = index > log.identity.base && first <= index && index <= last;

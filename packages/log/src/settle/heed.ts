@@ -7,7 +7,7 @@ import type { Report } from "./decide.ts";
 import { decodeReport } from "./others.ts";
 import { REPORTS } from "./settle.ts";
 
-export interface HeedNeeds {
+export interface WatchReportsNeeds {
   /** This server's name. */
   readonly name: string;
   readonly bus: RegionBus;
@@ -20,7 +20,7 @@ export interface HeedNeeds {
  * Watches for reports from servers that consider the log lost, since the log may lack their entries without this server
  * noticing. Calls `onLost` after confirming a report against the log or the local journal.
  */
-export function heedReports(needs: HeedNeeds, onLost: (error: LogGapError) => void, signal: AbortSignal): void {
+export function heedReports(needs: WatchReportsNeeds, onLost: (error: LogGapError) => void, signal: AbortSignal): void {
   const { name, bus, logger } = needs;
   const hear = async (payload: Uint8Array) => {
     const report = decodeReport(payload);
@@ -36,7 +36,7 @@ export function heedReports(needs: HeedNeeds, onLost: (error: LogGapError) => vo
   );
 }
 
-async function contradiction({ position }: Report, { log, journal }: HeedNeeds): Promise<string | undefined> {
+async function contradiction({ position }: Report, { log, journal }: WatchReportsNeeds): Promise<string | undefined> {
   const { identity, last, mark } = position;
   if (identity === undefined || journal.identity === undefined || !sameLog(identity, journal.identity))
     return undefined;

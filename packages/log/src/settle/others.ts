@@ -5,19 +5,19 @@ import type { RegionBus } from "../bus/bus.ts";
 import type { Position, Report } from "./decide.ts";
 
 /** Bus subject that asks all servers to report their positions. */
-const QUESTION = "log.held.asked";
+const POLL_SUBJECT = "log.held.asked";
 /** Bus subject on which the servers respond. */
-const ANSWERS = "log.held";
+const RESPONSE_SUBJECT = "log.held";
 
 /** Timeout of a poll, so that a dead server does not block the region. */
-const HEAR_MAX_MS = 1000;
+const POLL_TIMEOUT_MS = 1000;
 /**
  * How long to wait for a server that cannot be reached directly. A server that is still selecting its log serves no
  * RPCs, but does respond on the bus.
  */
 const UNREACHED_MAX_MS = 300;
 /** Resend interval, for servers that were not yet connected to the bus. */
-const ASK_AGAIN_MS = 100;
+const RESEND_MS = 100;
 
 export interface KnownServers {
   /** Includes failed servers, but not servers that have left the region. */
@@ -38,7 +38,7 @@ export const NO_OTHERS: OtherServers = {
   held: (name) => Promise.reject(new Error(`cannot reach ${name}`)),
 };
 
-export interface HearNeeds {
+export interface PollNeeds {
   /** This server's name. */
   readonly name: string;
   /** How many servers the region has, this one included; undefined when it was not configured. */
@@ -48,7 +48,7 @@ export interface HearNeeds {
   readonly others: OtherServers;
 }
 
-export interface Hearing {
+export interface PollState {
   readonly waitedMs: number;
   readonly known: KnownServers;
   readonly quorum: number | undefined;
@@ -58,19 +58,19 @@ export interface Hearing {
 }
 
 /** Whether the poll can end, because no server is worth waiting for any longer. Pure. */
-export function heardEnough({ waitedMs, known, quorum, heard, unreached }: Hearing): boolean {
-  if (waitedMs >= HEAR_MAX_MS) return true;
+export function isPollComplete({ waitedMs, known, quorum, heard, unreached }: PollState): boolean {
+  if (waitedMs >= POLL_TIMEOUT_MS) return true;
   if (known.mayBeMore) return quorum !== undefined && heard.size >= quorum - 1;
   const silent = known.names.filter((name) => !heard.has(name));
   return silent.every((name) => waitedMs >= UNREACHED_MAX_MS && unreached.has(name));
 }
 
 /** A shared abort reason, because the default reason allocates a new exception with a stack trace. */
-const HEARD = new Error("heard");
+const POLL_COMPLETE = new Error("heard");
 
 /** Collects the reports that arrive in time, without waiting for `absent` servers. Rejects when the signal aborts. */
-export async function hearOthers(
-  needs: HearNeeds,
+export async function pollOthers(
+  needs: PollNeeds,
   signal: AbortSignal,
   absent: readonly string[] = [],
 ): Promise<Report[]> {
@@ -83,14 +83,14 @@ export async function hearOthers(
   const look = () => {
     const waitedMs = clock.monotonicMs() - startedMs;
     const heard = new Set([...reports.keys(), ...absent]);
-    if (heardEnough({ waitedMs, known: others.known(), quorum, heard, unreached })) over.abort(HEARD);
+    if (isPollComplete({ waitedMs, known: others.known(), quorum, heard, unreached })) over.abort(POLL_COMPLETE);
   };
   const hear = (report: Report) => {
     if (report.name === name || stop.aborted) return;
     reports.set(report.name, report);
     look();
   };
-  bus.subscribe(ANSWERS, (payload) => hear(decodeReport(payload)), stop);
+  bus.subscribe(RESPONSE_SUBJECT, (payload) => hear(decodeReport(payload)), stop);
   /** Servers with a direct request in flight. */
   const asking = new Set<string>();
   const ask = (other: string) => {
@@ -103,10 +103,10 @@ export async function hearOthers(
     });
   };
   for (look(); !stop.aborted; look()) {
-    bus.publish(QUESTION, new Uint8Array(0));
+    bus.publish(POLL_SUBJECT, new Uint8Array(0));
     // Retry failed requests too: a connection that closed while this process was paused is detected only on use.
     for (const other of others.known().names) if (!reports.has(other) && !asking.has(other)) ask(other);
-    await pause(clock, ASK_AGAIN_MS, stop);
+    await pause(clock, RESEND_MS, stop);
   }
   signal.throwIfAborted();
   return [...reports.values()];
@@ -120,10 +120,10 @@ export function answerOthers(
 ): void {
   const answer = async () => {
     const report = await held();
-    if (!signal.aborted) bus.publish(ANSWERS, encodeReport(report));
+    if (!signal.aborted) bus.publish(RESPONSE_SUBJECT, encodeReport(report));
   };
   const failed = (err: unknown) => logger.debug({ err }, "cannot say what this server holds now");
-  bus.subscribe(QUESTION, () => void answer().catch(failed), signal);
+  bus.subscribe(POLL_SUBJECT, () => void answer().catch(failed), signal);
 }
 
 export function encodeReport(report: Report): Uint8Array {

@@ -25,15 +25,15 @@ import { LeaderlessLogError } from "../log.ts";
 import { ReplicasError } from "../replicas-error.ts";
 import {
   judge,
-  type LogSight,
   type Move,
   mostAdvanced,
   nextMove,
+  type ObservedLog,
   type Position,
   type Report,
   type Verdict,
 } from "./decide.ts";
-import { DOUBT_MS } from "./fence.ts";
+import { LOSS_GRACE_MS } from "./fence.ts";
 import { decodeReport, encodeReport } from "./others.ts";
 
 export const REPORTS = "log.reports";
@@ -81,22 +81,22 @@ const LEADERLESS_MS = 10_000;
 export async function settle(needs: SettleNeeds, signal: AbortSignal): Promise<Settled> {
   const done = new AbortController();
   try {
-    return await new Settlement(needs, AbortSignal.any([signal, done.signal])).run(signal);
+    return await new LogSelection(needs, AbortSignal.any([signal, done.signal])).run(signal);
   } finally {
     done.abort();
   }
 }
 
-class Settlement {
+class LogSelection {
   readonly #needs: SettleNeeds;
   readonly #heard: Map<string, { readonly report: Report; readonly atMs: number }> = new Map();
   /** Each other server's last report. Never expires, because that server alone may hold acknowledged writes. */
   readonly #known: Map<string, Report> = new Map();
-  #doubtSince: number | undefined;
+  #suspectedSince: number | undefined;
   #leaderlessSince: number | undefined;
   /** Whether an operator's rebuild request has been consumed but not yet acted on. */
   #isAsked = false;
-  #said = "";
+  #lastWarning = "";
   #pauseMs = ROUND_MIN_MS;
   #rebuilt = false;
 
@@ -116,7 +116,7 @@ class Settlement {
       } catch (err) {
         if (err instanceof ReplicasError) throw err;
         // A leaderless NATS cluster is no evidence of lost entries, so restart the grace period.
-        this.#doubtSince = undefined;
+        this.#suspectedSince = undefined;
         this.#wait(`the region's NATS cluster does not answer: ${err instanceof Error ? err.message : String(err)}`);
         logger.debug({ err }, "cannot look at the region's logs now");
       }
@@ -139,7 +139,7 @@ class Settlement {
       await this.#rebuild(found, [report]);
       return await this.#round();
     }
-    if (this.#inDoubt(verdict)) return undefined;
+    if (this.#inGracePeriod(verdict)) return undefined;
     this.#publish(report);
     const others = this.#reports();
     const asked = this.#isAsked || (await this.#needs.rebuildAsked());
@@ -177,27 +177,27 @@ class Settlement {
   }
 
   /** True during the grace period before the log counts as lost. A region that never had a log does not wait. */
-  #inDoubt(verdict: Verdict): boolean {
+  #inGracePeriod(verdict: Verdict): boolean {
     if (verdict.kind === "new") return false;
     const now = this.#needs.clock.monotonicMs();
-    this.#doubtSince ??= now;
-    if (now - this.#doubtSince >= DOUBT_MS) return false;
+    this.#suspectedSince ??= now;
+    if (now - this.#suspectedSince >= LOSS_GRACE_MS) return false;
     this.#wait(verdict.kind === "lost" ? verdict.why : "");
     return true;
   }
 
   /** Judges the log against all known positions: it is also lost if it lacks only another server's entries. */
   async #verdict(open: FoundLog | undefined, own: Position): Promise<Verdict> {
-    const verdict = judge(own, open && (await this.#sight(open, own)));
+    const verdict = judge(own, open && (await this.#observe(open, own)));
     if (verdict.kind !== "follow" && verdict.kind !== "adopt") return verdict;
     for (const { name, position } of this.#known.values()) {
-      const of = judge(position, open && (await this.#sight(open, position)), name);
+      const of = judge(position, open && (await this.#observe(open, position)), name);
       if (of.kind === "lost") return of;
     }
     return verdict;
   }
 
-  async #sight(log: FoundLog, { identity, last }: Position): Promise<LogSight> {
+  async #observe(log: FoundLog, { identity, last }: Position): Promise<ObservedLog> {
     const comparable = identity !== undefined && identity.epoch === log.identity.epoch;
     const has = comparable && last > log.identity.base && log.first <= last && last <= log.last;
     return { ...log, mark: has ? await this.#needs.logs.markAt(log.identity, last) : undefined };
@@ -241,8 +241,8 @@ class Settlement {
 
   #wait(text: string): void {
     this.#needs.waiting(text);
-    if (text === this.#said) return;
-    this.#said = text;
+    if (text === this.#lastWarning) return;
+    this.#lastWarning = text;
     this.#pauseMs = ROUND_MIN_MS;
     this.#needs.logger.warn({}, `not serving: ${text}`);
   }

@@ -13,19 +13,19 @@ const ABOUT: SnapshotAbout = {
 const RECORDS = Array.from({ length: 50 }, (_, n) => Buffer.from(`record ${n}`));
 
 async function fileOf(): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of encodeSnapshotFile(ABOUT, RECORDS)) pieces.push(piece);
-  return Buffer.concat(pieces);
+  const buffers: Uint8Array[] = [];
+  for await (const buffer of encodeSnapshotFile(ABOUT, RECORDS)) buffers.push(buffer);
+  return Buffer.concat(buffers);
 }
 
-async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
+async function* inChunks(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
 async function read(bytes: Uint8Array, size = 64): Promise<{ about: SnapshotAbout; content: string }> {
-  const { about, records } = await readSnapshotFile(pieces(bytes, size));
+  const { about, records } = await readSnapshotFile(inChunks(bytes, size));
   const all: Uint8Array[] = [];
-  for await (const piece of records) all.push(piece);
+  for await (const buffer of records) all.push(buffer);
   return { about, content: Buffer.concat(all).toString() };
 }
 

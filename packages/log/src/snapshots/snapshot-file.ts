@@ -49,9 +49,9 @@ async function* parts(
   records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   yield encodeFileHeader(MAGIC, SNAPSHOT_FILE_FORMAT, about);
-  for await (const piece of records) {
-    for (let at = 0; at < piece.length; at += CHUNK_WRITTEN) {
-      const body = piece.subarray(at, at + CHUNK_WRITTEN);
+  for await (const buffer of records) {
+    for (let at = 0; at < buffer.length; at += CHUNK_WRITTEN) {
+      const body = buffer.subarray(at, at + CHUNK_WRITTEN);
       yield encodeChunkHead(body);
       yield body;
     }
@@ -70,33 +70,33 @@ export class SnapshotFileError extends Error {
 export async function readSnapshotFile(
   source: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly about: SnapshotAbout; readonly records: AsyncGenerator<Uint8Array> }> {
-  const pieces = new Pieces(source);
-  const prefix = await pieces.take(HEADER_PREFIX_BYTES);
+  const reader = new ByteReader(source);
+  const prefix = await reader.take(HEADER_PREFIX_BYTES);
   const size = fileHeaderSize(MAGIC, prefix);
   if (size === undefined) throw new SnapshotFileError("is not a Steppe snapshot");
-  const bytes = Buffer.concat([prefix, await pieces.take(size - prefix.length)]);
+  const bytes = Buffer.concat([prefix, await reader.take(size - prefix.length)]);
   const header = decodeFileHeader(bytes);
   if (header === undefined) throw new SnapshotFileError("is damaged: its header fails its checksum");
   if (header.format !== SNAPSHOT_FILE_FORMAT) {
     throw new SnapshotFormatError(`has format ${header.format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
   }
-  return { about: header.content as SnapshotAbout, records: chunks(pieces, createHash("sha256").update(bytes)) };
+  return { about: header.content as SnapshotAbout, records: chunks(reader, createHash("sha256").update(bytes)) };
 }
 
-async function* chunks(pieces: Pieces, hash: ReturnType<typeof createHash>): AsyncGenerator<Uint8Array> {
+async function* chunks(reader: ByteReader, hash: ReturnType<typeof createHash>): AsyncGenerator<Uint8Array> {
   for (;;) {
-    const head = await pieces.take(CHUNK_HEAD_BYTES);
+    const head = await reader.take(CHUNK_HEAD_BYTES);
     const length = head.readUInt32BE(0);
     if (length > CHUNK_MAX) throw new SnapshotFileError("is damaged");
-    const chunk = await pieces.take(length);
+    const chunk = await reader.take(length);
     if (crc32(chunk) !== head.readUInt32BE(4)) throw new SnapshotFileError("is damaged: a chunk fails its checksum");
     hash.update(head).update(chunk);
     if (length === 0) break;
     yield chunk;
   }
-  const digest = await pieces.take(DIGEST_BYTES);
+  const digest = await reader.take(DIGEST_BYTES);
   if (!digest.equals(hash.digest())) throw new SnapshotFileError("is damaged: its SHA-256 digest does not match");
-  await pieces.end();
+  await reader.end();
 }
 
 function encodeChunkHead(body: Uint8Array): Uint8Array {
@@ -107,30 +107,30 @@ function encodeChunkHead(body: Uint8Array): Uint8Array {
 }
 
 /** Reads exact byte counts from a stream of arbitrarily sized buffers. */
-class Pieces {
+class ByteReader {
   readonly #source: AsyncIterator<Uint8Array>;
-  #held: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
 
   constructor(source: AsyncIterable<Uint8Array>) {
     this.#source = source[Symbol.asyncIterator]();
   }
 
   async take(length: number): Promise<Buffer> {
-    const pieces = [this.#held];
-    let size = this.#held.length;
+    const buffers = [this.#buffered];
+    let size = this.#buffered.length;
     while (size < length) {
       const { value, done } = await this.#source.next();
       if (done === true) throw new SnapshotFileError("is truncated");
-      pieces.push(Buffer.from(value.buffer, value.byteOffset, value.byteLength));
+      buffers.push(Buffer.from(value.buffer, value.byteOffset, value.byteLength));
       size += value.length;
     }
-    const all = pieces.length === 1 ? this.#held : Buffer.concat(pieces);
-    this.#held = all.subarray(length);
+    const all = buffers.length === 1 ? this.#buffered : Buffer.concat(buffers);
+    this.#buffered = all.subarray(length);
     return all.subarray(0, length);
   }
 
   async end(): Promise<void> {
-    const { done } = this.#held.length > 0 ? { done: false } : await this.#source.next();
+    const { done } = this.#buffered.length > 0 ? { done: false } : await this.#source.next();
     if (done !== true) throw new SnapshotFileError("has unexpected data after its end");
   }
 }
@@ -139,10 +139,10 @@ const READ_BYTES = 1024 * 1024;
 
 export async function* readInPieces(files: Files, path: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0; ; ) {
-    const piece = await files.read(path, offset, READ_BYTES);
-    if (piece.length === 0) return;
-    yield piece;
-    offset += piece.length;
+    const buffer = await files.read(path, offset, READ_BYTES);
+    if (buffer.length === 0) return;
+    yield buffer;
+    offset += buffer.length;
   }
 }
 

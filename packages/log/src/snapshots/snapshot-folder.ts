@@ -43,8 +43,8 @@ export class SnapshotFolder {
     const file = await this.#files.create(`${path}.new`);
     try {
       let synced = 0;
-      for await (const piece of encodeSnapshotFile(about, records)) {
-        await file.append(piece);
+      for await (const chunk of encodeSnapshotFile(about, records)) {
+        await file.append(chunk);
         if (file.size - synced < SYNC_BYTES) continue;
         await file.sync();
         synced = file.size;
