@@ -14,7 +14,7 @@ export interface LogIdentity {
 }
 
 /**
- * Indexes that a new log skips where the end of the old one is not known: a restore does not stop writes at once, and an
+ * Indexes that a new log skips if the old log's end is unknown: a restore does not stop writes at once, and an
  * operator may rebuild without the server that has the newest entries.
  */
 export const INDEX_GAP = 100_000;

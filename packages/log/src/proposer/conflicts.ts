@@ -1,7 +1,7 @@
 /**
  * Which commands must not share a log entry. Pure.
  *
- * A client can make a write depend on the index of a job, of a variable, and of the scheduler or autopilot configuration.
+ * A client can make a write depend on the index of a job, a variable, or the scheduler or autopilot configuration.
  * All commands of an entry share its index. If two of them gave one object a new version, both versions would have the
  * same index, and a client that knows only the first could overwrite the second.
  */
