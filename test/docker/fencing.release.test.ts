@@ -42,7 +42,7 @@ afterAll(async () => {
 describe.each(["docker", "podman"] as const)("a singleton's container of %s", (driver) => {
   test("is killed by an agent that is cut off", async () => {
     const node = await running(engineOf(driver));
-    node.tell("cut off");
+    node.send("cut off");
     await untilKilled(node);
     await expectReplaced(node);
   });

@@ -13,8 +13,8 @@ import {
   createStepClock,
   DockerDriver,
   Engine,
-  fetchApart,
   fetchArtifact,
+  fetchInChildProcess,
   probeNetwork,
   pullImage,
   type RunningTask,
@@ -169,7 +169,7 @@ async function artifact(
   const destination = { root, path: join(root, "local") };
   const request = { source: `${address}/app.gz`, options, headers: {}, mode: "any", destination, scratch, limits };
   // The deadline is kept by the parent of the fetching process. The other replies are not worth a process each.
-  await (fault?.[0].startsWith("slow") ? fetchApart(request, {}, clock, signal) : fetchArtifact(request));
+  await (fault?.[0].startsWith("slow") ? fetchInChildProcess(request, {}, clock, signal) : fetchArtifact(request));
   return readFileSync(join(destination.path, "app"), "utf8");
 }
 

@@ -17,7 +17,7 @@ type Case = readonly [what: string, limit: number, measure: () => Promise<number
 type EndRenewals = (node: SingletonNode) => unknown;
 
 const LOSSES: Readonly<Record<string, EndRenewals>> = {
-  "its node is cut off": (node) => node.tell("cut off"),
+  "its node is cut off": (node) => node.send("cut off"),
   "its agent is killed": (node) => node.signalAgent("SIGKILL"),
   "its agent hangs": (node) => node.signalAgent("SIGSTOP"),
 };

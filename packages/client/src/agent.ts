@@ -22,7 +22,7 @@ import { createDrivers } from "./drivers/drivers.ts";
 import { inheritedVariables } from "./drivers/inherited-variables.ts";
 import { surplusOf } from "./ended-allocations.ts";
 import { uptimeMs } from "./fence/uptime.ts";
-import { noteCni } from "./fingerprint/cni.ts";
+import { fingerprintCni } from "./fingerprint/cni.ts";
 import { watchDrivers } from "./fingerprint/driver-watch.ts";
 import { nodeCredentials } from "./fingerprint/identity.ts";
 import { readMachine } from "./fingerprint/machine.ts";
@@ -244,7 +244,7 @@ class Agent implements NodeAgent {
     for (const { snapshot, job } of stored) {
       if (snapshot.fence !== undefined) this.#newRunner(snapshot.assigned, job)?.resumeLease(snapshot);
     }
-    if (networks.cni !== undefined) await noteCni(this.node, networks.cni);
+    if (networks.cni !== undefined) await fingerprintCni(this.node, networks.cni);
     const { signal } = this.#closing;
     await Promise.all([
       this.#volumes.restore(),
@@ -382,7 +382,7 @@ class Agent implements NodeAgent {
       else if (message.Full && !this.#outbox.has(assigned.ID)) this.#endCollected(assigned);
     });
     for (const id of changes.wantedAgain) this.#runners.get(id)?.wantedAgain();
-    for (const id of changes.tell) {
+    for (const id of changes.report) {
       const runner = this.#runners.get(id);
       if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
     }

@@ -42,18 +42,18 @@ test("assignments: missing from a list without ended allocations, as older serve
 
 test("assignments: complete list with another status than here: told again", () => {
   const behind = message({ Full: true, Allocations: [assignedTo(job)] });
-  expect(decideChanges(behind, local()).tell).toEqual([one]);
+  expect(decideChanges(behind, local()).report).toEqual([one]);
 });
 
 test("assignments: a change that says unknown, of what runs here: told again", () => {
   const unknown = message({ Allocations: [assignedTo(job, 0, { ClientStatus: "unknown", AllocModifyIndex: 11 })] });
-  expect(decideChanges(unknown, local()).tell).toEqual([one]);
+  expect(decideChanges(unknown, local()).report).toEqual([one]);
 });
 
 test("assignments: the servers know other check results than there are here: told again", () => {
   const FailingChecks = { Services: ["/web/http"], Unhealthy: true };
   const knowing = (fields = {}) => message({ Allocations: [assignedTo(job, 0, fields)] });
-  expect(decideChanges(knowing(), local({ failingChecks: FailingChecks })).tell).toEqual([one]);
-  expect(decideChanges(knowing({ FailingChecks }), local()).tell).toEqual([one]);
-  expect(decideChanges(knowing({ FailingChecks }), local({ failingChecks: { ...FailingChecks } })).tell).toEqual([]);
+  expect(decideChanges(knowing(), local({ failingChecks: FailingChecks })).report).toEqual([one]);
+  expect(decideChanges(knowing({ FailingChecks }), local()).report).toEqual([one]);
+  expect(decideChanges(knowing({ FailingChecks }), local({ failingChecks: { ...FailingChecks } })).report).toEqual([]);
 });

@@ -27,7 +27,7 @@ export interface Changes {
   /** Allocations whose stop a snapshot restore has discarded. They stop anyway, and must be replaced. */
   readonly wantedAgain: readonly string[];
   /** Allocations whose status is out of date on the servers, and must be reported again. */
-  readonly tell: readonly string[];
+  readonly report: readonly string[];
 }
 
 export function decideChanges(message: NodeAllocations, local: ReadonlyMap<string, LocalAllocation>): Changes {
@@ -36,7 +36,7 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
   const stop: AssignedAllocation[] = [];
   const unseen: AssignedAllocation[] = [];
   const wantedAgain: string[] = [];
-  const tell: string[] = [];
+  const report: string[] = [];
   for (const assigned of message.Allocations) {
     const here = local.get(assigned.ID);
     const run = assigned.DesiredStatus === "run";
@@ -48,13 +48,13 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     const isAsked = (message.Full && !isTerminal(assigned.ClientStatus)) || assigned.ClientStatus === "unknown";
     const checksDiffer =
       run && !here.terminal && !sameMessage("FailingChecks", here.failingChecks, assigned.FailingChecks);
-    if ((isAsked && here.clientStatus !== assigned.ClientStatus) || checksDiffer) tell.push(here.id);
+    if ((isAsked && here.clientStatus !== assigned.ClientStatus) || checksDiffer) report.push(here.id);
     if (run && here.wasStopRequested && assigned.AllocModifyIndex > here.index) wantedAgain.push(here.id);
     if (here.terminal || assigned.AllocModifyIndex < here.index) continue;
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);
   }
-  return { start, update, stop, unseen, wantedAgain, tell, ...missingFrom(message, local) };
+  return { start, update, stop, unseen, wantedAgain, report, ...missingFrom(message, local) };
 }
 
 /** The final report for an `unseen` allocation. It has no task states, so batch work does not count as done. */

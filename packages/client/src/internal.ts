@@ -1,7 +1,7 @@
 // For tests of this and other packages.
 
 export { fetchArtifact } from "./artifacts/fetch-artifact.ts";
-export { fetchApart } from "./artifacts/run-fetch.ts";
+export { fetchInChildProcess } from "./artifacts/run-fetch.ts";
 export { decideChanges, unseenEnd } from "./assignments.ts";
 export { probeNetwork } from "./checks/probe.ts";
 export { ConsulApi } from "./consul/consul-api.ts";

@@ -176,7 +176,7 @@ function createBatch(nodes: ConstructorParameters<typeof NodeSession>[0]["nodes"
         if (!isUnknown) counts.started += 1;
         return reportRunning(assigned, behaviour);
       }
-      case "tell": {
+      case "report": {
         const behaviour = behaviourOf(assigned);
         // The outbox may hold the allocation's terminal report, which a "running" report must not replace.
         if (outbox.has(assigned.ID) && behaviour.runForMs !== undefined) return;

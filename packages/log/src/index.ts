@@ -39,26 +39,26 @@ export {
   type ProposerDependencies,
   type ProposerOptions,
 } from "./proposer/proposer.ts";
-export type { Position, Report } from "./settle/decide.ts";
-export { Fence } from "./settle/fence.ts";
-export { heedReports } from "./settle/heed.ts";
+export type { Position, Report } from "./recovery/decide.ts";
+export { Fence } from "./recovery/fence.ts";
+export { watchLossReports } from "./recovery/loss-reports.ts";
 export {
-  answerOthers,
   decodeReport,
+  EMPTY_POSITION,
   NO_OTHERS,
-  NOTHING_HELD,
   type OtherServers,
   reportMessage,
   reportOf,
-} from "./settle/others.ts";
-export { REPORTS, type Settled, type SettleNeeds, settle } from "./settle/settle.ts";
+  respondToPolls,
+} from "./recovery/others.ts";
+export { REPORTS, type SelectedLog, type SelectLogNeeds, selectLog } from "./recovery/select-log.ts";
 export {
   encodeSnapshotFile,
-  readInPieces,
+  readInChunks,
   readSnapshotFile,
   SNAPSHOT_FILE_FORMAT,
-  type SnapshotAbout,
   SnapshotFileError,
+  type SnapshotMeta,
 } from "./snapshots/snapshot-file.ts";
 export { isOf, SnapshotFolder } from "./snapshots/snapshot-folder.ts";
-export { giveWay, orAborted } from "./waiting.ts";
+export { orAborted, yieldToRequests } from "./waiting.ts";

@@ -1,10 +1,10 @@
 // For tests, here and in other packages. Nothing that ships imports this.
 
 export { markOf, type RecordMark } from "./identity.ts";
-export { GapJudge } from "./jetstream/jetstream-gaps.ts";
+export { GapDetector } from "./jetstream/jetstream-gaps.ts";
 export type { SnapshotStore } from "./jetstream/jetstream-snapshots.ts";
 export { regionNames } from "./jetstream/region-name.ts";
-export { type CopiesTold, majorityHeardMs, StreamLeader } from "./jetstream/stream-leader.ts";
+export { majorityHeardMs, type ReplicationStatus, StreamLeader } from "./jetstream/stream-leader.ts";
 export { encodeRecord, readSegment, SEGMENT_SUFFIX } from "./journal/segment.ts";
 export { encodeCommand, encodeEntry } from "./proposer/entry-bytes.ts";
 export {

@@ -1,5 +1,5 @@
 import type { LogIdentity, RecordMark } from "./identity.ts";
-import type { Report } from "./settle/decide.ts";
+import type { Report } from "./recovery/decide.ts";
 
 /**
  * One region's ordered log of opaque records. Every replica reads the same records at the same indexes.

@@ -47,6 +47,8 @@ export function createSignalGate(): SignalGate {
  * takes several event loop turns: the first may end before sockets are polled, and the HTTP server defers its handlers
  * by another turn or two. Does not wait under a simulated clock.
  */
-export async function giveWay({ afterTurn }: Pick<Clock, "afterTurn"> = { afterTurn: setImmediate }): Promise<void> {
+export async function yieldToRequests(
+  { afterTurn }: Pick<Clock, "afterTurn"> = { afterTurn: setImmediate },
+): Promise<void> {
   for (let turn = 0; afterTurn !== undefined && turn < 4; turn++) await new Promise<void>(afterTurn);
 }

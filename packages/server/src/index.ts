@@ -22,6 +22,7 @@ export { Figures, type Meter, NO_METER, type Sampled } from "./metrics/figures.t
 export { requestTimes } from "./metrics/metered.ts";
 export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
+export { selectAndFollowLog } from "./replica/follow-log.ts";
 export { guardHeap, type Heap } from "./replica/heap-guard.ts";
 export { hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
@@ -46,7 +47,6 @@ export { makePrivateFolder } from "./replica/private-folder.ts";
 export { catchUp, createReader, foundAt, foundIn, inNamespace, namespaceOf, type Reader } from "./replica/read.ts";
 export type { Replica } from "./replica/replica.ts";
 export { requestRebuild } from "./replica/request-rebuild.ts";
-export { settleAndFollow } from "./replica/settle-and-follow.ts";
 export { inSlices } from "./replica/slices.ts";
 export { createWriter, refuseIfRejecting, settled, type Writer } from "./replica/write.ts";
 export type {

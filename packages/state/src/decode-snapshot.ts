@@ -278,7 +278,7 @@ class Restore {
     allocation.ClientDescription = texts.of(record.ClientDescription);
     allocation.report(taskForms.pack(record.TaskStates));
     const { DeploymentStatus: status } = record;
-    if (status !== undefined) allocation.fare(this.#state.healths.of(status), status.Timestamp);
+    if (status !== undefined) allocation.setHealth(this.#state.healths.of(status), status.Timestamp);
     allocation.amend({
       DesiredDescription: texts.of(record.DesiredDescription),
       NetworkStatus: record.NetworkStatus,

@@ -110,7 +110,7 @@ export class State {
    * Continues this state at `index` after a restore or log rebuild. `index` must not be below the replaced state's last
    * entry. Every table counts as changed, since any may differ from what clients saw. Call before applying entries.
    */
-  goOnAt(index: number): void {
+  continueAt(index: number): void {
     distrustSingletons(this);
     this.index = index;
     for (const table of TABLES) this.indexes.delete(table, index);

@@ -136,7 +136,7 @@ export interface JobView {
   version(version: number): Job | undefined;
 }
 
-export type AllocationView = Omit<Readonly<AllocationState>, "amend" | "claim" | "report" | "fare" | "modifiedAt">;
+export type AllocationView = Omit<Readonly<AllocationState>, "amend" | "claim" | "report" | "setHealth" | "modifiedAt">;
 
 /** A read-only view of `NodeTable`. Slots are below `length`, and `nodes[slot]` is undefined for a free slot. */
 export interface NodeColumns {

@@ -16,7 +16,7 @@ import {
 import { HeartbeatCollector, ttlFor, type WatchedNodes } from "@steppe/control";
 
 import { type Compression, createFeed, type ReadReplicas, type Singletons } from "@steppe/federation";
-import { NOTHING_HELD, reportMessage } from "@steppe/log";
+import { EMPTY_POSITION, reportMessage } from "@steppe/log";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
 import { type Channels, type Implementations, logOf } from "@steppe/regions";
 import {
@@ -138,7 +138,7 @@ export function createServed(
     heard: (ids) => heartbeats.heard(ids),
     heartbeatTtlMs: () => ttlFor(replica.view.nodes.size, random.fraction(), leader.duties.timing),
   });
-  const nothing = { name: membership.self.Name, position: NOTHING_HELD };
+  const nothing = { name: membership.self.Name, position: EMPTY_POSITION };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
   const relayed = (parts.meter ?? NO_METER).counter("steppe.rpc.relayed");

@@ -1,7 +1,7 @@
 // Whom a request is for: the region, the namespace and the token that its URL, its headers and its body name.
 
 import type { IncomingHttpHeaders } from "node:http";
-import { giveWay } from "@steppe/log";
+import { yieldToRequests } from "@steppe/log";
 import { DAY, fromJson, namesRegions, parseDuration, quote, regionsOf, SteppeError } from "@steppe/model";
 import type { Job, QueryOptions, WriteOptions } from "@steppe/proto";
 import { type Fields, parseObject, stringField } from "./body.ts";
@@ -99,7 +99,7 @@ export async function requiredBody(http: HttpRequest): Promise<Fields> {
   if (body.length === 0) throw new SteppeError("invalid", "Request body is empty");
   const fields = parseObject(body);
   // What is made of a long one takes as long as reading it did.
-  if (body.length > LONG_BODY) await giveWay();
+  if (body.length > LONG_BODY) await yieldToRequests();
   return fields;
 }
 

@@ -1,4 +1,4 @@
-import { giveWay } from "@steppe/log";
+import { yieldToRequests } from "@steppe/log";
 import { FENCING_DRIVERS, heapBytes, own } from "@steppe/model";
 import { type AssignedAllocation, type Job, NodeAllocations } from "@steppe/proto";
 import { MESSAGE_BYTES_MAX } from "@steppe/regions";
@@ -150,7 +150,7 @@ function* inParts(message: NodeAllocations): Generator<NodeAllocations | Promise
  * are applied meanwhile may not be on the disk yet.
  */
 function afterOthers(message: NodeAllocations): NodeAllocations | Promise<NodeAllocations> {
-  return message.Jobs.some(isWide) ? giveWay().then(() => message) : message;
+  return message.Jobs.some(isWide) ? yieldToRequests().then(() => message) : message;
 }
 
 function assigned(view: StateView, allocation: AllocationView): AssignedAllocation {

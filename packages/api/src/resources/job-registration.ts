@@ -1,7 +1,7 @@
 // What is done with a whole job: it is registered, planned, validated, stopped.
 
 import { loweredCounts, wasStored } from "@steppe/federation";
-import { giveWay } from "@steppe/log";
+import { yieldToRequests } from "@steppe/log";
 import {
   canonicalizing,
   fromJson,
@@ -225,7 +225,7 @@ async function readSubmission<Request extends Submission>(
   const job = specified(request.Job);
   check(job, http.id, request);
   if (namesRegions(job)) requireUpgradedServers(job, http.needs.members());
-  if (isWide(job)) await giveWay();
+  if (isWide(job)) await yieldToRequests();
   const Write = writeOptions(http, { message, fields }, job);
   const region = Write.Region || http.needs.region;
   const moved = { ...job, Region: wasStored(job) ? job.Region : region, Namespace: Write.Namespace };

@@ -7,13 +7,13 @@ import type { Task, TaskArtifact } from "@steppe/proto";
 import type { ArtifactConfig } from "../config.ts";
 import type { TaskContext } from "../drivers/driver.ts";
 import { interpolate } from "../drivers/interpolate.ts";
-import * as happen from "../task/events.ts";
+import * as taskEvents from "../task/events.ts";
 import { PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
 import { taskPath } from "../task-path.ts";
 import { userNamed } from "../users.ts";
 import type { ArtifactRequest } from "./fetch-artifact.ts";
 import { LIMITS } from "./limits.ts";
-import { fetchApart } from "./run-fetch.ts";
+import { fetchInChildProcess } from "./run-fetch.ts";
 
 /** The limit on concurrent downloads for one task. */
 const FETCHES_MAX = 3;
@@ -41,7 +41,7 @@ export function artifactStep(
         if (!isLost(taskPath(it.RelativeDest || "local/", context).path)) missing.delete(it);
       }
       if (missing.size === 0) return {};
-      request.note(happen.downloadingArtifacts);
+      request.note(taskEvents.downloadingArtifacts);
       const waiting = [...missing];
       const fetches = Array.from({ length: FETCHES_MAX }, () => fetchNext(waiting, request));
       const failed = (await Promise.allSettled(fetches)).find((it) => it.status === "rejected");
@@ -65,9 +65,9 @@ async function fetch(
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => config.environment.includes(name))),
       ...(artifact.GetterInsecure && { NODE_TLS_REJECT_UNAUTHORIZED: "0", GIT_SSL_NO_VERIFY: "true" }),
     };
-    await fetchApart({ ...requestOf(artifact, context, scratch), limits }, environment, clock, signal);
+    await fetchInChildProcess({ ...requestOf(artifact, context, scratch), limits }, environment, clock, signal);
   } catch (error) {
-    const event = happen.artifactFailed(artifact.GetterSource, error);
+    const event = taskEvents.artifactFailed(artifact.GetterSource, error);
     throw new PrestartError(event, true, { cause: error });
   } finally {
     rmSync(scratch, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import type { ArtifactRequest } from "./fetch-artifact.ts";
 import type { ArtifactResponse } from "./fetch-process.ts";
 
 /** Fetches an artifact in a child process. Rejects on failure, on timeout, or when the signal aborts. */
-export async function fetchApart(
+export async function fetchInChildProcess(
   request: ArtifactRequest,
   environment: NodeJS.ProcessEnv,
   clock: Clock,

@@ -43,7 +43,7 @@ export interface GroupNetworkRequest {
 }
 
 /** Creates and destroys the networks of allocations. Both methods are idempotent. */
-export interface NetworkMaker {
+export interface NetworkManager {
   open(request: GroupNetworkRequest): Promise<GroupNetwork>;
   close(allocId: string): Promise<void>;
 }
@@ -158,7 +158,7 @@ export interface TaskHandle {
   /** Sends a signal by name. Throws `DriverError` for an unknown signal. */
   signal(name: string): void | Promise<void>;
   /** Undefined if no statistics are available. */
-  usage(): Promise<TaskUsed | undefined>;
+  usage(): Promise<TaskResourceTotals | undefined>;
   /** Stops monitoring the task, and leaves it running. */
   detach(): void;
   /** Releases the driver's remaining state, such as a stopped container. Call once the task's exit is recorded. */
@@ -166,7 +166,7 @@ export interface TaskHandle {
 }
 
 /** A task's resource usage. */
-export interface TaskUsed {
+export interface TaskResourceTotals {
   readonly memoryBytes: number;
   /** Cumulative CPU time, summed over the task's processes. */
   readonly userSeconds: number;
@@ -227,7 +227,7 @@ export interface Driver {
   readonly name: string;
   readonly filesystem: Filesystem;
   /** Set if the driver's tasks can join only networks that the driver itself has created. */
-  readonly networks?: NetworkMaker;
+  readonly networks?: NetworkManager;
   /** Throws `DriverError`. */
   start(context: TaskContext, request: StartRequest): Promise<TaskHandle>;
   /** Reattaches to a running or exited task of a previous agent process. Undefined if the task cannot be found. */

@@ -68,7 +68,7 @@ describe.concurrent("the watchdog", () => {
 
   test("goes when the task is stopped, whose end is reported once its daemon is gone too", async (context) => {
     const node = await running(context, { KillTimeout: 1e8 }, WITHOUT_CGROUPS);
-    node.tell("stop");
+    node.send("stop");
     await eventually(() => context.expect(node.update?.ClientStatus).toBe("complete"));
     context.expect(node.taskProcesses()).toEqual([]);
     await eventually(() => context.expect(node.watchdogs()).toEqual([]));
@@ -78,7 +78,7 @@ describe.concurrent("the watchdog", () => {
 describe.concurrent.for(DRIVERS)("a task of %s that ignores SIGTERM", ([, Driver, config]) => {
   test("is killed by an agent that is cut off", async (context) => {
     const node = await running(context, { Driver }, config);
-    node.tell("cut off");
+    node.send("cut off");
     await expectFenced(context, node);
     await eventually(() => context.expect([node.isToBeReplaced, node.watchdogs()]).toEqual([true, []]));
   });

@@ -6,7 +6,7 @@ import type { CniNetworks } from "../networks/cni-networks.ts";
 const VERSION_TIMEOUT_MS = 3_000;
 
 /** Adds the plugins' versions to the node's attributes, and the `cni/NAME` modes to its networks. */
-export async function noteCni(node: Node, cni: CniNetworks): Promise<void> {
+export async function fingerprintCni(node: Node, cni: CniNetworks): Promise<void> {
   const versions = await Promise.all(
     cni.programs().map(async ([name, path]) => [`plugins.cni.version.${name}`, await versionOf(path)] as const),
   );

@@ -1,9 +1,9 @@
 // Sets up group networks with CNI plugins: mode `cni/NAME` from the operator's configuration files, and mode `bridge`
-// if the plugins for it are installed. Another `NetworkMaker` creates the empty namespace.
+// if the plugins for it are installed. Another `NetworkManager` creates the empty namespace.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CniPlace } from "../config.ts";
-import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
+import type { GroupNetwork, GroupNetworkRequest, NetworkManager } from "../drivers/driver.ts";
 import {
   attach,
   type CniAttachment,
@@ -69,7 +69,7 @@ export class CniNetworks {
   }
 
   /** Wraps `base`, which creates the empty namespaces that the plugins then configure. */
-  on(base: NetworkMaker): NetworkMaker {
+  on(base: NetworkManager): NetworkManager {
     return {
       open: async (request) => {
         const empty = await base.open({ ...request, mode: "none", ports: [] });

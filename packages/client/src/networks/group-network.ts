@@ -8,20 +8,20 @@ import {
   driverOf,
   type GroupNetwork,
   type GroupNetworkRequest,
-  type NetworkMaker,
+  type NetworkManager,
 } from "../drivers/driver.ts";
 import { interpolate, interpolateMap, type Variables } from "../drivers/interpolate.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 import type { CniNetworks } from "./cni-networks.ts";
 
 /** The node's ways to create networks without a driver. Each is undefined if the node does not support it. */
-export interface HostMakers {
-  readonly own: NetworkMaker | undefined;
+export interface HostNetworkManagers {
+  readonly own: NetworkManager | undefined;
   readonly cni: CniNetworks | undefined;
 }
 
 export class AllocationNetwork {
-  readonly #maker: NetworkMaker | undefined;
+  readonly #maker: NetworkManager | undefined;
   readonly #mode: string;
   readonly #request: () => GroupNetworkRequest;
   readonly #changed: () => void;
@@ -32,7 +32,7 @@ export class AllocationNetwork {
   constructor(
     group: TaskGroup,
     drivers: ReadonlyMap<string, Driver>,
-    { own, cni }: HostMakers,
+    { own, cni }: HostNetworkManagers,
     request: () => GroupNetworkRequest,
     changed: () => void,
   ) {

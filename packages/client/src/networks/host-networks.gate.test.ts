@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { freePort } from "@steppe/log/internal";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import type { GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
+import type { GroupNetworkRequest, NetworkManager } from "../drivers/driver.ts";
 import { CniNetworks } from "./cni-networks.ts";
 import { hostNetworks } from "./host-networks.ts";
 
@@ -24,7 +24,7 @@ function requestFor(allocId: string, mode: string, value: number): GroupNetworkR
 }
 
 /** `again` stands for a restarted agent, which finds the existing network. */
-async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string): Promise<void> {
+async function isServed(maker: NetworkManager, again: NetworkManager, mode: string): Promise<void> {
   const id = `${process.pid}-${mode.replace("/", "-")}`;
   const port = await freePort();
   const made = await maker.open(requestFor(id, mode, port));
@@ -43,16 +43,16 @@ async function isServed(maker: NetworkMaker, again: NetworkMaker, mode: string):
 }
 
 test("host networks: a port of the host leads to the group's; nothing stays behind", async () => {
-  await isServed(own as NetworkMaker, hostNetworks() as NetworkMaker, "bridge");
+  await isServed(own as NetworkManager, hostNetworks() as NetworkManager, "bridge");
 });
 
 test("host networks: in mode none there is the loopback and no way out", async () => {
   const id = `${process.pid}-none`;
-  const made = await (own as NetworkMaker).open(requestFor(id, "none", 0));
+  const made = await (own as NetworkManager).open(requestFor(id, "none", 0));
   const routes = execFileSync("nsenter", [`--net=${made.namespace}`, "cat", "/proc/net/dev", "/proc/net/route"], {
     encoding: "utf8",
   });
-  await (own as NetworkMaker).close(id);
+  await (own as NetworkManager).close(id);
   expect([made.address, routes.match(/^ *\w+:/gm)?.map((it) => it.trim())]).toEqual(["", ["lo:"]]);
   expect(routes).not.toMatch(/\t00000000\t/);
 });
@@ -68,6 +68,6 @@ test("CNI plugins: the same, by the node's bridge and by a network of the operat
   ];
   writeFileSync(join(configDir, "own.conflist"), JSON.stringify({ cniVersion: "1.0.0", name: "own", plugins }));
   expect(cni?.modes).toEqual(["cni/own"]);
-  const maker = () => cni?.on(own as NetworkMaker) as NetworkMaker;
+  const maker = () => cni?.on(own as NetworkManager) as NetworkManager;
   for (const mode of ["bridge", "cni/own"]) await isServed(maker(), maker(), mode);
 });

@@ -6,7 +6,7 @@ import { execFile } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import type { GivenPort } from "@steppe/model";
-import type { GroupNetwork, GroupNetworkRequest, NetworkMaker } from "../drivers/driver.ts";
+import type { GroupNetwork, GroupNetworkRequest, NetworkManager } from "../drivers/driver.ts";
 
 export const BRIDGE = "steppe";
 /** 172.26.64.0/20, as in Nomad. */
@@ -22,7 +22,7 @@ export function hostNetworks(): HostNetworks | undefined {
   return tools && process.platform === "linux" && process.getuid?.() === 0 ? new HostNetworks() : undefined;
 }
 
-export class HostNetworks implements NetworkMaker {
+export class HostNetworks implements NetworkManager {
   /** Serializes changes, because a free address is chosen by inspecting the existing namespaces. */
   #last: Promise<unknown> = Promise.resolve();
 

@@ -16,7 +16,7 @@ import {
 } from "@steppe/proto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { ProbeResult } from "../checks/probe.ts";
-import type { NetworkMaker } from "../drivers/driver.ts";
+import type { NetworkManager } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
 import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
@@ -45,7 +45,7 @@ afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
-function runnerOf(job: Job, fields: Partial<AssignedAllocation> = {}, own?: NetworkMaker): AllocRunner {
+function runnerOf(job: Job, fields: Partial<AssignedAllocation> = {}, own?: NetworkManager): AllocRunner {
   const runner = new AllocRunner(assignedTo(job, 0, fields), job, {
     node: Node.create({ ID: "n" }),
     region: "global",

@@ -30,10 +30,10 @@ import {
 import type { CheckResult } from "../checks/allocation-checks.ts";
 import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import { interpolate, type Variables } from "../drivers/interpolate.ts";
-import { AllocationNetwork, type HostMakers, networkRequest } from "../networks/group-network.ts";
+import { AllocationNetwork, type HostNetworkManagers, networkRequest } from "../networks/group-network.ts";
 import * as taskEvents from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
-import { takeDisk } from "../volumes/previous-disk.ts";
+import { migrateDisk } from "../volumes/previous-disk.ts";
 import { AllocationFence, type FenceParts } from "./allocation-fence.ts";
 import { AllocationDir } from "./allocation-files.ts";
 import { AllocationServices, type ServiceOwner, type ServicesParts } from "./allocation-services.ts";
@@ -63,7 +63,7 @@ export interface AllocRunnerParts extends StepParts, ServicesParts, FenceParts {
   readonly allocDir: string;
   readonly hostEnv: Variables;
   readonly maxKillTimeoutMs: number;
-  readonly networks: HostMakers;
+  readonly networks: HostNetworkManagers;
   readonly store: AllocationStore;
   readonly report: (update: AllocationUpdate) => void;
 }
@@ -194,7 +194,7 @@ export class AllocRunner {
     }
     await Promise.race([previous?.ended ?? this.#awaitRemoteEnd(), this.#stopAsked.promise]);
     this.waitsFor = "disk";
-    const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#takeDisk(previous?.root);
+    const problem = this.#stopping || this.#detached || refusal ? undefined : await this.#migrateDisk(previous?.root);
     this.waitsFor = undefined;
     if (this.#detached) return;
     this.#runLimit.set(this.#group.MaxRunDuration ?? 0, this.#receivedNs);
@@ -223,7 +223,7 @@ export class AllocRunner {
   }
 
   /** Resolves with why nothing came of a sticky disk that the allocation before it had. */
-  async #takeDisk(previousRoot: string | undefined): Promise<string | undefined> {
+  async #migrateDisk(previousRoot: string | undefined): Promise<string | undefined> {
     const { reads, random, node } = this.#parts;
     const id = this.#assigned.PreviousAllocation;
     const previous = { id, root: previousRoot, callId: random.id(), token: tokenOf(this.#assigned, node) };
@@ -236,7 +236,7 @@ export class AllocRunner {
       tasks: this.#group.Tasks.map(({ Name }) => Name),
     };
     const signal = AbortSignal.any([this.#stopped.signal, this.#closing.signal]);
-    return takeDisk(previous, place, reads.clientCalls, signal);
+    return migrateDisk(previous, place, reads.clientCalls, signal);
   }
 
   /** Goes on renewing a singleton's lease, ahead of `resume`. */

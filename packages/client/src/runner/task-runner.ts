@@ -21,7 +21,7 @@ import {
   isSuccess,
   type TaskContext,
   type TaskHandle,
-  type TaskUsed,
+  type TaskResourceTotals,
 } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
 import * as taskEvents from "../task/events.ts";
@@ -280,7 +280,7 @@ export class TaskRunner {
   }
 
   /** Undefined unless the task is running. */
-  async usage(): Promise<TaskUsed | undefined> {
+  async usage(): Promise<TaskResourceTotals | undefined> {
     return this.#phase.kind === "running" ? this.#phase.handle.usage() : undefined;
   }
 

@@ -1,4 +1,4 @@
-import type { TaskUsed } from "../drivers/driver.ts";
+import type { TaskResourceTotals } from "../drivers/driver.ts";
 
 interface ResourceUsage {
   readonly MemoryStats: { readonly RSS: number; readonly Usage: number; readonly Measured: readonly string[] };
@@ -24,9 +24,9 @@ export interface AllocationUsage {
   readonly Timestamp: number;
 }
 
-const NO_USAGE: TaskUsed = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
+const NO_USAGE: TaskResourceTotals = { memoryBytes: 0, userSeconds: 0, systemSeconds: 0 };
 
-interface Reading extends TaskUsed {
+interface Reading extends TaskResourceTotals {
   readonly atNs: number;
 }
 
@@ -40,7 +40,7 @@ export class UsageMeter {
   }
 
   /** Reports zero usage if `used` is undefined. A task's first reading covers the time since it started. */
-  read(task: string, used: TaskUsed | undefined, startedNs: number, nowNs: number): TaskUsage {
+  read(task: string, used: TaskResourceTotals | undefined, startedNs: number, nowNs: number): TaskUsage {
     const now = { ...(used ?? NO_USAGE), atNs: nowNs };
     const last = this.#last.get(task);
     // Ignore the last reading if the task has restarted since, or the clock has been set back.

@@ -48,7 +48,7 @@ function standing(states: Standing["states"], healthy?: boolean): Standing {
   return { states, healthy, key: JSON.stringify([healthy, tasks]) };
 }
 
-export type Move = "run" | "stop" | "resume" | "tell" | "none";
+export type Move = "run" | "stop" | "resume" | "report" | "none";
 
 /**
  * If the servers already list the allocation as running, it is reported again only when a deployment waits for its
@@ -59,7 +59,7 @@ export function decideMove(assigned: AssignedAllocation): Move {
   if (isTerminal(ClientStatus)) return "none";
   if (DesiredStatus !== "run") return "stop";
   if (ClientStatus !== "running") return "run";
-  return DeploymentID !== "" && DeploymentStatus?.Healthy === undefined ? "tell" : "resume";
+  return DeploymentID !== "" && DeploymentStatus?.Healthy === undefined ? "report" : "resume";
 }
 
 /** The sender adds the allocation's ID. */

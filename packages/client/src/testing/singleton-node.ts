@@ -48,7 +48,7 @@ export class SingletonNode {
     this.#agent.send(this.#setup);
   }
 
-  tell(order: "cut off" | "stop"): void {
+  send(order: "cut off" | "stop"): void {
     this.#agent?.send(order);
   }
 

@@ -30,7 +30,7 @@ export interface PreviousDisk {
 }
 
 /** On failure, resolves with a message for the user, and the allocation starts with an empty disk. */
-export async function takeDisk(
+export async function migrateDisk(
   previous: PreviousDisk,
   to: NewDisk,
   calls: RegionServices["clientCalls"],

@@ -26,7 +26,7 @@ function allocation(given: Given, i: number): AllocationState {
   it.DesiredStatus = given.told ? "stop" : "run";
   it.amend({ Reschedule: given.allowed ?? false });
   const status = { Healthy: given.healthy, Canary: given.canary ?? false, ModifyIndex: 10 };
-  it.fare(status, 0);
+  it.setHealth(status, 0);
   const event = { RescheduleTime: NOW, PrevAllocID: "p", PrevNodeID: "n", Delay: 5e9 };
   if (given.attempts) {
     it.amend({ RescheduleTracker: { Events: Array(given.attempts).fill(event), LastReschedule: "ok" } });

@@ -2,7 +2,7 @@
 //
 // 1. Only entries that this server would serve itself are sent: they are in the region's log and on this server's disk.
 // 2. The feed keeps no state for its callers. A replica resumes from its own index, at any server.
-import { encodeRecord, type LogRecord, readInPieces, recordsIn } from "@steppe/log";
+import { encodeRecord, type LogRecord, readInChunks, recordsIn } from "@steppe/log";
 import { type Clock, type Service, SteppeError, within } from "@steppe/model";
 import type { CopyEntries, CopyPiece, FederationDefinition } from "@steppe/proto";
 import type { LocalDisk, Replica } from "@steppe/server";
@@ -53,7 +53,7 @@ export function createFeed({ replica, local, clock, createdMs, takeSnapshot, com
           Packed: NOTHING,
         };
         if (index === 0) return;
-        for await (const chunk of readInPieces(files, path))
+        for await (const chunk of readInChunks(files, path))
           yield { ...CHUNK, Packed: await compression.compress(chunk) };
       } finally {
         release();

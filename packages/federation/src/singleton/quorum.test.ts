@@ -101,7 +101,7 @@ test.each(["wiped", "restored"])("a %s voter counts only once what it may have p
   const saved = new Map(ledger.state.votes);
   await from("us", "ap").acquire(ballot("us", 2, { TTL: 30 * SECOND }), true);
   for (const [key, vote] of saved) ledger.state.votes.set(key, vote);
-  ledger.state.goOnAt(ledger.state.index);
+  ledger.state.continueAt(ledger.state.index);
   start("ap", how === "wiped" ? undefined : ledger);
 
   const attempt = (Epoch: number) => from("eu", "ap").acquire(ballot("eu", Epoch, { LongestTTL: 30 * SECOND }), true);

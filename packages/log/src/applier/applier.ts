@@ -18,7 +18,7 @@
 import type { Clock, Logger } from "@steppe/model";
 import { Entry, type Outcome } from "@steppe/proto";
 import { LogGapError, type LogRecord, type ReplicatedLog } from "../log.ts";
-import { giveWay } from "../waiting.ts";
+import { yieldToRequests } from "../waiting.ts";
 import { IndexWaiters } from "./index-waiters.ts";
 
 /** What the applier needs of a state machine. `packages/state` provides it. */
@@ -226,9 +226,9 @@ class LogApplier<Changes> implements Applier<Changes> {
   }
 
   async #decodeYielding(record: LogRecord): Promise<Entry> {
-    await giveWay(this.#clock);
+    await yieldToRequests(this.#clock);
     const entry = decode(record);
-    await giveWay(this.#clock);
+    await yieldToRequests(this.#clock);
     return entry;
   }
 

@@ -62,7 +62,7 @@ describe("embedded log", () => {
     const seen = new Set<ArrayBufferLike>();
     let count = 0;
     async function* pieces() {
-      for await (const chunk of log.pieces(5, 30)) {
+      for await (const chunk of log.recordChunks(5, 30)) {
         seen.add(chunk.buffer);
         count += 1;
         // Copy the chunk, because the next chunk reuses its buffer.
@@ -75,9 +75,9 @@ describe("embedded log", () => {
     expect(all.map(({ index }) => index)).toEqual(range(5, 30));
     expect(all.map(numberOf)).toEqual(range(5, 30));
     expect([seen.size, count]).toEqual([1, 6]);
-    for await (const chunk of log.pieces(40, 40)) expect(seen).toContain(chunk.buffer);
+    for await (const chunk of log.recordChunks(40, 40)) expect(seen).toContain(chunk.buffer);
     await log.truncate(10);
-    await expect(log.pieces(10, 30).next()).rejects.toBeInstanceOf(LogGapError);
+    await expect(log.recordChunks(10, 30).next()).rejects.toBeInstanceOf(LogGapError);
   });
 
   test("a snapshot of a file: kept as one that comes in pieces is, without a copy, while the one it was made of goes", async () => {

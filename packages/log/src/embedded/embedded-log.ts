@@ -65,7 +65,7 @@ export interface EmbeddedLog extends ReplicatedLog {
    * so consume each chunk before requesting the next. Throws `LogGapError` if a record was compacted, and `RangeError`
    * if the log ends before `to`.
    */
-  pieces(from: number, to: number): AsyncGenerator<Uint8Array>;
+  recordChunks(from: number, to: number): AsyncGenerator<Uint8Array>;
 }
 
 /**
@@ -126,7 +126,7 @@ class SqliteLog implements EmbeddedLog {
   readonly #logger: Logger;
   /** Cache of the records that some tail has yet to read. The oldest are evicted at the size limit. */
   readonly #recent = new RecentRecords(RECENT_MAX);
-  /** Buffer pool for `pieces`: read replicas call it every few records, and V8 is slow to free shared memory. */
+  /** Buffer pool for `recordChunks`: read replicas call it every few records, and V8 is slow to free shared memory. */
   readonly #spareBuffers: Uint8Array<SharedArrayBuffer>[] = [];
   /** The active tails, each with the next index to read. */
   readonly #tails: Set<{ next: number }> = new Set();
@@ -226,7 +226,7 @@ class SqliteLog implements EmbeddedLog {
       throw new LogGapError(`log entry ${index} was compacted; the oldest remaining entry is ${this.#first}`);
   }
 
-  async *pieces(from: number, to: number): AsyncGenerator<Uint8Array> {
+  async *recordChunks(from: number, to: number): AsyncGenerator<Uint8Array> {
     const bytesMax = RECORD_HEAD_BYTES + Math.max(this.payloadMax, READ_MAX);
     const into = this.#spareBuffers.pop() ?? new Uint8Array(new SharedArrayBuffer(bytesMax));
     try {

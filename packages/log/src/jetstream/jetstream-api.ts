@@ -53,7 +53,7 @@ export interface StreamState {
   readonly sealed: boolean;
   readonly firstSeq: number;
   readonly lastSeq: number;
-  readonly copies: readonly LogReplica[];
+  readonly members: readonly LogReplica[];
   /** Milliseconds since the stream's leader had last heard from a majority, when it answered. */
   readonly majorityHeardMs: number;
 }
@@ -79,7 +79,7 @@ export async function streamState(
     state: { first_seq: number; last_seq: number; messages: number };
     cluster?: ClusterInfo;
   }>(answer);
-  const status = { replicas: config.num_replicas, copies: replicasOf(cluster) };
+  const status = { replicas: config.num_replicas, members: replicasOf(cluster) };
   const heardMs = majorityHeardMs(status);
   if (heardMs === undefined) {
     const text = `stream ${stream} has no leader with a quorum, according to the connected NATS node`;

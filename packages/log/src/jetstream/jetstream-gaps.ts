@@ -16,7 +16,7 @@ export interface GapContext {
 const LOSS_GRACE_MS = 5000;
 
 /** Distinguishes lost records from transient gaps. Each method throws `LogGapError` once a loss is confirmed. */
-export class GapJudge {
+export class GapDetector {
   readonly #context: GapContext;
   #suspectedSince: number | undefined;
   #hole: number | undefined;

@@ -286,7 +286,7 @@ class JetStreamLog implements RegionLog {
   }
 
   async replicas(signal?: AbortSignal): Promise<readonly LogReplica[]> {
-    return (await this.#watch.state(this.#timeoutMs, signal)).copies;
+    return (await this.#watch.state(this.#timeoutMs, signal)).members;
   }
 
   silenceMs(): number {

@@ -20,7 +20,7 @@ import { type Clock, type Logger, pause } from "@steppe/model";
 import { markOf, type RecordMark } from "../identity.ts";
 import { LogGapError, type LogRecord } from "../log.ts";
 import { createPushConsumer, ERR, JetStreamRefusal, streamState } from "./jetstream-api.ts";
-import { GapJudge } from "./jetstream-gaps.ts";
+import { GapDetector } from "./jetstream-gaps.ts";
 import type { NatsLink } from "./nats-link.ts";
 import type { NatsRequests } from "./nats-requests.ts";
 
@@ -60,7 +60,7 @@ export async function tailStream(
   seen?: RecordMark,
 ): Promise<void> {
   const { clock, logger } = context;
-  const gap = new GapJudge(context);
+  const gap = new GapDetector(context);
   let next = after + 1;
   let known = seen?.index === after ? seen : undefined;
   let failures = 0;

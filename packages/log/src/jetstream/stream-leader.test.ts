@@ -1,25 +1,25 @@
 import { describe, expect, test } from "vitest";
-import { type CopiesTold, majorityHeardMs, StreamLeader } from "./stream-leader.ts";
+import { majorityHeardMs, type ReplicationStatus, StreamLeader } from "./stream-leader.ts";
 
 /** A response from leader `a`. `silentMs` is the time since each follower's last contact; 0 means never. */
-function answer(silentMs: readonly number[], leads = true): CopiesTold {
+function answer(silentMs: readonly number[], leads = true): ReplicationStatus {
   const names = ["a", "b", "c", "d", "e"];
-  const copies = [0, ...silentMs].map((ms, n) => {
+  const members = [0, ...silentMs].map((ms, n) => {
     return { name: names[n] ?? "", leader: leads && n === 0, current: true, offline: false, lag: 0, silentMs: ms };
   });
-  return { replicas: copies.length, copies };
+  return { replicas: members.length, members };
 }
 
 describe("an answer about the stream", () => {
-  test.each<[string, CopiesTold, number | undefined]>([
+  test.each<[string, ReplicationStatus, number | undefined]>([
     ["one copy", answer([]), 0],
     ["all heard", answer([100, 900]), 100],
     ["one of two followers gone", answer([8000, 900]), 900],
     ["both followers silent since a cut", answer([3100, 3200]), undefined],
     ["followers never heard from", answer([0, 0]), undefined],
     ["nobody leads", answer([100, 900], false), undefined],
-    ["five copies, two followers gone", answer([50, 9000, 70, 9000]), 70],
-    ["five copies, three followers gone", answer([50, 9000, 9000, 9000]), undefined],
+    ["five members, two followers gone", answer([50, 9000, 70, 9000]), 70],
+    ["five members, three followers gone", answer([50, 9000, 9000, 9000]), undefined],
   ])("%s: heard from a majority %s", (_, status, heardMs) => {
     expect(majorityHeardMs(status)).toBe(heardMs);
   });
@@ -73,7 +73,7 @@ describe("where the log ends", () => {
     expect([leader.isWorthAsking(), leader.knowsEnd(answer([])), leader.isTrusted(1)]).toEqual([true, true, true]);
   });
 
-  test("never told by the leader of an outside NATS with several copies, which is then not asked", () => {
+  test("never told by the leader of an outside NATS with several members, which is then not asked", () => {
     const leader = new StreamLeader();
     const status = answer([100, 900]);
     leader.answered(status);

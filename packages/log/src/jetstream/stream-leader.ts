@@ -26,34 +26,34 @@ import type { LogReplica } from "../log.ts";
 const HEARD_MS = 3000;
 
 /** The replication status in a stream info response. */
-export interface CopiesTold {
+export interface ReplicationStatus {
   /** The stream's configured replica count. */
   readonly replicas: number;
-  readonly copies: readonly LogReplica[];
+  readonly members: readonly LogReplica[];
 }
 
 /**
  * Milliseconds since the responding leader last heard from a majority, itself included. Undefined if that was too long
  * ago, or there is no leader (rule 1).
  */
-export function majorityHeardMs(status: CopiesTold): number | undefined {
-  const heardMs = lastHeardMs(status.copies, Math.floor(votersOf(status) / 2) + 1);
+export function majorityHeardMs(status: ReplicationStatus): number | undefined {
+  const heardMs = lastHeardMs(status.members, Math.floor(votersOf(status) / 2) + 1);
   return heardMs < HEARD_MS ? heardMs : undefined;
 }
 
 /** The larger of the configured and the actual group size, which differ while replicas are moved, added or removed. */
-function votersOf({ replicas, copies }: CopiesTold): number {
-  return Math.max(replicas, copies.length);
+function votersOf({ replicas, members }: ReplicationStatus): number {
+  return Math.max(replicas, members.length);
 }
 
-function nodesOf({ copies }: CopiesTold): string[] {
-  return copies.map(({ name }) => name);
+function nodesOf({ members }: ReplicationStatus): string[] {
+  return members.map(({ name }) => name);
 }
 
 /** Milliseconds since the leader last heard from `count` nodes, itself included; infinite when nobody leads. */
-function lastHeardMs(copies: readonly LogReplica[], count: number): number {
-  if (!copies.some(({ leader }) => leader)) return Number.POSITIVE_INFINITY;
-  const followers = copies
+function lastHeardMs(members: readonly LogReplica[], count: number): number {
+  if (!members.some(({ leader }) => leader)) return Number.POSITIVE_INFINITY;
+  const followers = members
     .filter(({ leader, silentMs }) => !leader && silentMs > 0)
     .map(({ silentMs }) => silentMs)
     .sort((a, b) => a - b);
@@ -69,7 +69,7 @@ export class StreamLeader {
   #term = 0;
   #tookRecord = false;
   #trustedUntilMs = Number.NEGATIVE_INFINITY;
-  #lastStatus: CopiesTold | undefined;
+  #lastStatus: ReplicationStatus | undefined;
 
   constructor(holdsReadLeases: HoldsReadLeases = () => false) {
     this.#holdsReadLeases = holdsReadLeases;
@@ -89,9 +89,9 @@ export class StreamLeader {
   }
 
   /** Records a response that satisfies rule 1. Returns true if its leader differs from a previously known leader. */
-  answered(status: CopiesTold): boolean {
+  answered(status: ReplicationStatus): boolean {
     this.#lastStatus = status;
-    const name = status.copies.find(({ leader }) => leader)?.name;
+    const name = status.members.find(({ leader }) => leader)?.name;
     if (name === this.#name) return false;
     const isOther = this.#name !== undefined;
     this.became(name);
@@ -110,15 +110,15 @@ export class StreamLeader {
   }
 
   /** Whether the last index in this response, which must be the latest response, can be trusted (rules 2, 3 and 5). */
-  knowsEnd(status: CopiesTold): boolean {
+  knowsEnd(status: ReplicationStatus): boolean {
     if (votersOf(status) === 1) return true;
-    const hearsAll = lastHeardMs(status.copies, votersOf(status)) < HEARD_MS;
+    const hearsAll = lastHeardMs(status.members, votersOf(status)) < HEARD_MS;
     return this.#tookRecord && hearsAll && this.#holdsReadLeases(nodesOf(status));
   }
 
   /** Starts the trust period of rule 4 for a response that passed `knowsEnd`. `askedMs` is the request's send time. */
-  trust(status: CopiesTold, askedMs: number): void {
-    this.#trustedUntilMs = askedMs + HEARD_MS - lastHeardMs(status.copies, votersOf(status));
+  trust(status: ReplicationStatus, askedMs: number): void {
+    this.#trustedUntilMs = askedMs + HEARD_MS - lastHeardMs(status.members, votersOf(status));
   }
 
   isTrusted(nowMs: number): boolean {

@@ -4,8 +4,8 @@ import { createStepClock, settle } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { createLocalBus } from "../bus/local-bus.ts";
 import type { LogRecord, RegionLog } from "../log.ts";
-import { Fence } from "../settle/fence.ts";
-import { NO_OTHERS } from "../settle/others.ts";
+import { Fence } from "../recovery/fence.ts";
+import { NO_OTHERS } from "../recovery/others.ts";
 import type { Journal } from "./journal.ts";
 import { journaledLog } from "./journaled-log.ts";
 

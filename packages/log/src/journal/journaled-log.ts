@@ -1,6 +1,6 @@
 import { type Clock, FileError, type Logger, pause } from "@steppe/model";
 import type { LogRecord, RegionLog, ReplicatedLog } from "../log.ts";
-import type { Fence } from "../settle/fence.ts";
+import type { Fence } from "../recovery/fence.ts";
 import type { Journal } from "./journal.ts";
 
 export interface JournaledLogOptions {

@@ -1,7 +1,7 @@
 import type { Files } from "@steppe/model";
 import { type LogIdentity, sameLog } from "../identity.ts";
 import type { LogRecord } from "../log.ts";
-import { readInPieces } from "../snapshots/snapshot-file.ts";
+import { readInChunks } from "../snapshots/snapshot-file.ts";
 import { readHeader, readRecords, SEGMENT_SUFFIX, sizeAt, sizeOf } from "./segment.ts";
 
 export interface JournalPart {
@@ -46,7 +46,7 @@ export async function segmentNames(files: Files, folder: string): Promise<string
 }
 
 async function* readSegmentFile(files: Files, path: string, log: LogIdentity): AsyncGenerator<readonly LogRecord[]> {
-  const chunks = readInPieces(files, path);
+  const chunks = readInChunks(files, path);
   const { value: begin } = await chunks.next();
   const header = begin && readHeader(begin);
   // A segment that is still being created has no complete header, and no records.

@@ -22,7 +22,7 @@ function countedRandom(): Random {
   return { bytes: (length) => new Uint8Array(length).fill(count), id: () => `r${++count}`, fraction: () => 0 };
 }
 
-function world(options: Partial<ProposerOptions> = {}, mayCut = true) {
+function world(options: Partial<ProposerOptions> = {}, maySplit = true) {
   const log = new HandLog();
   const clock = createStepClock();
   const machine = new TallyMachine();
@@ -33,7 +33,7 @@ function world(options: Partial<ProposerOptions> = {}, mayCut = true) {
     clock,
     random: countedRandom(),
     logger,
-    mayCut: () => mayCut,
+    maySplit: () => maySplit,
     options,
   });
   applier.start();

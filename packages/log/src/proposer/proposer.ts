@@ -101,7 +101,7 @@ export interface ProposerDependencies {
   readonly random: Random;
   readonly logger: Logger;
   /** Whether all readers of the log support commands split into chunks (rule 8). Defaults to true. */
-  readonly mayCut?: () => boolean;
+  readonly maySplit?: () => boolean;
   readonly options?: Partial<ProposerOptions>;
 }
 
@@ -127,7 +127,7 @@ class LogProposer implements Proposer {
   readonly #random: Random;
   readonly #logger: Logger;
   readonly #options: ProposerOptions;
-  readonly #mayCut: () => boolean;
+  readonly #maySplit: () => boolean;
   readonly #proposals: Proposals;
   readonly #stopListening: () => void;
   /** Fires when commands that were held back for batching are due. */
@@ -146,13 +146,13 @@ class LogProposer implements Proposer {
   readonly #inFlight: InFlightEntry[] = [];
   #closed: SteppeError | undefined;
 
-  constructor({ log, applier, clock, random, logger, mayCut = () => true, options }: ProposerDependencies) {
+  constructor({ log, applier, clock, random, logger, maySplit = () => true, options }: ProposerDependencies) {
     this.#log = log;
     this.#clock = clock;
     this.#random = random;
     this.#logger = logger;
     this.#options = { ...DEFAULTS, ...options };
-    this.#mayCut = mayCut;
+    this.#maySplit = maySplit;
     this.#proposals = new Proposals(clock);
     this.#batchAlarm = new DeadlineAlarm(clock, () => {
       this.#scheduleSend();
@@ -236,7 +236,7 @@ class LogProposer implements Proposer {
       const limit = `the limit is ${this.#log.payloadMax} bytes`;
       // The worker splits an oversized plan into several plans, because applying it at once would stall every replica.
       if (kind.$case === "ApplyPlan") throw tooLarge(bytes.length, `${limit} for a plan`);
-      if (!this.#mayCut()) throw tooLarge(bytes.length, `${limit} until all servers of the region are upgraded`);
+      if (!this.#maySplit()) throw tooLarge(bytes.length, `${limit} until all servers of the region are upgraded`);
     }
     const proposal = this.#proposals.add({
       requestId,

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { encodeFileHeader } from "../file-header.ts";
-import { encodeSnapshotFile, readSnapshotFile, type SnapshotAbout } from "./snapshot-file.ts";
+import { encodeSnapshotFile, readSnapshotFile, type SnapshotMeta } from "./snapshot-file.ts";
 
-const ABOUT: SnapshotAbout = {
+const ABOUT: SnapshotMeta = {
   index: 12,
   region: "us",
   digest: 7,
@@ -22,7 +22,7 @@ async function* inChunks(bytes: Uint8Array, size: number): AsyncGenerator<Uint8A
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
-async function read(bytes: Uint8Array, size = 64): Promise<{ about: SnapshotAbout; content: string }> {
+async function read(bytes: Uint8Array, size = 64): Promise<{ about: SnapshotMeta; content: string }> {
   const { about, records } = await readSnapshotFile(inChunks(bytes, size));
   const all: Uint8Array[] = [];
   for await (const buffer of records) all.push(buffer);

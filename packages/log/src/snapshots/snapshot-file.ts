@@ -8,7 +8,7 @@ import type { LogIdentity } from "../identity.ts";
 
 export const SNAPSHOT_FILE_FORMAT = 1;
 
-export interface SnapshotAbout {
+export interface SnapshotMeta {
   /** Index of the last entry that the snapshot covers. */
   readonly index: number;
   readonly region: string;
@@ -33,7 +33,7 @@ const CHUNK_MAX = 256 * 1024 * 1024;
 const CHUNK_WRITTEN = 1024 * 1024;
 
 export async function* encodeSnapshotFile(
-  about: SnapshotAbout,
+  about: SnapshotMeta,
   records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash("sha256");
@@ -45,7 +45,7 @@ export async function* encodeSnapshotFile(
 }
 
 async function* parts(
-  about: SnapshotAbout,
+  about: SnapshotMeta,
   records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   yield encodeFileHeader(MAGIC, SNAPSHOT_FILE_FORMAT, about);
@@ -69,7 +69,7 @@ export class SnapshotFileError extends Error {
 /** Parses a snapshot file from a byte stream. Fails with `SnapshotFileError` if the file is damaged or truncated. */
 export async function readSnapshotFile(
   source: AsyncIterable<Uint8Array>,
-): Promise<{ readonly about: SnapshotAbout; readonly records: AsyncGenerator<Uint8Array> }> {
+): Promise<{ readonly about: SnapshotMeta; readonly records: AsyncGenerator<Uint8Array> }> {
   const reader = new ByteReader(source);
   const prefix = await reader.take(HEADER_PREFIX_BYTES);
   const size = fileHeaderSize(MAGIC, prefix);
@@ -80,7 +80,7 @@ export async function readSnapshotFile(
   if (header.format !== SNAPSHOT_FILE_FORMAT) {
     throw new SnapshotFormatError(`has format ${header.format}; this version reads format ${SNAPSHOT_FILE_FORMAT}`);
   }
-  return { about: header.content as SnapshotAbout, records: chunks(reader, createHash("sha256").update(bytes)) };
+  return { about: header.content as SnapshotMeta, records: chunks(reader, createHash("sha256").update(bytes)) };
 }
 
 async function* chunks(reader: ByteReader, hash: ReturnType<typeof createHash>): AsyncGenerator<Uint8Array> {
@@ -137,7 +137,7 @@ class ByteReader {
 
 const READ_BYTES = 1024 * 1024;
 
-export async function* readInPieces(files: Files, path: string): AsyncGenerator<Uint8Array> {
+export async function* readInChunks(files: Files, path: string): AsyncGenerator<Uint8Array> {
   for (let offset = 0; ; ) {
     const buffer = await files.read(path, offset, READ_BYTES);
     if (buffer.length === 0) return;

@@ -2,10 +2,10 @@ import type { Files, Logger } from "@steppe/model";
 import type { LogIdentity } from "../identity.ts";
 import {
   encodeSnapshotFile,
-  readInPieces,
+  readInChunks,
   readSnapshotFile,
-  type SnapshotAbout,
   SnapshotFormatError,
+  type SnapshotMeta,
 } from "./snapshot-file.ts";
 
 const SUFFIX = ".snapshot";
@@ -38,7 +38,7 @@ export class SnapshotFolder {
     return `${this.#folder}/${String(index).padStart(16, "0")}${SUFFIX}`;
   }
 
-  async save(about: SnapshotAbout, records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+  async save(about: SnapshotMeta, records: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const path = this.pathOf(about.index);
     const file = await this.#files.create(`${path}.new`);
     try {
@@ -74,8 +74,8 @@ export class SnapshotFolder {
   }
 
   /** Reads a snapshot's metadata. Rejects if the file is missing or its header is damaged. */
-  async about(index: number): Promise<SnapshotAbout> {
-    return (await readSnapshotFile(readInPieces(this.#files, this.pathOf(index)))).about;
+  async about(index: number): Promise<SnapshotMeta> {
+    return (await readSnapshotFile(readInChunks(this.#files, this.pathOf(index)))).about;
   }
 
   /** Removes all snapshots except those with the given indexes and those that are pinned. */
@@ -92,11 +92,11 @@ export class SnapshotFolder {
   }
 
   /** The metadata of the newest intact snapshot. Damaged snapshots are skipped. */
-  async newest(): Promise<SnapshotAbout | undefined> {
+  async newest(): Promise<SnapshotMeta | undefined> {
     for (const name of (await this.#names()).reverse()) {
       const path = `${this.#folder}/${name}`;
       try {
-        const { about, records } = await readSnapshotFile(readInPieces(this.#files, path));
+        const { about, records } = await readSnapshotFile(readInChunks(this.#files, path));
         for await (const _ of records);
         return about;
       } catch (err) {
@@ -109,7 +109,7 @@ export class SnapshotFolder {
 
   /** Streams a snapshot's encoded records. Chunk boundaries need not match record boundaries. */
   async *records(index: number): AsyncGenerator<Uint8Array> {
-    const { records } = await readSnapshotFile(readInPieces(this.#files, this.pathOf(index)));
+    const { records } = await readSnapshotFile(readInChunks(this.#files, this.pathOf(index)));
     yield* records;
   }
 
@@ -119,6 +119,6 @@ export class SnapshotFolder {
   }
 }
 
-export function isOf(about: SnapshotAbout, { epoch, id }: LogIdentity): boolean {
+export function isOf(about: SnapshotMeta, { epoch, id }: LogIdentity): boolean {
   return about.log.epoch === epoch && about.log.id === id;
 }

@@ -1,4 +1,4 @@
-import type { LogIdentity, SnapshotAbout } from "@steppe/log";
+import type { LogIdentity, SnapshotMeta } from "@steppe/log";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import { SnapshotDecoder, type State } from "@steppe/state";
 
@@ -9,7 +9,7 @@ export async function decodeSnapshotPieces(pieces: AsyncIterable<Uint8Array>): P
   return decoder.finish();
 }
 
-export function aboutOf(state: State, region: string, { epoch, id, base }: LogIdentity): SnapshotAbout {
+export function aboutOf(state: State, region: string, { epoch, id, base }: LogIdentity): SnapshotMeta {
   const { index, time, digest } = state;
   return { index, region, digest: digest.value, time, log: { epoch, id, base }, version: STEPPE_VERSION };
 }

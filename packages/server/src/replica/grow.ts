@@ -4,7 +4,7 @@
  * 1. The server serves alone until enough new servers wait for the region's first log. They cannot make it without it.
  * 2. It stops serving, and stores its whole state as a snapshot of `EMBEDDED_LOG`.
  * 3. It removes the embedded log. After a crash before this step it serves alone again; after it, it goes on with 4.
- * 4. Whoever holds such a snapshot makes the region's first log from it (`log/src/settle`).
+ * 4. Whoever holds such a snapshot makes the region's first log from it (`log/src/recovery`).
  */
 import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS } from "@steppe/log";
 import { connectNats, createNatsBus } from "@steppe/log/nats";

@@ -14,7 +14,7 @@ const REBUILT: LogIdentity = { epoch: 1, id: "b", base: 5 };
 /** A log that was rebuilt from somebody's journal and has no record of its own yet. */
 function rebuiltLog(): RegionLog {
   const state = new State();
-  state.goOnAt(REBUILT.base);
+  state.continueAt(REBUILT.base);
   const data = Buffer.concat([...encodeSnapshot(state)]);
   const log: Partial<RegionLog> = {
     identity: REBUILT,

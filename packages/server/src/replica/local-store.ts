@@ -6,9 +6,9 @@ import {
   type Position,
   type RegionLog,
   readJournal,
-  type Settled,
-  type SnapshotAbout,
+  type SelectedLog,
   SnapshotFolder,
+  type SnapshotMeta,
 } from "@steppe/log";
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
@@ -41,13 +41,13 @@ export class LocalStore {
   readonly snapshots: SnapshotFolder;
   readonly #options: LocalStoreOptions;
   /** Of the snapshot; undefined: none, the journal begins with the log. */
-  #about: SnapshotAbout | undefined;
+  #about: SnapshotMeta | undefined;
 
   constructor(
     options: LocalStoreOptions,
     journal: Journal,
     snapshots: SnapshotFolder,
-    about: SnapshotAbout | undefined,
+    about: SnapshotMeta | undefined,
   ) {
     this.#options = options;
     this.journal = journal;
@@ -55,7 +55,7 @@ export class LocalStore {
     this.#about = about;
   }
 
-  get about(): SnapshotAbout | undefined {
+  get about(): SnapshotMeta | undefined {
     return this.#about;
   }
 
@@ -105,7 +105,7 @@ export class LocalStore {
    * Makes ready to follow a log: what is held is kept where the log goes on from it, else the log's
    * own snapshot takes its place. Afterwards the journal takes the record after `position().last`.
    */
-  async follow(log: RegionLog, { verdict, rebuilt }: Settled): Promise<void> {
+  async follow(log: RegionLog, { verdict, rebuilt }: SelectedLog): Promise<void> {
     const { logger } = this.#options;
     const first = await log.firstIndex();
     const { identity, last } = this.position();
@@ -180,7 +180,7 @@ export class LocalStore {
    * A snapshot was put into the folder. The one before it stays, with the journal from there on: what happened
    * between the two can then still be told. All that is older has done its duty.
    */
-  async adopted(about: SnapshotAbout): Promise<void> {
+  async adopted(about: SnapshotMeta): Promise<void> {
     this.#about = about;
     const { journal, snapshots } = this;
     const isOurs = journal.identity !== undefined && isOf(about, journal.identity);

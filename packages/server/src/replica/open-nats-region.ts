@@ -14,9 +14,9 @@ import { compact, upload } from "../compaction/compactor.ts";
 import { sourceOf } from "../compaction/entry-source.ts";
 import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
+import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionNeeds, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
-import { settleAndFollow } from "./settle-and-follow.ts";
 
 const RETRY_MS = 1000;
 
@@ -73,7 +73,7 @@ export async function openJournaled(needs: RegionNeeds): Promise<RegionConnectio
   const { config, clock, logger } = needs;
   const { region } = config;
   const nats = natsOf(config);
-  return await settleAndFollow(needs, createFiles(), async (store) => {
+  return await selectAndFollowLog(needs, createFiles(), async (store) => {
     const connection = await connect(needs);
     if (store.position().identity === undefined && (await hasFollowed(config))) await requireStream(connection, needs);
     return {

@@ -167,7 +167,7 @@ const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
 
 async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Promise<RegionConnection> {
   const log = await (begun ?? prepareLog(config, logger).then(openEmbeddedLog));
-  const source: EntrySource = { kind: "pieces", pieces: (from, to) => log.pieces(from, to) };
+  const source: EntrySource = { kind: "pieces", pieces: (from, to) => log.recordChunks(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);
   try {
     refuseOtherRegion(config.region, await regionOfNewest(disk.snapshots), await oldestRecords(log));
@@ -184,7 +184,7 @@ async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Prom
       upload: ({ index, signal }) => log.saveSnapshotFile(index, disk.snapshots.pathOf(index), signal),
     },
     replace: async (state) => {
-      state.goOnAt(Math.max(await log.lastIndex(), state.index) + INDEX_GAP);
+      state.continueAt(Math.max(await log.lastIndex(), state.index) + INDEX_GAP);
       await log.restart(state.index, () => recordsOf(state));
       return state.index;
     },

@@ -101,7 +101,7 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
     clock: stampClock(clock, replicaTime(state, applier, clock)),
     random,
     logger,
-    mayCut: () => (needs.logVersion?.() ?? LOG_VERSION) >= 2,
+    maySplit: () => (needs.logVersion?.() ?? LOG_VERSION) >= 2,
   });
   const proposer = meteredProposer(given, meter, clock);
   // Behind the proposer: who wrote is answered before who waits.

@@ -1,9 +1,9 @@
-import { readInPieces, readSnapshotFile, type SnapshotAbout } from "@steppe/log";
+import { readInChunks, readSnapshotFile, type SnapshotMeta } from "@steppe/log";
 import { createFiles } from "@steppe/runtime";
 import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 
 export interface InspectedSnapshot {
-  readonly about: SnapshotAbout;
+  readonly about: SnapshotMeta;
   readonly bytes: number;
   /** How many there are of each kind. */
   readonly counts: Readonly<Record<string, number>>;
@@ -12,7 +12,7 @@ export interface InspectedSnapshot {
 /** Reads a snapshot file to its end. Rejects when it is damaged. */
 export async function inspectSnapshot(path: string): Promise<InspectedSnapshot> {
   const files = createFiles();
-  const { about, records } = await readSnapshotFile(readInPieces(files, path));
+  const { about, records } = await readSnapshotFile(readInChunks(files, path));
   const { jobs, nodes, allocations, evaluations, deployments, outcomes } = await decodeSnapshotPieces(records);
   return {
     about,

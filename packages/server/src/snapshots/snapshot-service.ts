@@ -1,4 +1,4 @@
-import { LogGapError, readInPieces, readSnapshotFile, SnapshotFileError } from "@steppe/log";
+import { LogGapError, readInChunks, readSnapshotFile, SnapshotFileError } from "@steppe/log";
 import { SteppeError } from "@steppe/model";
 import type { SnapshotPieceTaken } from "@steppe/proto";
 import type { State } from "@steppe/state";
@@ -52,7 +52,7 @@ export function createSnapshotService({
       const index = await snapshots.take();
       const release = local.snapshots.pin(index);
       try {
-        yield* readInPieces(local.files, local.snapshots.pathOf(index));
+        yield* readInChunks(local.files, local.snapshots.pathOf(index));
       } finally {
         release();
       }

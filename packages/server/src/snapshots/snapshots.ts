@@ -1,4 +1,4 @@
-import { isOf, type SnapshotAbout } from "@steppe/log";
+import { isOf, type SnapshotMeta } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { decodeSnapshot, encodeSnapshot, type State } from "@steppe/state";
 import { aboutOf } from "../compaction/snapshot-state.ts";
@@ -164,7 +164,7 @@ class Keeper implements SnapshotKeeper {
 class SnapshotMaker {
   readonly #needs: SnapshotNeeds;
   readonly #local: LocalDisk;
-  #about: SnapshotAbout | undefined;
+  #about: SnapshotMeta | undefined;
   #looked = false;
 
   constructor(needs: SnapshotNeeds, local: LocalDisk) {
@@ -191,7 +191,7 @@ class SnapshotMaker {
   }
 
   /** The replica did not start from this file, so one without table digests may be incomplete. */
-  async #newestChecked(): Promise<SnapshotAbout | undefined> {
+  async #newestChecked(): Promise<SnapshotMeta | undefined> {
     const { snapshots } = this.#local;
     const about = await snapshots.newest();
     const head = about && (await readHead(snapshots.records(about.index)));
@@ -232,7 +232,7 @@ class SnapshotMaker {
   }
 
   /** Pauses the server, but otherwise no snapshot would succeed again, and the journal would fill the disk. */
-  async #saveFromMemory(damage: string): Promise<SnapshotAbout> {
+  async #saveFromMemory(damage: string): Promise<SnapshotMeta> {
     const { config, logger } = this.#needs;
     logger.error({ damage }, "this server's snapshot or journal is damaged; saving a snapshot from memory");
     const { about, records } = await this.#onceDurable((state) => ({

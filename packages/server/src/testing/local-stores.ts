@@ -9,7 +9,7 @@ export const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };
 /** The region's first log, cut behind a snapshot long after the server was last there. */
 export function cutLog(index: number): RegionLog {
   const state = new State();
-  state.goOnAt(index);
+  state.continueAt(index);
   const data = Buffer.concat([...encodeSnapshot(state)]);
   const log: Partial<RegionLog> = {
     identity: FIRST,

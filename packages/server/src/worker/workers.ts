@@ -1,6 +1,6 @@
 import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
-import { giveWay } from "@steppe/log";
+import { yieldToRequests } from "@steppe/log";
 import { type Clock, type Logger, type Random, retry } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
 import { onAppliedOf, proposeTo } from "../leader.ts";
@@ -150,9 +150,9 @@ function createWorker(
           schedule: (evaluation) => schedule(view, evaluation, context()),
           scheduleLarge: (evaluation) =>
             applier.hold(async () => {
-              await giveWay(clock);
+              await yieldToRequests(clock);
               const plan = await inSlices(scheduling(view, evaluation, context()), clock);
-              await giveWay(clock);
+              await yieldToRequests(clock);
               return plan;
             }),
         },

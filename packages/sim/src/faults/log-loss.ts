@@ -94,7 +94,7 @@ function heldOf({ held }: ServerMachine, { epoch }: LogIdentity): number {
   return held?.epoch === epoch ? held.index : 0;
 }
 
-/** That it holds what is left of the log has not, as `judge` of settle/decide.ts says. */
+/** That it holds what is left of the log has not, as `judge` of recovery/decide.ts says. */
 function notices({ held }: ServerMachine, left: Left | undefined): boolean {
   if (held === undefined) return false;
   if (left === undefined || held.epoch > left.identity.epoch) return true;

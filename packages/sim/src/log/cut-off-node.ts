@@ -10,7 +10,7 @@ import type { LogStream, StreamTold } from "./stream.ts";
 export type CutOffAs =
   /** It takes itself for the leader until it notices that it hears from nobody. */
   | "leader"
-  /** It waits for a leader, and then answers as one of several copies that have none. */
+  /** It waits for a leader, and then answers as one of several members that have none. */
   | "follower"
   /** It still leads one of two followers, which has just helped to elect the other. */
   | "outvoted";
@@ -63,12 +63,12 @@ export class CutOffNode {
     const stream = this.#streams.find(({ identity }) => sameLog(identity, log));
     if (stream === undefined || (this.#as === "follower" && !isLeaderless)) return undefined;
     const silentMs = Math.max(0, nowMs - this.#heardUntilMs) + (this.#as === "outvoted" ? ELECTION_MS[0] : 1);
-    const copies = [
+    const members = [
       copy(this.#leader, !isLeaderless, 0),
       copy("second", false, this.#as === "outvoted" ? 100 : silentMs),
       copy("third", false, silentMs),
     ];
-    return { ...stream.told(stream.lastIndex), copies };
+    return { ...stream.told(stream.lastIndex), members };
   }
 }
 

@@ -11,7 +11,7 @@ import {
   type RegionLog,
   type SnapshotData,
 } from "@steppe/log";
-import { GapJudge, markOf, type RecordMark, StreamLeader } from "@steppe/log/internal";
+import { GapDetector, markOf, type RecordMark, StreamLeader } from "@steppe/log/internal";
 import { pause, SteppeError } from "@steppe/model";
 import type { Life } from "../kernel/life.ts";
 import { type LogRequests, REQUEST_TIMEOUT_MS, RETRY_MS } from "./requests.ts";
@@ -96,7 +96,7 @@ export class LogEnd implements RegionLog {
   async tail(after: number, deliver: Deliver, signal: AbortSignal, seen?: RecordMark): Promise<void> {
     const { clock } = this.#life;
     const stop = AbortSignal.any([signal, this.#requests.closed, this.#replaced.signal]);
-    const gap = new GapJudge({ clock, stream: this.#requests.store.place, created: this.#created, base: 0 });
+    const gap = new GapDetector({ clock, stream: this.#requests.store.place, created: this.#created, base: 0 });
     let at = after;
     let known = seen?.index === after ? seen : undefined;
     while (!stop.aborted) {
@@ -195,7 +195,7 @@ export class LogEnd implements RegionLog {
    * Asks for the log's state before reading on; how long to wait before that is asked again, milliseconds, if it must
    * be.
    */
-  async #begin(gap: GapJudge, next: number, stop: AbortSignal): Promise<number | undefined> {
+  async #begin(gap: GapDetector, next: number, stop: AbortSignal): Promise<number | undefined> {
     let told: StreamTold | undefined;
     try {
       told = await this.#requests.about(this.identity, stop);

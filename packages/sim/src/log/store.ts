@@ -141,8 +141,8 @@ export class LogStore {
   about(log: LogIdentity): StreamTold | undefined {
     const stream = this.find(log);
     if (stream === undefined) return undefined;
-    const copies = [copy(this.leader, true, 0), copy("second", false, 100), copy("third", false, 100)];
-    return { ...stream.told(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), copies };
+    const members = [copy(this.leader, true, 0), copy("second", false, 100), copy("third", false, 100)];
+    return { ...stream.told(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), members };
   }
 
   /** The node that a machine is connected to, while that is cut off from the others. */

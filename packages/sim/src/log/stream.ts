@@ -1,10 +1,10 @@
 /** One log of a region, as JetStream keeps it: records by index. Knows nothing of processes, nor of faults. */
 import type { LogIdentity, LogRecord } from "@steppe/log";
-import type { CopiesTold } from "@steppe/log/internal";
+import type { ReplicationStatus } from "@steppe/log/internal";
 import type { Tip } from "../world/witness.ts";
 
 /** What an answer about a log says. */
-export interface StreamTold extends CopiesTold {
+export interface StreamTold extends ReplicationStatus {
   readonly created: string;
   readonly sealed: boolean;
   readonly firstIndex: number;
@@ -43,8 +43,8 @@ export class LogStream {
     return this.#records.at(-1)?.tip ?? this.#origin;
   }
 
-  /** All but its copies, by one that knows of records up to `lastIndex`. */
-  told(lastIndex: number): Omit<StreamTold, "copies"> {
+  /** All but its members, by one that knows of records up to `lastIndex`. */
+  told(lastIndex: number): Omit<StreamTold, "members"> {
     const { created, sealed, firstIndex } = this;
     return { created, sealed, firstIndex, lastIndex, replicas: 3 };
   }

@@ -56,7 +56,7 @@ export class LeaseNode extends ReportingNode {
     const tasks = () => new Map([...allocations].map(([id, { task }]) => [id, task]));
     const received = (message: NodeAllocations, isAfterDataLoss: boolean) => {
       jobs.take(message);
-      const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks());
+      const { start, update, stop, unseen, unlisted, forget, report } = decideChanges(message, tasks());
       const missing = isAfterDataLoss && message.Full ? [] : [...unlisted, ...forget];
       for (const it of [...start, ...unseen]) {
         const allocation = new Allocation(this, it, jobs.find(it) as Job);
@@ -65,7 +65,7 @@ export class LeaseNode extends ReportingNode {
       }
       for (const it of update) allocations.get(it.ID)?.task.update(it, jobs.find(it));
       for (const id of [...[...stop, ...unseen].map(({ ID }) => ID), ...missing]) allocations.get(id)?.unassign();
-      for (const id of tell) allocations.get(id)?.task.tellAgain();
+      for (const id of report) allocations.get(id)?.task.tellAgain();
     };
     for (const allocation of allocations.values()) allocation.attach(life, connection);
     connection.listen(received);

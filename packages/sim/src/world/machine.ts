@@ -17,8 +17,8 @@ import {
   compactHere,
   openReplica,
   type RegionConnection,
+  selectAndFollowLog,
   serverFolder,
-  settleAndFollow,
   startWorkers,
 } from "@steppe/server";
 import { DigestMismatchError, LOG_VERSION, type StateView } from "@steppe/state";
@@ -32,7 +32,7 @@ import { writeSecrets } from "../workload/secrets.ts";
 import { busAs, TooOldError } from "./old-version.ts";
 import type { Region, World } from "./world.ts";
 
-type RegionNeeds = Parameters<typeof settleAndFollow>[0];
+type RegionNeeds = Parameters<typeof selectAndFollowLog>[0];
 
 export type MachineKind = "server" | "worker" | "node";
 
@@ -353,7 +353,7 @@ async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds)
   const { parts, network } = world;
   const files = parts.files(machine.disk.files(life), life);
   const requests = () => new LogRequests(life, region.logs, network);
-  return await settleAndFollow(needs, files, async () => ({
+  return await selectAndFollowLog(needs, files, async () => ({
     logs: openLogsEnd(requests()),
     bus: parts.bus(busAs(machine.logVersion, region.bus.connect(life)), life),
     openLog: async (identity) => {

@@ -87,13 +87,13 @@ export class TaskNode extends ReportingNode {
     let isConfirmed = false;
     const received = (message: NodeAllocations) => {
       jobs.take(message);
-      const { start, update, stop, unseen, unlisted, forget, tell } = decideChanges(message, tasks);
+      const { start, update, stop, unseen, unlisted, forget, report } = decideChanges(message, tasks);
       for (const it of start) tasks.set(it.ID, new Task(it, jobs.find(it) as Job));
       for (const it of update) tasks.get(it.ID)?.update(it, jobs.find(it));
       for (const id of [...stop.map(({ ID }) => ID), ...unlisted]) tasks.get(id)?.end(false, life);
       for (const { ID } of unseen) outbox.add(unseenEnd(ID));
       for (const id of forget) tasks.delete(id);
-      for (const id of tell) tasks.get(id)?.tellAgain();
+      for (const id of report) tasks.get(id)?.tellAgain();
       isConfirmed = true;
     };
     // The servers hear the node again before it can tell them which tasks died with it.

@@ -200,7 +200,7 @@ function join(state: State, allocation: AllocationState, { deployment, joined }:
   if (deployment === undefined || own(deployment.deployment.TaskGroups, allocation.TaskGroup) === undefined) return;
   if (allocation.DeploymentID === deployment.deployment.ID) return;
   state.deployments.get(allocation.DeploymentID)?.delete(allocation);
-  allocation.fare(undefined, 0);
+  allocation.setHealth(undefined, 0);
   allocation.amend({ Reschedule: false });
   joinDeployment(deployment, allocation, joined);
 }
@@ -213,7 +213,7 @@ function place(state: State, step: Step, job: JobState, row: Row, placing: Placi
   const isRolledOut = own(deployment?.deployment.TaskGroups, group.Name) !== undefined;
   if (deployment !== undefined && isRolledOut && version === job.job) {
     if (row.isCanary) {
-      allocation.fare(state.healths.of({ Healthy: undefined, Canary: true, ModifyIndex: step.index }), 0);
+      allocation.setHealth(state.healths.of({ Healthy: undefined, Canary: true, ModifyIndex: step.index }), 0);
     }
     joinDeployment(deployment, allocation, joined);
   }

@@ -32,7 +32,7 @@ export function recordHealth(
   const { Healthy, Timestamp } = report;
   if (Healthy === undefined || Healthy === before) return undefined;
   const health = state.healths.of({ Healthy, Canary: allocation.isCanary, ModifyIndex: step.index });
-  allocation.fare(health, Timestamp);
+  allocation.setHealth(health, Timestamp);
   return HEALTH_DELTAS[Number(Healthy)]?.[before === undefined ? 0 : 1];
 }
 

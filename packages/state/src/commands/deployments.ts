@@ -114,7 +114,7 @@ function promote(state: State, step: Step, entry: DeploymentEntry, names: Readon
     if (!names.has(allocation.TaskGroup) || allocation.DeploymentStatus?.Canary !== true) continue;
     state.changeAllocation(step, allocation, true, (it) => {
       const { DeploymentStatus: status } = it;
-      if (status !== undefined) it.fare(state.healths.of({ ...status, Canary: false }), status.Timestamp);
+      if (status !== undefined) it.setHealth(state.healths.of({ ...status, Canary: false }), status.Timestamp);
     });
   }
 }

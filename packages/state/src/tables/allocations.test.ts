@@ -15,7 +15,7 @@ test("allocation, copied, has all it had, and keeps it whatever becomes of the f
   it.claim({ Ports: [8080], HostIPs: ["10.0.0.1"], Devices: [], Cores: [1] });
   it.report(new TaskForms().pack({ main: TaskState.create({ State: "running", StartedAt: 9 }) }));
   it.amend({ NextAllocation: "b" });
-  it.fare({ Healthy: true, Canary: true, ModifyIndex: 8 }, 10);
+  it.setHealth({ Healthy: true, Canary: true, ModifyIndex: 8 }, 10);
   const names = [
     ...Object.keys(it),
     ...Object.entries(Object.getOwnPropertyDescriptors(AllocationState.prototype)).flatMap(([name, { get }]) =>

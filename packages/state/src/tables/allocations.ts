@@ -200,7 +200,7 @@ export class AllocationState {
   }
 
   /** `time`: unix nanoseconds. */
-  fare(health: Health | undefined, time: number): void {
+  setHealth(health: Health | undefined, time: number): void {
     this.#health = health;
     this.#healthTime = time;
   }

@@ -7,7 +7,7 @@ export class TableIndexes {
 
   /**
    * The index of the last restore or log rebuild; 0 if there was none. It is stored as a deletion from the "operator"
-   * table, which only `State.goOnAt` records. That way the snapshots of all releases contain it.
+   * table, which only `State.continueAt` records. That way the snapshots of all releases contain it.
    */
   get replacedAt(): number {
     return this.deletedAt("operator");

@@ -16,7 +16,7 @@ import {
   type StartRequest,
   type TaskContext,
   type TaskHandle,
-  type TaskUsed,
+  type TaskResourceTotals,
 } from "../driver.ts";
 import { hostsMount, resolverMounts } from "../name-files.ts";
 import { prepareOwnDirectories } from "../own-directories.ts";
@@ -337,7 +337,7 @@ export class DockerDriver implements Driver {
     }
   }
 
-  async #usage(container: string): Promise<TaskUsed | undefined> {
+  async #usage(container: string): Promise<TaskResourceTotals | undefined> {
     try {
       const query = { stream: false, "one-shot": true };
       const { memory_stats: memory, cpu_stats: cpu } = await this.engine.get<Stats>(`/containers/${container}/stats`, {

@@ -3,7 +3,7 @@
 // Unless `infra_image` is set, the container runs the host's `sleep` in an empty image, so that nothing is pulled.
 import { existsSync } from "node:fs";
 import { Readable } from "node:stream";
-import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkMaker } from "../driver.ts";
+import { DriverError, type GroupNetwork, type GroupNetworkRequest, type NetworkManager } from "../driver.ts";
 import { LABELS } from "./container.ts";
 import type { ContainerHost, ContainerInfo } from "./container-host.ts";
 import { type Engine, EngineError } from "./engine.ts";
@@ -21,7 +21,7 @@ const HOST_PROGRAMS = ["/usr", "/bin", "/lib", "/lib64"];
  */
 const SLEEP_IN_AGENT_IMAGE = { Entrypoint: ["sleep", String(2 ** 31 - 1)], Healthcheck: { Test: ["NONE"] } };
 
-export class DockerNetworks implements NetworkMaker {
+export class DockerNetworks implements NetworkManager {
   readonly #engine: Engine;
   readonly #options: DockerOptions;
   readonly #host: ContainerHost;

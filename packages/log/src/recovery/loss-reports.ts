@@ -5,7 +5,7 @@ import type { Journal } from "../journal/journal.ts";
 import { LogGapError, type RegionLog } from "../log.ts";
 import type { Report } from "./decide.ts";
 import { decodeReport } from "./others.ts";
-import { REPORTS } from "./settle.ts";
+import { REPORTS } from "./select-log.ts";
 
 export interface WatchReportsNeeds {
   /** This server's name. */
@@ -20,7 +20,11 @@ export interface WatchReportsNeeds {
  * Watches for reports from servers that consider the log lost, since the log may lack their entries without this server
  * noticing. Calls `onLost` after confirming a report against the log or the local journal.
  */
-export function heedReports(needs: WatchReportsNeeds, onLost: (error: LogGapError) => void, signal: AbortSignal): void {
+export function watchLossReports(
+  needs: WatchReportsNeeds,
+  onLost: (error: LogGapError) => void,
+  signal: AbortSignal,
+): void {
   const { name, bus, logger } = needs;
   const hear = async (payload: Uint8Array) => {
     const report = decodeReport(payload);

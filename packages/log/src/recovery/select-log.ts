@@ -15,7 +15,12 @@
  *    also deletes a log that elects no leader, since such a log can be neither read nor sealed.
  * 5. A server that migrates its embedded log to a region without a log needs no quorum: no other server has its data.
  *
- * The safety argument is in docs/operating/durability.md.
+ * A rebuild is safe for these reasons:
+ *
+ * - Every acknowledged write is in some journal, and all journals have been reported. The fence (`fence.ts`) ensures that
+ *   each journal is a prefix of the most advanced one.
+ * - Until the new stream is created, an interrupted rebuild starts over. Once the stream exists, the rebuild is complete.
+ * - NATS rejects writes to the sealed stream, and its readers look for a new epoch every 2 s.
  */
 import type { Clock, Logger, Random } from "@steppe/model";
 import type { RegionBus } from "../bus/bus.ts";
@@ -38,7 +43,7 @@ import { decodeReport, encodeReport } from "./others.ts";
 
 export const REPORTS = "log.reports";
 
-export interface SettleNeeds {
+export interface SelectLogNeeds {
   /** This server's name, unique in the region. */
   readonly name: string;
   readonly quorum: number | undefined;
@@ -62,7 +67,7 @@ export interface SettleNeeds {
   waiting(text: string): void;
 }
 
-export interface Settled {
+export interface SelectedLog {
   readonly identity: LogIdentity;
   readonly verdict: Verdict;
   /** This server rebuilt the log. */
@@ -78,7 +83,7 @@ const REPORT_MS = 5 * ROUND_MS;
 const LEADERLESS_MS = 10_000;
 
 /** Resolves with the log to follow; until then nothing may be served. Rejects when the signal aborts. */
-export async function settle(needs: SettleNeeds, signal: AbortSignal): Promise<Settled> {
+export async function selectLog(needs: SelectLogNeeds, signal: AbortSignal): Promise<SelectedLog> {
   const done = new AbortController();
   try {
     return await new LogSelection(needs, AbortSignal.any([signal, done.signal])).run(signal);
@@ -88,7 +93,7 @@ export async function settle(needs: SettleNeeds, signal: AbortSignal): Promise<S
 }
 
 class LogSelection {
-  readonly #needs: SettleNeeds;
+  readonly #needs: SelectLogNeeds;
   readonly #heard: Map<string, { readonly report: Report; readonly atMs: number }> = new Map();
   /** Each other server's last report. Never expires, because that server alone may hold acknowledged writes. */
   readonly #known: Map<string, Report> = new Map();
@@ -100,13 +105,13 @@ class LogSelection {
   #pauseMs = ROUND_MIN_MS;
   #rebuilt = false;
 
-  constructor(needs: SettleNeeds, signal: AbortSignal) {
+  constructor(needs: SelectLogNeeds, signal: AbortSignal) {
     this.#needs = needs;
     if (needs.evidence !== undefined) this.#known.set(needs.evidence.name, needs.evidence);
     needs.bus.subscribe(REPORTS, (payload) => this.#hear(payload), signal);
   }
 
-  async run(signal: AbortSignal): Promise<Settled> {
+  async run(signal: AbortSignal): Promise<SelectedLog> {
     const { clock, logger } = this.#needs;
     for (;;) {
       signal.throwIfAborted();
@@ -125,7 +130,7 @@ class LogSelection {
     }
   }
 
-  async #round(): Promise<Settled | undefined> {
+  async #round(): Promise<SelectedLog | undefined> {
     const { logger } = this.#needs;
     const own = this.#needs.position();
     const found = await this.#list();

@@ -1,7 +1,5 @@
 import {
-  answerOthers,
   Fence,
-  heedReports,
   INDEX_GAP,
   journaledLog,
   type LogIdentity,
@@ -9,7 +7,9 @@ import {
   type RegionBus,
   type RegionLog,
   type RegionLogs,
-  settle,
+  respondToPolls,
+  selectLog,
+  watchLossReports,
 } from "@steppe/log";
 import { type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
@@ -33,7 +33,7 @@ export interface LogAccess {
 }
 
 /** Compares what this server holds on its disk with the region's logs, and follows one once that is settled. */
-export async function settleAndFollow(
+export async function selectAndFollowLog(
   needs: RegionNeeds,
   files: Files,
   connect: (store: LocalStore) => Promise<LogAccess>,
@@ -51,7 +51,7 @@ export async function settleAndFollow(
     return { name, position: store.position() };
   };
   const closing = new AbortController();
-  answerOthers({ bus, logger }, held, closing.signal);
+  respondToPolls({ bus, logger }, held, closing.signal);
   const say = (status: string) => {
     writeLogStatus(files, config.dataDir, { status, time: clock.wallNs() }).catch((err: unknown) => {
       logger.warn({ err }, "cannot write the log status file");
@@ -59,7 +59,7 @@ export async function settleAndFollow(
   };
   const quorum = config.server.bootstrapExpect;
   try {
-    const settled = await settle(
+    const settled = await selectLog(
       {
         name,
         logs,
@@ -72,7 +72,7 @@ export async function settleAndFollow(
         position: () => store.position(),
         saveState: async (identity) => {
           const state = await store.loadAll();
-          state.goOnAt(identity.base);
+          state.continueAt(identity.base);
           await logs.snapshots(identity).save(state.index, () => recordsOf(state));
         },
         snapshotIndex: (log) => logs.snapshots(log).newest(),
@@ -103,7 +103,7 @@ export async function settleAndFollow(
         upload: upload?.(identity),
       },
       replace: (state) => replaceLog(logs, state, needs.random),
-      watchReports: (onLost) => heedReports({ name, bus, log, journal, logger }, onLost, closing.signal),
+      watchReports: (onLost) => watchLossReports({ name, bus, log, journal, logger }, onLost, closing.signal),
       logPosition: held,
       closeTransport: async () => {
         closing.abort();
@@ -123,7 +123,7 @@ export async function settleAndFollow(
 /** The snapshot first: until the last moment the region goes on, and a failure changes nothing. */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
-  state.goOnAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
+  state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));
   const identity = { epoch, id: random.id().slice(0, 8), base: state.index };
   await logs.snapshots(identity).save(state.index, () => recordsOf(state));

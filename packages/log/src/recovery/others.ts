@@ -113,7 +113,7 @@ export async function pollOthers(
 }
 
 /** Responds to other servers' polls with this server's position, until the signal aborts. */
-export function answerOthers(
+export function respondToPolls(
   { bus, logger }: { readonly bus: RegionBus; readonly logger: Logger },
   held: () => Promise<Report>,
   signal: AbortSignal,
@@ -159,4 +159,4 @@ export function reportOf({ Name, Holds, Epoch, ID, Base, Last, LastCRC }: LogRep
 }
 
 /** The position of a server that has no data. */
-export const NOTHING_HELD: Position = { identity: undefined, last: 0, mark: undefined };
+export const EMPTY_POSITION: Position = { identity: undefined, last: 0, mark: undefined };

@@ -9,7 +9,7 @@ import type { RecordMark } from "../identity.ts";
 import { LogGapError } from "../log.ts";
 import type { Position, Report } from "./decide.ts";
 import { Fence } from "./fence.ts";
-import { answerOthers, isPollComplete, NO_OTHERS, type OtherServers, type PollState } from "./others.ts";
+import { isPollComplete, NO_OTHERS, type OtherServers, type PollState, respondToPolls } from "./others.ts";
 
 const FIRST = { epoch: 0, id: "", base: 0 };
 const logger = silentLogger;
@@ -76,7 +76,7 @@ function world(log: FakeLog, own: Position, options: { quorum?: number; others?:
 }
 
 function answering({ bus, signal }: World, ...reports: readonly Report[]): void {
-  for (const report of reports) answerOthers({ bus, logger }, async () => report, signal);
+  for (const report of reports) respondToPolls({ bus, logger }, async () => report, signal);
 }
 
 /** Exposes a promise's current state synchronously. */

@@ -9,7 +9,7 @@
  *    Servers that do not respond within a second are skipped. While appends are stalled, the servers are polled in
  *    advance, so that this second overlaps NATS's election instead of following it.
  * 3. If entries stay missing for longer than an election takes, this server also considers the log lost. It then
- *    selects a log anew with the other servers (`settle.ts`), using the report that revealed the loss as evidence.
+ *    selects a log anew with the other servers (`select-log.ts`), using the report that revealed the loss as evidence.
  *
  * A reported position must stay true, so a server reports only once all records that it has read are in its journal.
  */
