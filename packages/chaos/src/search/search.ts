@@ -2,6 +2,9 @@
 //
 // The search does not wait for a trial that has raised an alarm: it cancels the others, and starts shrinking. If that trial
 // then passes, it is run again in full with the cancelled ones, and only certain alarms are followed from then on.
+//
+// A trial that has raised an alarm skips its later faults, but waits for its whole `recovery_timeout`. A replay ends
+// early only if its violation is certain.
 import type { Alarm } from "../run/trial.ts";
 import type { Plan } from "../scenario/plan.ts";
 import { formatTiming } from "../scenario/steps.ts";

@@ -2,6 +2,7 @@
 //
 // Real runs vary, so no single trial decides against a removal, or for a shorter fault: the first would keep steps that
 // do nothing, and the second would end with a fault that is only just long enough, and that seldom reproduces.
+// So a removal stands if one of two trials fails, and a shorter fault only if both fail.
 import { fitPlan, newLayout } from "../scenario/fit.ts";
 import { type Plan, withSteps } from "../scenario/plan.ts";
 import { LEAD_IN_MS, type PlannedStep } from "../scenario/steps.ts";

@@ -5,6 +5,7 @@
 // 2. A candidate fails as soon as it raises an alarm, and the next round begins.
 // 3. The winner's trial goes on to its end, with the full wait for recovery, unless a smaller plan wins meanwhile. Only
 //    that end confirms it, and replaces the report.
+// 4. If that complete run passes, the search shrinks again, with the full wait in every trial.
 import type { Plan } from "../scenario/plan.ts";
 import { type Lead, violates } from "./lead.ts";
 import { type Candidate, candidatesOf, guessOf, type Origin } from "./shrink-plan.ts";
