@@ -1,6 +1,6 @@
 import type { NodeAgent } from "@steppe/client";
 import { expect, test } from "vitest";
-import { agentControls, type ControlParts } from "./agent-controls.ts";
+import { agentControls, type ControlDeps } from "./agent-controls.ts";
 
 test("servers that are named while the node agent is still starting, are taken and told to it", () => {
   const told: (readonly string[])[] = [];
@@ -15,7 +15,7 @@ test("servers that are named while the node agent is still starting, are taken a
     server: () => undefined,
   };
   const world: { client?: NodeAgent } = {};
-  const controls = agentControls({ ...parts, client: () => world.client } as unknown as ControlParts);
+  const controls = agentControls({ ...parts, client: () => world.client } as unknown as ControlDeps);
   expect(controls.client()?.servers()).toEqual(["a:1"]);
   controls.client()?.setServers(["b:1"]);
   expect(controls.client()?.servers()).toEqual(["b:1"]);

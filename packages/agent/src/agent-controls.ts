@@ -13,7 +13,7 @@ import type { Server } from "./server/server.ts";
 
 const WORKERS_MAX = 64;
 
-export interface ControlParts {
+export interface ControlDeps {
   readonly config: AgentConfig;
   readonly clock: Clock;
   readonly tap: LogTap;
@@ -41,7 +41,7 @@ export function agentControls({
   early,
   reload,
   metrics,
-}: ControlParts): AgentControls {
+}: ControlDeps): AgentControls {
   return {
     // With access control on, the token decides.
     debug: config.enableDebug || config.acl.enabled,

@@ -13,7 +13,7 @@ import {
   buildApp,
   type ChangeableOptions,
   type FastifyInstance,
-  type HttpNeeds,
+  type HttpDeps,
 } from "@steppe/http";
 import { JobFileReader } from "@steppe/job-files/reader";
 import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
@@ -41,11 +41,11 @@ import { jobGauges, readings, serverHealth, stats } from "./agent-readings.ts";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 import { KnownMembers } from "./known-members.ts";
 import { LogTap } from "./log-tap.ts";
-import type { ManagedNatsNeeds } from "./nats/managed-nats.ts";
+import type { ManagedNatsDeps } from "./nats/managed-nats.ts";
 import type { Replication } from "./nats/replication.ts";
 import { pageFolder } from "./page-folder.ts";
 import { type Server, startServer } from "./server/server.ts";
-import { ServerKeeper, type StartNeeds } from "./server/server-keeper.ts";
+import { ServerKeeper, type StartDeps } from "./server/server-keeper.ts";
 import { TaskApi } from "./task-api.ts";
 import { openTls, reloadTls } from "./tls.ts";
 
@@ -159,7 +159,7 @@ export async function startAgent(
     nats: () => replication?.nats,
     client: () => running.client ?? running.startingClient,
     early: parts.early,
-    metrics: () => needs.agent.metrics(),
+    metrics: () => deps.agent.metrics(),
   });
   const answer = createAgentAnswerer(() => controls);
   const running: Running = {
@@ -177,10 +177,10 @@ export async function startAgent(
   server = () => running.keeper?.server;
   const https = config.tls?.http && identity ? { identity, verifyClient: config.tls.verifyHttpsClient } : undefined;
   const onChange = (listener: (changed: ChangeableOptions) => void) => void listeners.push(listener);
-  const needs = httpNeeds(running);
+  const deps = httpDeps(running);
   const page = config.http.page && { ...config.http.page, folder: pageFolder() };
-  const app = buildApp(needs, { ...config.http, page, ...(https && { tls: https }), onChange });
-  const taskApi = new TaskApi(needs);
+  const app = buildApp(deps, { ...config.http, page, ...(https && { tls: https }), onChange });
+  const taskApi = new TaskApi(deps);
   const http = await startParts({ running, app, taskApi, onFatal }).catch(async (error: unknown) => {
     await close();
     throw error;
@@ -218,16 +218,16 @@ export async function startAgent(
   }
 }
 
-async function startReplication(needs: Omit<ManagedNatsNeeds, "managed">): Promise<Replication | undefined> {
-  const { managedNats: managed, nats, server } = needs.config;
+async function startReplication(deps: Omit<ManagedNatsDeps, "managed">): Promise<Replication | undefined> {
+  const { managedNats: managed, nats, server } = deps.config;
   if (server.enabled && nats !== undefined && nats.replicas > 1) {
     const { earlyElectionsOff } = await import("@steppe/log/nats");
-    needs.logger.info({}, earlyElectionsOff("the NATS cluster is an outside one"));
+    deps.logger.info({}, earlyElectionsOff("the NATS cluster is an outside one"));
   }
   if (managed === undefined) return undefined;
   // A process without NATS need not load what speaks to it.
   const { Replication } = await import("./nats/replication.ts");
-  const replication = new Replication({ ...needs, managed });
+  const replication = new Replication({ ...deps, managed });
   await replication.start();
   return replication;
 }
@@ -276,7 +276,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
 }
 
 /** Takes the gRPC port, which stays this process's while its server is started again. */
-async function serverStart(running: Running): Promise<(needs: StartNeeds) => Promise<Server>> {
+async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, rpcTls, clock, logger, regions, replication, httpPort } = running;
   const tls = rpcTls && { tls: rpcTls };
   const listener = await listenForGrpc({ host: config.addresses.rpc, port: config.ports.rpc, ...tls, logger });
@@ -289,10 +289,10 @@ async function serverStart(running: Running): Promise<(needs: StartNeeds) => Pro
   };
   const own = { keyFolder: keyFolder(createFiles(), config.dataDir), rpcPort: listener.port, heap: new LiveHeap() };
   const parts = { ...running, ...own, openRegion: regions.open, apply, listen, httpPort };
-  return async (needs) =>
+  return async (deps) =>
     await startServer({
       ...parts,
-      ...needs,
+      ...deps,
       config: (await replication?.prepare()) ?? config,
       logPeers: replication?.nats,
     });
@@ -308,7 +308,7 @@ async function startClient(running: Running, taskApi: TaskApi, httpAddress: stri
   return client;
 }
 
-function httpNeeds(running: Running): HttpNeeds {
+function httpDeps(running: Running): HttpDeps {
   const { config, clock, logger, channels } = running;
   const server = () => running.keeper?.server;
   const remote = config.server.enabled

@@ -27,7 +27,7 @@ export function connectOverGrpc(region: string, channels: Channels): (address: s
   };
 }
 
-export interface ClientParts {
+export interface ClientDeps {
   readonly config: AgentConfig;
   readonly channels: Channels;
   /** Where this process serves gRPC itself, if it does: its agent then talks to it. */
@@ -41,15 +41,15 @@ export interface ClientParts {
 }
 
 /** The node agent of this process. */
-export function createClient(parts: ClientParts): NodeAgent {
-  const { config, channels, clock, random, logger } = parts;
-  const servers = parts.ownServer === undefined ? config.client.servers : [parts.ownServer, ...config.client.servers];
+export function createClient(deps: ClientDeps): NodeAgent {
+  const { config, channels, clock, random, logger } = deps;
+  const servers = deps.ownServer === undefined ? config.client.servers : [deps.ownServer, ...config.client.servers];
   const agent = createAgent({
-    config: clientParams(config, servers, parts.httpAddress),
+    config: clientParams(config, servers, deps.httpAddress),
     connect: connectOverGrpc(config.region, channels),
     reads: createServerClient(() => agent.servers(), config.region, channels),
-    answer: parts.answer,
-    serveTask: parts.taskApi.serve,
+    answer: deps.answer,
+    serveTask: deps.taskApi.serve,
     clock,
     random,
     logger,

@@ -7,4 +7,4 @@ export { runAgent } from "./run-agent.ts";
 export { runSimulatedNodes } from "./run-simulated-nodes.ts";
 export { runWorker } from "./run-worker.ts";
 export { type Server, startServer } from "./server/server.ts";
-export { ServerKeeper, type StartNeeds } from "./server/server-keeper.ts";
+export { ServerKeeper, type StartDeps } from "./server/server-keeper.ts";

@@ -3,7 +3,7 @@ import { SteppeError } from "@steppe/model";
 import { createClock, createRandom } from "@steppe/runtime";
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { letHeapGrow } from "@steppe/runtime/heap";
-import { openRegion, openReplica, type ReplicaNeeds, startWorkers } from "@steppe/server";
+import { openRegion, openReplica, type ReplicaDeps, startWorkers } from "@steppe/server";
 import { apply, DigestMismatchError } from "@steppe/state";
 import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
@@ -41,12 +41,12 @@ const RESTART_MS = 1000;
 
 /** Until it is signalled (the signal's name) or its replica cannot go on (why). */
 async function runOnce(
-  parts: Pick<ReplicaNeeds, "config" | "clock" | "random" | "logger">,
+  deps: Pick<ReplicaDeps, "config" | "clock" | "random" | "logger">,
   signalled: Promise<string>,
 ): Promise<string | Error> {
-  const { config, clock, random, logger } = parts;
+  const { config, clock, random, logger } = deps;
   const fatal = Promise.withResolvers<Error>();
-  const opened = await Promise.race([signalled, openReplica({ ...parts, openRegion, apply, onFatal: fatal.resolve })]);
+  const opened = await Promise.race([signalled, openReplica({ ...deps, openRegion, apply, onFatal: fatal.resolve })]);
   if (typeof opened === "string") return opened;
   const { replica, bus } = opened;
   const workers = startWorkers(

@@ -4,7 +4,7 @@
 import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
 import { authToken } from "@steppe/api";
-import { buildApp, type FastifyInstance, type HttpNeeds } from "@steppe/http";
+import { buildApp, type FastifyInstance, type HttpDeps } from "@steppe/http";
 import { HTTP_STATUS, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { createLocalJWKSet, errors, type JSONWebKeySet, jwtVerify } from "jose";
@@ -12,13 +12,13 @@ import { createLocalJWKSet, errors, type JSONWebKeySet, jwtVerify } from "jose";
 const TIMEOUT_MS = 5_000;
 
 export class TaskApi {
-  readonly #needs: HttpNeeds;
+  readonly #deps: HttpDeps;
   readonly #sockets = new Set<Duplex>();
   /** Made with the first connection: most tasks never ask. */
   #app: Promise<FastifyInstance> | undefined;
 
-  constructor(needs: HttpNeeds) {
-    this.#needs = needs;
+  constructor(deps: HttpDeps) {
+    this.#deps = deps;
   }
 
   /** Answers what comes on a task's connection. */
@@ -38,7 +38,7 @@ export class TaskApi {
   }
 
   async #open(): Promise<FastifyInstance> {
-    const app = buildApp(this.#needs);
+    const app = buildApp(this.#deps);
     app.addHook("onRequest", async ({ headers }, reply) => {
       const status = await this.#refusal(authToken(headers));
       if (status !== undefined) return reply.code(status).type("text/plain").send(STATUS_CODES[status]);
@@ -56,20 +56,20 @@ export class TaskApi {
     } catch (error) {
       if (error instanceof SteppeError) return HTTP_STATUS[error.code];
       if (error instanceof errors.JOSEError) return HTTP_STATUS["permission-denied"];
-      this.#needs.logger.error({ err: error }, "a task's token could not be checked");
+      this.#deps.logger.error({ err: error }, "a task's token could not be checked");
       return 500;
     }
   }
 
   async #check(token: string): Promise<void> {
     const call = { signal: AbortSignal.timeout(TIMEOUT_MS), timeoutMs: TIMEOUT_MS };
-    if (this.#needs.access !== undefined) {
-      await this.#needs.access(token, call);
+    if (this.#deps.access !== undefined) {
+      await this.#deps.access(token, call);
       return;
     }
     // Without access control there are no tokens but identities.
     const Query = QueryOptions.create({ AllowStale: true });
-    const { Keys } = await this.#needs.services.keyring.listPublic({ Query }, call);
+    const { Keys } = await this.#deps.services.keyring.listPublic({ Query }, call);
     await jwtVerify(token, createLocalJWKSet({ keys: Keys } as unknown as JSONWebKeySet));
   }
 }

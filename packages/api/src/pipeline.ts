@@ -24,15 +24,15 @@ import { ListCall, ReadCall, WriteCall } from "./calls.ts";
 import { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
-import { type ApiParts, createRegion, type Region } from "./region.ts";
+import { type ApiDeps, createRegion, type Region } from "./region.ts";
 
-export function createPipeline(parts: ApiParts): Api {
+export function createPipeline(deps: ApiDeps): Api {
   const api: Api = {
     call: (method, request, call) => queue(here, method, request, call),
     stream: (method, request, call) => stream(here, method, request, call),
   };
   // A write that another region queued has arrived, so it begins at step 5.
-  const here: Region = createRegion(parts, servicesOf(api), (name, bytes, Write, call) => {
+  const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
     return authorize(here, method, { ...method.requestType.decode(bytes), Write }, call);

@@ -3,7 +3,7 @@ import {
   createGlobalWrites,
   type Feed,
   type GlobalWrites,
-  type QueueParts,
+  type QueueDeps,
   type ReadReplicas,
   type RegionsAsked,
   recordingRevisions,
@@ -26,13 +26,13 @@ import {
   type Writer,
 } from "@steppe/server";
 import { Callers } from "./access/callers.ts";
-import type { GuardParts } from "./access/guard.ts";
+import type { GuardDeps } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
 import { SharedReads } from "./shared-reads.ts";
 
 /** What the API needs of the server that it runs in. */
-export interface ApiParts {
+export interface ApiDeps {
   readonly config: ServerSettings;
   readonly replica: Replica;
   readonly writer: Writer;
@@ -70,7 +70,7 @@ export interface ApiParts {
 }
 
 /** This region, as handlers and the pipeline use it. */
-export interface Region extends ApiParts, GuardParts, QueueParts {
+export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly reader: Reader;
   readonly sharedReads: SharedReads;
   readonly events: RegionServices["events"];
@@ -83,29 +83,29 @@ export interface Region extends ApiParts, GuardParts, QueueParts {
   runQueued(method: string, request: Uint8Array, options: WriteOptions, call: Call): Promise<unknown>;
 }
 
-export function createRegion(parts: ApiParts, services: RegionServices, runQueued: Region["runQueued"]): Region {
-  const { config, replica, regions, clock, random } = parts;
+export function createRegion(deps: ApiDeps, services: RegionServices, runQueued: Region["runQueued"]): Region {
+  const { config, replica, regions, clock, random } = deps;
   const { view } = replica;
   const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
-  const admitting = admittingWriter(parts.writer, { config, view }, upToDate);
+  const admitting = admittingWriter(deps.writer, { config, view }, upToDate);
   const isAuthoritative = config.acl.enabled && config.acl.authoritativeRegion === config.region;
   const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
-  const asServer = (name: string) => parts.forward(name, config.acl.replicationToken);
+  const asServer = (name: string) => deps.forward(name, config.acl.replicationToken);
   const isReachable = (name: string) => regions.reachable().includes(name);
   // The vote is about the direct link only.
-  const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !parts.hasRelay?.(name);
+  const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !deps.hasRelay?.(name);
   return {
-    ...parts,
+    ...deps,
     view,
     writer,
     reader: createReader(replica, clock, () => random.fraction()),
     sharedReads: new SharedReads(),
-    callers: new Callers(view, clock, parts.keys?.identities),
-    events: createEvents(replica, clock, parts.store),
+    callers: new Callers(view, clock, deps.keys?.identities),
+    events: createEvents(replica, clock, deps.store),
     globalWrites: createGlobalWrites(view, writer, config.region, asServer, regions),
     jobLimits: jobLimitsOf(config),
     allRegions: { ...regions, clock, services },
-    queuesFor: (name) => parts.keepsWrites() && regions.knows(name),
+    queuesFor: (name) => deps.keepsWrites() && regions.knows(name),
     isReachable,
     isUnreachable: (name) => name !== config.region && (!isReachable(name) || isCutOff(name)),
     catchUp: upToDate,

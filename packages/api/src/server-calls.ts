@@ -7,7 +7,7 @@ import { type SnapshotService, SnapshotUploads } from "@steppe/server";
 /** The pieces of the answer. Throws `SteppeError` to refuse. `args`: JSON. */
 export type AgentAnswerer = (method: string, args: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
 
-export interface ServerCallParts {
+export interface ServerCallDeps {
   readonly region: string;
   readonly channels: Channels;
   readonly clock: Clock;
@@ -22,14 +22,14 @@ export interface ServerCallParts {
   id(): string;
 }
 
-export function createServerCalls(parts: ServerCallParts): Service<ServerCallsDefinition> {
-  const { region, channels, self, members } = parts;
-  const uploads = new SnapshotUploads({ ...parts, restore: (file) => parts.snapshots().restore(file) });
+export function createServerCalls(deps: ServerCallDeps): Service<ServerCallsDefinition> {
+  const { region, channels, self, members } = deps;
+  const uploads = new SnapshotUploads({ ...deps, restore: (file) => deps.snapshots().restore(file) });
 
   /** Undefined: this one. */
   const elsewhere = (wanted: string): Service<ServerCallsDefinition> | undefined => {
     if (wanted === "" || wanted === self().Name || wanted === self().ID) return undefined;
-    const leader = wanted === "leader" ? parts.leader() : "";
+    const leader = wanted === "leader" ? deps.leader() : "";
     if (wanted === "leader" && leader === "") throw new SteppeError("no-leader", "No cluster leader");
     const found = members().find(
       (it) => it.Region === region && (it.Name === wanted || it.ID === wanted || addressOf(it) === leader),
@@ -43,7 +43,7 @@ export function createServerCalls(parts: ServerCallParts): Service<ServerCallsDe
     async *open(request, call) {
       const other = request.Local ? undefined : elsewhere(request.Server);
       if (other !== undefined) yield* other.open({ ...request, Local: true }, call);
-      else for await (const Data of answer(parts, request, call)) yield { Data };
+      else for await (const Data of answer(deps, request, call)) yield { Data };
     },
 
     async restore(piece, call) {
@@ -57,7 +57,7 @@ export function createServerCalls(parts: ServerCallParts): Service<ServerCallsDe
 }
 
 function answer(
-  { answer, snapshots }: ServerCallParts,
+  { answer, snapshots }: ServerCallDeps,
   { Method, Arguments }: { readonly Method: string; readonly Arguments: string },
   { signal }: Call,
 ): AsyncIterable<Uint8Array> {

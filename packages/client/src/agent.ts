@@ -30,7 +30,6 @@ import { watchNeighbours } from "./fingerprint/neighbours.ts";
 import { buildNode } from "./fingerprint/node.ts";
 import { diskUse, keepDiskFree } from "./full-disk.ts";
 import { JobCache } from "./job-cache.ts";
-import type { Connect } from "./needs.ts";
 import { CniNetworks } from "./networks/cni-networks.ts";
 import { hostNetworks } from "./networks/host-networks.ts";
 import { NodeMetadata } from "./node-metadata.ts";
@@ -39,19 +38,20 @@ import { NodeSession } from "./node-session.ts";
 import { HostMeter } from "./requests/host-stats.ts";
 import { createRequestHandler, type NodeAccess } from "./requests/methods.ts";
 import { RequestServer } from "./requests/request-server.ts";
-import { AllocRunner, type AllocRunnerParts } from "./runner/alloc-runner.ts";
+import { AllocRunner, type AllocRunnerDeps } from "./runner/alloc-runner.ts";
 import { AllocationStore, type StoredAllocation } from "./runner/allocation-store.ts";
 import { hasBegun, isTerminal } from "./runner/client-status.ts";
 import { interruptedEnd } from "./runner/interrupted.ts";
 import { Removals } from "./runner/removals.ts";
 import type { ServeTask } from "./runner/task-api-step.ts";
+import type { Connect } from "./server-api.ts";
 import { ServerPool } from "./server-pool.ts";
 import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
 import type { RegionReads } from "./template/queries.ts";
 import { VaultApi } from "./vault/vault-api.ts";
 import { DynamicVolumes } from "./volumes/dynamic-volumes.ts";
 
-export interface AgentParts {
+export interface AgentDeps {
   readonly config: ClientConfig;
   readonly connect: Connect;
   /** Of its region. */
@@ -115,13 +115,13 @@ function introductionIn(stateDir: string): string {
   return existsSync(path) ? readFileSync(path, "utf8").trim() : "";
 }
 
-export function createAgent(parts: AgentParts): NodeAgent {
-  return new Agent(parts);
+export function createAgent(deps: AgentDeps): NodeAgent {
+  return new Agent(deps);
 }
 
 class Agent implements NodeAgent {
   readonly node: Node;
-  readonly #parts: AgentParts;
+  readonly #deps: AgentDeps;
   readonly #config: CompiledConfig;
   /** Of all interfaces, whichever the node advertises. */
   readonly #addresses: readonly string[];
@@ -130,7 +130,7 @@ class Agent implements NodeAgent {
   readonly #store: AllocationStore;
   readonly #jobs = new JobCache();
   readonly #runners = new Map<string, AllocRunner>();
-  readonly #runnerParts: AllocRunnerParts;
+  readonly #runnerDeps: AllocRunnerDeps;
   /** Ended here and no longer kept: a server that lags behind may list one as running, and it must not start again. */
   readonly #collected = new Set<string>();
   #session: NodeSession | undefined;
@@ -143,19 +143,19 @@ class Agent implements NodeAgent {
   readonly #removals: Removals;
   #stopped = false;
 
-  constructor(parts: AgentParts) {
-    const { clock, random, logger } = parts;
-    this.#parts = parts;
+  constructor(deps: AgentDeps) {
+    const { clock, random, logger } = deps;
+    this.#deps = deps;
     // The disk is measured where allocations live, so that place comes first.
-    mkdirSync(parts.config.allocDir || parts.config.dataDir, { recursive: true });
-    const machine = readMachine(parts.config.allocDir || parts.config.dataDir, parts.config.networkInterface);
+    mkdirSync(deps.config.allocDir || deps.config.dataDir, { recursive: true });
+    const machine = readMachine(deps.config.allocDir || deps.config.dataDir, deps.config.networkInterface);
     this.#addresses = [machine.network, ...machine.addresses].map(({ address }) => address);
-    this.#config = compileConfig(parts.config, machine.hostname);
+    this.#config = compileConfig(deps.config, machine.hostname);
     mkdirSync(this.#config.allocDir, { recursive: true });
     this.#store = new AllocationStore(this.#config.stateDir, logger);
     this.#removals = new Removals(this.#store, logger);
     this.node = buildNode(machine, this.#config, nodeCredentials(this.#config.stateDir, random));
-    this.#pool = new ServerPool(this.#config.servers, parts.connect, clock, random);
+    this.#pool = new ServerPool(this.#config.servers, deps.connect, clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
     this.node.Meta = this.#dynamicMeta.effective();
     this.#volumes = new DynamicVolumes(this.node, this.#config.stateDir, this.#config.volumeFolders, logger);
@@ -171,8 +171,8 @@ class Agent implements NodeAgent {
     this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], oneByOne, AGENT_OUTBOX, clock, random, logger);
     const { cni, consul, vault } = this.#config;
     const own = hostNetworks();
-    const uptime = parts.uptimeMs ?? uptimeMs;
-    this.#runnerParts = {
+    const uptime = deps.uptimeMs ?? uptimeMs;
+    this.#runnerDeps = {
       node: this.node,
       consul: consul && new ConsulRegistry(new ConsulApi(consul), this.node.ID, clock, logger),
       vault: vault && new VaultApi(vault),
@@ -198,8 +198,8 @@ class Agent implements NodeAgent {
       }),
       probe: probeNetwork,
       store: this.#store,
-      reads: parts.reads,
-      serveTask: parts.serveTask,
+      reads: deps.reads,
+      serveTask: deps.serveTask,
       sign: (AllocID, TaskName, IdentityName, signal) => {
         const request = { Node: identityOf(this.node), AllocID, TaskName, IdentityName };
         return this.#pool.call(signal, (server, late) => server.signIdentity(request, late));
@@ -235,9 +235,9 @@ class Agent implements NodeAgent {
   }
 
   async start(): Promise<void> {
-    const { clock, random, logger } = this.#parts;
+    const { clock, random, logger } = this.#deps;
     const reregister = () => void this.#session?.refresh();
-    const { drivers, networks, consul, vault } = this.#runnerParts;
+    const { drivers, networks, consul, vault } = this.#runnerDeps;
     const hasNetworks = networks.own !== undefined;
     const stored = this.#store.readAll(logger);
     // Leases run out while drivers are probed and other tasks are recovered.
@@ -283,7 +283,7 @@ class Agent implements NodeAgent {
 
   /** Some groups would rather not run than run beside the replacement that the servers place meanwhile. */
   async #stopWhenCutOff(session: NodeSession): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     while (!this.#stopped) {
       await pause(clock, CUT_OFF_CHECK_MS, this.#closing.signal);
       const { silentMs, isHeartbeatOverdue } = session;
@@ -310,8 +310,8 @@ class Agent implements NodeAgent {
     if (drain || this.#config.killTasksOnStop) await Promise.all(runners.map((runner) => runner.stop()));
     for (const runner of this.#runners.values()) runner.detach();
     await this.#flushOutbox();
-    await this.#runnerParts.consul?.close();
-    await Promise.all([...this.#runnerParts.drivers.values()].map((driver) => driver.close?.()));
+    await this.#runnerDeps.consul?.close();
+    await Promise.all([...this.#runnerDeps.drivers.values()].map((driver) => driver.close?.()));
     this.#outbox.close();
     await this.#removals.finished();
     this.#store.close();
@@ -341,7 +341,7 @@ class Agent implements NodeAgent {
 
   async #flushOutbox(): Promise<void> {
     const done = new AbortController();
-    const tooLong = this.#parts.clock.after(FINAL_FLUSH_MS, done.signal).catch(() => {});
+    const tooLong = this.#deps.clock.after(FINAL_FLUSH_MS, done.signal).catch(() => {});
     await Promise.race([this.#outbox.flushed(), tooLong]);
     done.abort();
   }
@@ -399,7 +399,7 @@ class Agent implements NodeAgent {
 
   /** A restore has discarded its end, so the servers would count it as running for ever. */
   #endCollected(assigned: AssignedAllocation): void {
-    this.#outbox.add(interruptedEnd(assigned, this.#jobOf(assigned), this.#parts.clock.wallNs()));
+    this.#outbox.add(interruptedEnd(assigned, this.#jobOf(assigned), this.#deps.clock.wallNs()));
   }
 
   /** A restored snapshot may list them again, so running tasks and all files stay. */
@@ -420,7 +420,7 @@ class Agent implements NodeAgent {
 
   /** One allocation a turn of the event loop: a server in the same process answers others in between. */
   async #each<T>(items: readonly T[], act: (item: T) => void): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     for (const item of items) {
       if (this.#stopped) return;
       act(item);
@@ -446,7 +446,7 @@ class Agent implements NodeAgent {
 
   #newRunner(assigned: AssignedAllocation, job: Job): AllocRunner | undefined {
     try {
-      const runner = new AllocRunner(assigned, job, this.#runnerParts);
+      const runner = new AllocRunner(assigned, job, this.#runnerDeps);
       this.#runners.set(assigned.ID, runner);
       void runner.ended.then(() => {
         if (this.#config.secretsTmpfs) this.#removals.unmountSecrets(runner.remains);
@@ -454,7 +454,7 @@ class Agent implements NodeAgent {
       });
       return runner;
     } catch (error) {
-      this.#parts.logger.error({ err: error, alloc: assigned.ID }, "allocation cannot be run");
+      this.#deps.logger.error({ err: error, alloc: assigned.ID }, "allocation cannot be run");
       const ClientDescription = `Unable to run: ${(error as Error).message}`;
       this.#outbox.add(AllocationUpdate.create({ ID: assigned.ID, ClientStatus: "failed", ClientDescription }));
       return undefined;
@@ -478,13 +478,13 @@ class Agent implements NodeAgent {
 
   #access(): NodeAccess {
     return {
-      clock: this.#parts.clock,
+      clock: this.#deps.clock,
       hostStats: () => this.#hostMeter.read(),
       changeVolume: async (action, volume) => {
         await this.#volumes.change(action, volume);
         await this.#session?.refresh();
       },
-      ...(this.#parts.answer && { agent: this.#parts.answer }),
+      ...(this.#deps.answer && { agent: this.#deps.answer }),
       find: (id) => this.#runners.get(id),
       collect: (id) => this.#collect(id),
       metadata: () => this.#dynamicMeta.shown(),
@@ -519,7 +519,7 @@ class Agent implements NodeAgent {
   }
 
   #lost(runner: AllocRunner, error: unknown): void {
-    this.#parts.logger.error({ err: error, alloc: runner.id }, "allocation runner failed");
+    this.#deps.logger.error({ err: error, alloc: runner.id }, "allocation runner failed");
   }
 
   /** Of an allocation that the servers no longer know. */
@@ -553,7 +553,7 @@ class Agent implements NodeAgent {
   /** Allocations that end together, or are found at a start, can only go later, once the servers know of their end. */
   async #collectPeriodically(): Promise<void> {
     while (!this.#stopped) {
-      await pause(this.#parts.clock, this.#config.diskLimits.everyMs, this.#closing.signal);
+      await pause(this.#deps.clock, this.#config.diskLimits.everyMs, this.#closing.signal);
       this.#collectGarbage();
     }
   }

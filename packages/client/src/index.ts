@@ -1,4 +1,4 @@
-export { type AgentParts, type AgentStats, createAgent, type NodeAgent } from "./agent.ts";
+export { type AgentDeps, type AgentStats, createAgent, type NodeAgent } from "./agent.ts";
 export {
   type ClientConfig,
   type ConsulConfig,
@@ -10,7 +10,7 @@ export {
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
 export { excerpt, readBody } from "./http-reply.ts";
 export { requestOutside } from "./http-request.ts";
-export type { Connect, NodeAgentServer } from "./needs.ts";
-export { AllocationLease, type AllocationLeaseParts, type LeaseGrant } from "./runner/allocation-lease.ts";
+export { AllocationLease, type AllocationLeaseDeps, type LeaseGrant } from "./runner/allocation-lease.ts";
+export type { Connect, NodeAgentServer } from "./server-api.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
 export { renderAddressTemplate } from "./template/functions/sockaddr.ts";

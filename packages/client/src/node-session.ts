@@ -17,7 +17,7 @@ import {
 } from "@steppe/proto";
 import type { ServerPool } from "./server-pool.ts";
 
-export interface NodeSessionParts {
+export interface NodeSessionDeps {
   readonly nodes: readonly Node[];
   readonly pool: ServerPool;
   /** Handles one message at a time. If it throws, the stream is reopened. */
@@ -40,7 +40,7 @@ const TTL_MS = 10_000;
 const HEARTBEAT_ROUND_TRIP_MS = 1_000;
 
 export class NodeSession {
-  readonly #parts: NodeSessionParts;
+  readonly #deps: NodeSessionDeps;
   readonly #closing = new AbortController();
   readonly #identities: readonly NodeIdentity[];
   readonly #loops: Promise<void>[] = [];
@@ -54,16 +54,16 @@ export class NodeSession {
   ineligible: readonly string[] = [];
 
   /** `seenIndex` is the highest log index that a previous agent process is known to have seen. */
-  constructor(parts: NodeSessionParts, seenIndex = 0) {
-    this.#parts = parts;
-    this.#identities = parts.nodes.map(({ ID, SecretID }) => ({ NodeID: ID, SecretID }));
+  constructor(deps: NodeSessionDeps, seenIndex = 0) {
+    this.#deps = deps;
+    this.#identities = deps.nodes.map(({ ID, SecretID }) => ({ NodeID: ID, SecretID }));
     this.#lastIndex = seenIndex;
-    this.#heardMs = parts.clock.monotonicMs();
+    this.#heardMs = deps.clock.monotonicMs();
   }
 
   /** The time since a server last responded to a heartbeat or registration. */
   get silentMs(): number {
-    return this.#parts.clock.monotonicMs() - this.#heardMs;
+    return this.#deps.clock.monotonicMs() - this.#heardMs;
   }
 
   /** The next heartbeat should have been answered by now. */
@@ -81,14 +81,14 @@ export class NodeSession {
 
   /** Resolves once the nodes are registered or the session is closed. */
   async start(): Promise<void> {
-    await this.#register(this.#parts.nodes);
+    await this.#register(this.#deps.nodes);
     if (this.#closing.signal.aborted) return;
     this.#loops.push(this.#keepAlive(), this.#watch());
   }
 
   /** Registers the nodes again, to publish a change such as new attributes or metadata. */
   async refresh(): Promise<void> {
-    await this.#register(this.#parts.nodes);
+    await this.#register(this.#deps.nodes);
   }
 
   async close(): Promise<void> {
@@ -97,12 +97,12 @@ export class NodeSession {
   }
 
   async #register(nodes: readonly Node[]): Promise<void> {
-    const most = this.#parts.registerMax ?? 200;
+    const most = this.#deps.registerMax ?? 200;
     for (let from = 0; from < nodes.length; from += most) await this.#registerBatch(nodes.slice(from, from + most));
   }
 
   async #registerBatch(nodes: readonly Node[]): Promise<void> {
-    const { pool, random, logger, introduction } = this.#parts;
+    const { pool, random, logger, introduction } = this.#deps;
     const RequestID = random.id();
     const seenIndex = this.#lastIndex;
     await this.#untilDone(async () => {
@@ -123,7 +123,7 @@ export class NodeSession {
   }
 
   #untilDone(attempt: () => Promise<void>, complaint: string, backoff = RETRY): Promise<void> {
-    const { clock, random, logger } = this.#parts;
+    const { clock, random, logger } = this.#deps;
     return retry(clock, this.#closing.signal, attempt, (err, failures) => {
       logger.warn({ err }, complaint);
       return backoffMs(backoff, failures, random);
@@ -131,7 +131,7 @@ export class NodeSession {
   }
 
   async #keepAlive(): Promise<void> {
-    const { pool, random } = this.#parts;
+    const { pool, random } = this.#deps;
     while (!this.#closing.signal.aborted) {
       // A heartbeat at 40 to 50 % of the TTL leaves time for two failures and their retries.
       await this.#wait(this.#ttlMs * (0.5 - random.fraction() * 0.1));
@@ -153,19 +153,19 @@ export class NodeSession {
 
   async #registerAgain(unknown: readonly string[]): Promise<void> {
     if (unknown.length === 0) return;
-    this.#parts.logger.warn({ nodes: unknown.length }, "the servers do not know these nodes; registering again");
+    this.#deps.logger.warn({ nodes: unknown.length }, "the servers do not know these nodes; registering again");
     const ids = new Set(unknown);
-    await this.#register(this.#parts.nodes.filter((node) => ids.has(node.ID)));
+    await this.#register(this.#deps.nodes.filter((node) => ids.has(node.ID)));
   }
 
   #heard(response: { readonly HeartbeatTTL: number; readonly Servers: readonly string[] }): void {
-    this.#heardMs = this.#parts.clock.monotonicMs();
+    this.#heardMs = this.#deps.clock.monotonicMs();
     if (response.HeartbeatTTL > 0) this.#ttlMs = response.HeartbeatTTL / 1e6;
-    this.#parts.pool.learn(response.Servers);
+    this.#deps.pool.learn(response.Servers);
   }
 
   async #watch(): Promise<void> {
-    const { pool, random, logger } = this.#parts;
+    const { pool, random, logger } = this.#deps;
     let failures = 0;
     while (!this.#closing.signal.aborted) {
       const address = pool.current;
@@ -186,7 +186,7 @@ export class NodeSession {
 
   /** Reads one allocation stream until it ends. */
   async #follow(alive: () => void): Promise<void> {
-    const { pool, received } = this.#parts;
+    const { pool, received } = this.#deps;
     const signal = AbortSignal.any([this.#closing.signal, pool.moved]);
     const request = WatchAllocationsRequest.create({ Nodes: [...this.#identities] });
     for await (const message of pool.server().watchAllocations(request, signal)) {
@@ -208,6 +208,6 @@ export class NodeSession {
   }
 
   async #wait(ms: number): Promise<void> {
-    await pause(this.#parts.clock, ms, this.#closing.signal);
+    await pause(this.#deps.clock, ms, this.#closing.signal);
   }
 }

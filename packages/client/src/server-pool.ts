@@ -1,7 +1,7 @@
 // Tracks the region's servers. The agent uses one server until it fails, and then switches to another.
 import type { Clock, Random } from "@steppe/model";
 import type { NodeLeaseRequest, NodeLeaseResponse } from "@steppe/proto";
-import type { Connect, NodeAgentServer } from "./needs.ts";
+import type { Connect, NodeAgentServer } from "./server-api.ts";
 
 /** The timeout of a unary call. */
 const CALL_TIMEOUT_MS = 10_000;

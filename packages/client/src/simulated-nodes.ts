@@ -5,8 +5,8 @@
 import { type Clock, type Logger, packReports, type Random, type Report, SteppeError } from "@steppe/model";
 import type { AssignedAllocation, NodeAllocations } from "@steppe/proto";
 import { JobCache } from "./job-cache.ts";
-import type { Connect } from "./needs.ts";
 import { NodeSession } from "./node-session.ts";
+import type { Connect } from "./server-api.ts";
 import { ServerPool } from "./server-pool.ts";
 import {
   decideMove,

@@ -6,7 +6,7 @@
 // 3. An update is retried until it is acknowledged, or is permanently rejected in a batch of its own.
 import { backoffMs, type Clock, type Logger, type Random, retry, SteppeError } from "@steppe/model";
 import { type AllocationUpdate, type NodeIdentity, NodeUpdateAllocationsRequest } from "@steppe/proto";
-import type { NodeAgentServer } from "./needs.ts";
+import type { NodeAgentServer } from "./server-api.ts";
 import type { ServerPool } from "./server-pool.ts";
 
 export interface OutboxLimits {

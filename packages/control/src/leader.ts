@@ -5,8 +5,8 @@ import { type BrokerOptions, brokerSettings } from "./broker/options.ts";
 import type { Bus } from "./bus.ts";
 import { DeploymentWatcher } from "./deployment/loop.ts";
 import { runDrains } from "./drain/loop.ts";
+import { GC_SETTINGS, type GcSettings } from "./gc/deps.ts";
 import { runGarbageCollection } from "./gc/loop.ts";
-import { GC_SETTINGS, type GcSettings } from "./gc/needs.ts";
 import { HEARTBEAT_TIMING, type HeartbeatTiming } from "./heartbeat/decide.ts";
 import { runHeartbeats } from "./heartbeat/loop.ts";
 import { cronTicks } from "./periodic/cron.ts";
@@ -15,7 +15,7 @@ import type { OnApplied, Propose } from "./region-log.ts";
 import { runVariableLocks } from "./variable-locks/loop.ts";
 
 /** Everything the leader's duties need together; each one takes only its own part. */
-export interface LeaderNeeds {
+export interface LeaderDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -40,12 +40,12 @@ export interface LeaderOptions {
  * duties write: nodes that went down and periodic children make evaluations.
  */
 export class LeaderDuties {
-  readonly #needs: LeaderNeeds;
+  readonly #deps: LeaderDeps;
   readonly #options: LeaderOptions;
   #broker: Broker | undefined;
 
-  constructor(needs: LeaderNeeds, options: LeaderOptions = {}) {
-    this.#needs = needs;
+  constructor(deps: LeaderDeps, options: LeaderOptions = {}) {
+    this.#deps = deps;
     this.#options = options;
   }
 
@@ -55,19 +55,19 @@ export class LeaderDuties {
   }
 
   readonly run = async (term: number, signal: AbortSignal): Promise<void> => {
-    const needs = this.#needs;
-    const broker = new Broker(term, needs, brokerSettings(this.#options.broker), signal);
+    const deps = this.#deps;
+    const broker = new Broker(term, deps, brokerSettings(this.#options.broker), signal);
     const timing = { ...HEARTBEAT_TIMING, ...this.#options.heartbeat };
     this.#broker = broker;
     try {
       await Promise.all([
         broker.run(),
-        runHeartbeats(term, needs, timing, signal),
-        runDrains(term, needs, signal),
-        new DeploymentWatcher(term, needs, signal).run(),
-        runVariableLocks(term, needs, signal),
-        runGarbageCollection(term, needs, { ...GC_SETTINGS, ...this.#options.gc }, signal),
-        new PeriodicLauncher(term, { ...needs, ticks: cronTicks }, signal).run(),
+        runHeartbeats(term, deps, timing, signal),
+        runDrains(term, deps, signal),
+        new DeploymentWatcher(term, deps, signal).run(),
+        runVariableLocks(term, deps, signal),
+        runGarbageCollection(term, deps, { ...GC_SETTINGS, ...this.#options.gc }, signal),
+        new PeriodicLauncher(term, { ...deps, ticks: cronTicks }, signal).run(),
       ]);
     } finally {
       this.#broker = undefined;

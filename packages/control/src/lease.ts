@@ -10,7 +10,7 @@ import {
   seeAtStart,
   timingOf,
 } from "./lease/decide.ts";
-import type { LeaseNeeds, LeaseOptions } from "./lease/needs.ts";
+import type { LeaseDeps, LeaseOptions } from "./lease/deps.ts";
 
 /** Runs the duties of one term until the signal aborts; rejects when they cannot be done here. */
 export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
@@ -31,7 +31,7 @@ export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
  */
 export class Leadership {
   readonly #options: LeaseOptions;
-  readonly #needs: LeaseNeeds;
+  readonly #deps: LeaseDeps;
   readonly #onGain: OnGain;
   readonly #timing: LeaseTiming;
   readonly #alarm: Alarm = new Alarm();
@@ -42,12 +42,12 @@ export class Leadership {
   /** Before its first claim, a lease in this name is that of an earlier process, which may still run. */
   #hasClaimed = false;
 
-  constructor(options: LeaseOptions, needs: LeaseNeeds, onGain: OnGain) {
+  constructor(options: LeaseOptions, deps: LeaseDeps, onGain: OnGain) {
     this.#options = options;
-    this.#needs = needs;
+    this.#deps = deps;
     this.#onGain = onGain;
     this.#timing = timingOf(options.ttlMs ?? TTL_MS);
-    const { view, clock } = needs;
+    const { view, clock } = deps;
     this.#seen = seeAtStart(view, options.holder, clock.wallNs(), clock.monotonicMs(), this.#timing);
   }
 
@@ -67,7 +67,7 @@ export class Leadership {
   }
 
   async #run(): Promise<void> {
-    const { view, clock, onApplied } = this.#needs;
+    const { view, clock, onApplied } = this.#deps;
     const unsubscribe = onApplied(({ changes }) => {
       if (!changes.lease) return;
       this.#seen = see(view.lease, view.time, clock.monotonicMs());
@@ -85,7 +85,7 @@ export class Leadership {
   }
 
   async #untilClaimable(): Promise<void> {
-    const { clock, random } = this.#needs;
+    const { clock, random } = this.#deps;
     const { signal } = this.#stopping;
     const jitter = this.#options.isAlone ? 0 : random.fraction();
     for (;;) {
@@ -102,7 +102,7 @@ export class Leadership {
   }
 
   async #claim(): Promise<HeldLease | undefined> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     if (this.#stopping.signal.aborted) return undefined;
     const sentMs = clock.monotonicMs();
     this.#hasClaimed = true;
@@ -125,7 +125,7 @@ export class Leadership {
   }
 
   async #lead(held: HeldLease): Promise<void> {
-    const { logger } = this.#needs;
+    const { logger } = this.#deps;
     const ended = new AbortController();
     this.#held = held;
     logger.info({ term: held.term }, "leading");
@@ -145,7 +145,7 @@ export class Leadership {
 
   /** Renews until leadership ends; resolves with why it did. */
   async #keep(ended: AbortController): Promise<string> {
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     for (;;) {
       if (this.#stopping.signal.aborted) return "stopping";
       if (ended.signal.aborted) return String(ended.signal.reason);
@@ -158,7 +158,7 @@ export class Leadership {
   }
 
   async #renew(held: HeldLease, ended: AbortController): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const sentMs = clock.monotonicMs();
     this.#held = { ...held, renewing: true };
     try {
@@ -179,12 +179,12 @@ export class Leadership {
   }
 
   #propose(term: number, timeoutMs: number, signal: AbortSignal): Promise<Outcome> {
-    return this.#needs.propose({ $case: "ClaimLease", value: this.#claimOf(term) }, { signal, timeoutMs });
+    return this.#deps.propose({ $case: "ClaimLease", value: this.#claimOf(term) }, { signal, timeoutMs });
   }
 
   #claimOf(Term: number): ClaimLease {
     const { holder: Holder, address: Address, httpAddress: HTTPAddress } = this.#options;
-    const { view, digest } = this.#needs;
+    const { view, digest } = this.#deps;
     // Before the first entry there is nothing to compare, and replicas remember 0 for it.
     const Digest = view.index === 0 ? 0 : digest();
     const compared = { DigestIndex: view.index, Digest };
@@ -194,7 +194,7 @@ export class Leadership {
 
   /** So that others need not wait for the lease to run out. Failing costs only that wait. */
   async #release(term: number): Promise<void> {
-    const { propose, logger } = this.#needs;
+    const { propose, logger } = this.#deps;
     try {
       await propose({ $case: "ReleaseLease", value: { Term: term, Successor: "" } }, { timeoutMs: this.#timing.ttlMs });
     } catch (error) {

@@ -1,6 +1,6 @@
 export { checkFirstBootstrap } from "./authoritative/bootstrap.ts";
 export { hasExtraClaims, sharedTables } from "./authoritative/namespaces-and-pools.ts";
-export { describeCommand, planReplication, type ReplicationParts, replicate } from "./authoritative/replication.ts";
+export { describeCommand, planReplication, type ReplicationDeps, replicate } from "./authoritative/replication.ts";
 export { isShared, newestFirst, recordingRevisions } from "./authoritative/revisions.ts";
 export { createSingletons, federationDuties } from "./duties.ts";
 export { type AskRoom, type FailoverPlan, failoverLacks, planFailover, planSingleton } from "./failover/dry-run.ts";
@@ -13,7 +13,7 @@ export { askNearest } from "./fan-out/nearest.ts";
 export { gatherStatuses, type StatusSources } from "./job-regions/gather.ts";
 export { joinStatuses } from "./job-regions/join.ts";
 export { localStatuses, multiregionJobNames } from "./job-regions/local-status.ts";
-export { Queued, type QueueParts, sendOrQueue } from "./outbox/enqueue.ts";
+export { type QueueDeps, Queued, sendOrQueue } from "./outbox/enqueue.ts";
 export { sendWrite } from "./outbox/queued-writes.ts";
 export { isRejection } from "./outbox/rejections.ts";
 export { successorOf } from "./plan/holder.ts";

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { apiOver } from "@steppe/api";
 import { fromJson } from "@steppe/model";
 import { type Job, type JobGetResponse, QueryMeta } from "@steppe/proto";
-import { buildApp, type HttpNeeds, type RegionServices } from "../src/index.ts";
+import { buildApp, type HttpDeps, type RegionServices } from "../src/index.ts";
 
 const task = (n: number) => ({
   Name: `task-${n}`,
@@ -32,12 +32,12 @@ const answer: JobGetResponse = { Job: job, Meta: QueryMeta.create({ Index: 14, K
 const services = { jobs: { get: async () => answer } } as unknown as RegionServices;
 
 async function serve(): Promise<void> {
-  const needs = {
+  const deps = {
     region: "us",
     api: apiOver(() => services),
     clock: { after: async () => {}, monotonicMs: () => performance.now() },
-  } as unknown as HttpNeeds;
-  const app = buildApp(needs);
+  } as unknown as HttpDeps;
+  const app = buildApp(deps);
   await app.listen({ host: "127.0.0.1", port: 0 });
   const address = app.server.address();
   process.on("message", () => process.send?.({ cpu: process.cpuUsage() }));

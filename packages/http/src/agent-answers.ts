@@ -1,6 +1,6 @@
 // What an agent answers of itself: to requests of its own HTTP API, and to those that servers pass on to it.
 import { formatTime, own, quote, SteppeError } from "@steppe/model";
-import type { AgentControls, LogLevel, LogLine } from "./needs.ts";
+import type { AgentControls, LogLevel, LogLine } from "./deps.ts";
 
 export type AgentArguments = Readonly<Record<string, unknown>>;
 

@@ -29,12 +29,12 @@ const BOUND: readonly BoundRoute[] = [...METHODS.values()].flatMap((method) =>
   method.kind === "stream"
     ? routesOf(
         method,
-        (request, http) => http.needs.api.stream(method, request, http),
+        (request, http) => http.deps.api.stream(method, request, http),
         () => ({}),
       )
     : routesOf(
         method,
-        (request, http) => http.needs.api.call(method, request, http),
+        (request, http) => http.deps.api.call(method, request, http),
         method.kind === "write" ? writeHeaders : readHeaders,
       ),
 );

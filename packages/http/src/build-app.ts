@@ -1,6 +1,6 @@
 import type { FastifyInstance } from "fastify";
 import { createFastify } from "./create-fastify.ts";
-import type { HttpNeeds } from "./needs.ts";
+import type { HttpDeps } from "./deps.ts";
 import { completeOptions, type HttpOptions } from "./options.ts";
 import { admission } from "./plugins/admission.ts";
 import { batching } from "./plugins/batching.ts";
@@ -20,13 +20,13 @@ import { ROUTES } from "./routes.ts";
 const PLUGINS = [replies, errors, counting, admission, batching, websockets, responseHeaders, shutdown];
 
 /** The HTTP API over the given services. It never listens; tests use `inject`. */
-export function buildApp(needs: HttpNeeds, options: HttpOptions = {}): FastifyInstance {
-  const context: AppContext = { needs, options: completeOptions(options), held: new Set(), isClosing: false };
+export function buildApp(deps: HttpDeps, options: HttpOptions = {}): FastifyInstance {
+  const context: AppContext = { deps, options: completeOptions(options), held: new Set(), isClosing: false };
   options.onChange?.((changed) => {
     context.options = completeOptions({ ...options, ...changed });
   });
   const app = createFastify(options.tls);
-  capConnections(app.server, () => context.options.connsPerClientMax, needs.clock, options.tls === undefined);
+  capConnections(app.server, () => context.options.connsPerClientMax, deps.clock, options.tls === undefined);
   // Called directly: `register` would confine each plugin's hooks to its own routes.
   for (const plugin of PLUGINS) plugin(app, context);
   routing(app, context, [...ROUTES, ...pageRoutes(options.page)]);

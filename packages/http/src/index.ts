@@ -9,7 +9,7 @@ export type {
   Gauge,
   GaugeRow,
   GaugeTable,
-  HttpNeeds,
+  HttpDeps,
   LogLevel,
   LogLine,
   MetricsSnapshot,
@@ -17,5 +17,5 @@ export type {
   RegionServices,
   SchedulerSettings,
   ServerControls,
-} from "./needs.ts";
+} from "./deps.ts";
 export type { ChangeableOptions, CorsOptions, HttpOptions } from "./options.ts";

@@ -1,4 +1,4 @@
-import type { AgentInformation } from "./needs.ts";
+import type { AgentInformation } from "./deps.ts";
 
 // For tests, here and in test/. Nothing that ships imports this.
 export { type Path, pathsOf } from "./paths.ts";

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { allValues, fingerprintOf, type Params, parseParams, queryOf } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
-import type { HttpNeeds } from "./needs.ts";
+import type { HttpDeps } from "./deps.ts";
 import type { CompleteOptions } from "./options.ts";
 import { hasOwnLoopback } from "./own-loopback.ts";
 import type { Match } from "./paths.ts";
@@ -17,7 +17,7 @@ declare module "fastify" {
 
 /** What all requests of one app share. */
 export interface AppContext {
-  readonly needs: HttpNeeds;
+  readonly deps: HttpDeps;
   /** Requests that may wait long, and are ended when the app closes. */
   readonly held: Set<IncomingRequest>;
   isClosing: boolean;
@@ -30,7 +30,7 @@ const CLIENT_GONE = new Error("the client disconnected");
 
 /** A request as routes see it. Its signal is made on demand, so a method that answers at once pays nothing for it. */
 export class IncomingRequest implements RouteRequest {
-  readonly needs: HttpNeeds;
+  readonly deps: HttpDeps;
   readonly timeoutMs: number;
   /** Undefined for an unknown path. */
   readonly match: Match | undefined;
@@ -46,7 +46,7 @@ export class IncomingRequest implements RouteRequest {
   #waitingSinceMs: number | undefined;
 
   constructor(context: AppContext, request: IncomingMessage, response: ServerResponse, match: Match | undefined) {
-    this.needs = context.needs;
+    this.deps = context.deps;
     this.timeoutMs = context.options.timeoutMs;
     this.match = match;
     this.#context = context;
@@ -114,10 +114,10 @@ export class IncomingRequest implements RouteRequest {
     this.#controller.abort(new SteppeError("no-quorum", "server is shutting down"));
   }
 
-  /** Counts the request in `needs.waiting`. */
+  /** Counts the request in `deps.waiting`. */
   startWaiting(): void {
-    this.#waitingSinceMs = this.needs.clock.monotonicMs();
-    if (this.needs.waiting !== undefined) this.needs.waiting.requests += 1;
+    this.#waitingSinceMs = this.deps.clock.monotonicMs();
+    if (this.deps.waiting !== undefined) this.deps.waiting.requests += 1;
   }
 
   /** Returns how many milliseconds it waited; undefined if it was not counted. */
@@ -125,7 +125,7 @@ export class IncomingRequest implements RouteRequest {
     const sinceMs = this.#waitingSinceMs;
     if (sinceMs === undefined) return undefined;
     this.#waitingSinceMs = undefined;
-    if (this.needs.waiting !== undefined) this.needs.waiting.requests -= 1;
-    return this.needs.clock.monotonicMs() - sinceMs;
+    if (this.deps.waiting !== undefined) this.deps.waiting.requests -= 1;
+    return this.deps.clock.monotonicMs() - sinceMs;
   }
 }

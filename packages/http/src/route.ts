@@ -1,7 +1,7 @@
 import { type HttpReply, type HttpRequest, textReply } from "@steppe/api";
 import type { Call } from "@steppe/model";
 import type { WebSocket } from "ws";
-import type { HttpNeeds } from "./needs.ts";
+import type { HttpDeps } from "./deps.ts";
 
 /** One entry of the HTTP API: served by the app, and described by the OpenAPI document. */
 export interface Route {
@@ -25,7 +25,7 @@ export interface Route {
 
 /** A request is also the `Call` that methods get. */
 export interface RouteRequest extends HttpRequest, Call {
-  readonly needs: HttpNeeds;
+  readonly deps: HttpDeps;
   /** The body as it comes, of any size. */
   bodyPieces(): AsyncIterable<Uint8Array>;
 }

@@ -39,8 +39,8 @@ const AGENT_ROUTES: readonly AgentRoute[] = [
     route: "GET /v1/openapi.json",
     summary: "Read this OpenAPI document",
     access: "public",
-    handle({ needs }) {
-      document ??= new Payload(JSON.stringify(openApiDocument(ROUTES, needs.controls.version)));
+    handle({ deps }) {
+      document ??= new Payload(JSON.stringify(openApiDocument(ROUTES, deps.controls.version)));
       return { body: document };
     },
   },

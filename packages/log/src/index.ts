@@ -51,7 +51,7 @@ export {
   reportOf,
   respondToPolls,
 } from "./recovery/others.ts";
-export { REPORTS, type SelectedLog, type SelectLogNeeds, selectLog } from "./recovery/select-log.ts";
+export { REPORTS, type SelectedLog, type SelectLogDeps, selectLog } from "./recovery/select-log.ts";
 export {
   encodeSnapshotFile,
   readInChunks,

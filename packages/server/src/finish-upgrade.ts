@@ -13,7 +13,7 @@ const READ_REPLICAS_VERSION = 4;
 /** Earlier versions stop at the command `RaiseLogVersion`, whatever it names. */
 const FIRST_RAISED_VERSION = 5;
 
-export interface UpgradeNeeds {
+export interface UpgradeDeps {
   readonly opened: OpenedReplica;
   readonly membership: Pick<Membership, "self" | "all" | "known" | "logVersion" | "greetPeers">;
   readonly snapshots: SnapshotKeeper;
@@ -21,8 +21,8 @@ export interface UpgradeNeeds {
   readonly logger: Logger;
 }
 
-export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: AbortSignal): Promise<void> {
-  const { opened, membership, snapshots, clock, logger } = needs;
+export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: AbortSignal): Promise<void> {
+  const { opened, membership, snapshots, clock, logger } = deps;
   const { view, proposer } = opened.replica;
   // An earlier leader may have uploaded an incomplete one, and servers that hold such a one need this one to start.
   if (view.logVersion === 0 && view.rootKeys.byId.size + view.variables.byKey.size > 0) {
@@ -33,7 +33,7 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
   if (isNewAndAlone) await membership.greetPeers();
   let logged = "";
   while (!signal.aborted && view.logVersion < LOG_VERSION) {
-    const { version, waitsFor } = commonVersion(needs);
+    const { version, waitsFor } = commonVersion(deps);
     if (waitsFor !== "" && waitsFor !== logged) {
       const text = "waiting for all servers and workers to be upgraded before raising the log version";
       logger.info({ waitsFor, worker: opened.oldWorkers.running }, text);
@@ -53,7 +53,7 @@ export async function finishUpgrade(needs: UpgradeNeeds, term: number, signal: A
 }
 
 /** The highest log version that all readers know, and who keeps it below this build's; empty if nobody does. */
-function commonVersion({ membership, opened }: UpgradeNeeds): { version: number; waitsFor: string } {
+function commonVersion({ membership, opened }: UpgradeDeps): { version: number; waitsFor: string } {
   const servers = membership.all().filter((it) => holdsBack(it, membership.self.Region));
   const hasOldWorker = opened.oldWorkers.running !== undefined;
   // Which version an old worker reads is not recorded, so it prevents any raise.

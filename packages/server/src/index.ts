@@ -34,7 +34,7 @@ export {
   type RegionConnection,
   RegionOpener,
 } from "./replica/open-region.ts";
-export { type OpenedReplica, openReplica, type ReplicaNeeds } from "./replica/open-replica.ts";
+export { type OpenedReplica, openReplica, type ReplicaDeps } from "./replica/open-replica.ts";
 export {
   isRebuildAsked,
   readLogStatus,

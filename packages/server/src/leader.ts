@@ -27,7 +27,7 @@ import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
 /** What the leader does with other regions, for as long as this server leads. */
 export type FederationDuties = (term: number, signal: AbortSignal) => Promise<void>;
 
-export interface LeaderParts {
+export interface LeadershipDeps {
   readonly federation: FederationDuties;
   readonly config: ServerSettings;
   readonly logPeers?: LogPeers | undefined;
@@ -48,15 +48,15 @@ export interface Leader {
 }
 
 export function createLeader(
-  parts: LeaderParts,
+  deps: LeadershipDeps,
   membership: Membership,
   opened: OpenedReplica,
   keys: RegionKeys | undefined,
 ): Leader {
-  const { config, clock, random, logger } = parts;
+  const { config, clock, random, logger } = deps;
   const { replica, local, replace } = opened;
   const shared = { config, replica, clock, random, logger };
-  const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation: parts.federation, keys });
+  const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation: deps.federation, keys });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
   const leadership: Leadership = new Leadership(
     {
@@ -81,18 +81,18 @@ export function createLeader(
       await Promise.all([
         duties.run(term, signal),
         finishUpgrade(upgrade, term, signal),
-        runAutopilot({ ...shared, membership, logPeers: parts.logPeers }, signal),
+        runAutopilot({ ...shared, membership, logPeers: deps.logPeers }, signal),
       ]);
     },
   );
   const leads = () => leadership.term !== undefined;
   const snapshots: SnapshotKeeper = keepSnapshots({ config, replica, local, clock, logger, leads });
   const { region } = config;
-  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: parts.onFatal });
+  const snapshotService = createSnapshotService({ region, snapshots, local, replace, keys, onReplaced: deps.onFatal });
   return { leadership, duties, snapshots, snapshotService };
 }
 
-interface DutyParts {
+interface DutyDeps {
   readonly config: ServerSettings;
   readonly replica: Replica;
   readonly bus: Bus;
@@ -110,8 +110,8 @@ export interface ServerDuties {
   run(term: number, signal: AbortSignal): Promise<void>;
 }
 
-function leaderDuties(parts: DutyParts): ServerDuties {
-  const { config, replica, bus, clock, random, logger, federation, keys } = parts;
+function leaderDuties(deps: DutyDeps): ServerDuties {
+  const { config, replica, bus, clock, random, logger, federation, keys } = deps;
   const { server } = config;
   const timing = heartbeatTimingOf(server);
   const duties = new LeaderDuties(

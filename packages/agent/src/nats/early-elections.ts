@@ -25,7 +25,7 @@ import {
 const REQUESTS = "steppe.leases";
 const INSPECT_MS = 100;
 
-export interface EarlyElectionsNeeds {
+export interface EarlyElectionsDeps {
   /** False: this server grants leases, but starts no election and agrees to none. */
   readonly isEnabled: boolean;
   /** `bootstrap_expect`. */
@@ -45,15 +45,15 @@ export interface EarlyElectionsNeeds {
 }
 
 export class EarlyElections {
-  readonly #needs: EarlyElectionsNeeds;
+  readonly #deps: EarlyElectionsDeps;
   readonly #signal: AbortSignal;
   #state: ElectionState = AT_START;
   #inspectUntilMs = Number.NEGATIVE_INFINITY;
   #inspecting: Promise<void> | undefined;
   #isTransferring = false;
 
-  constructor(needs: EarlyElectionsNeeds, signal: AbortSignal) {
-    this.#needs = needs;
+  constructor(deps: EarlyElectionsDeps, signal: AbortSignal) {
+    this.#deps = deps;
     this.#signal = signal;
   }
 
@@ -64,7 +64,7 @@ export class EarlyElections {
 
   /** Resolves once the signal has aborted. */
   async run(): Promise<void> {
-    const { peers, system, isEnabled, clock, logger } = this.#needs;
+    const { peers, system, isEnabled, clock, logger } = this.#deps;
     if (!isEnabled) logger.info({}, earlyElectionsOff("server.early_elections is false"));
     else if (!canStartElections(system)) {
       const why = `they require nats-server ${EARLY_ELECTIONS_VERSION}, and this is ${system.info?.version}`;
@@ -90,11 +90,11 @@ export class EarlyElections {
   }
 
   get #isActive(): boolean {
-    return this.#needs.isEnabled && canStartElections(this.#needs.system) && !this.#signal.aborted;
+    return this.#deps.isEnabled && canStartElections(this.#deps.system) && !this.#signal.aborted;
   }
 
   #round(inbox: string): void {
-    const { peers, clock } = this.#needs;
+    const { peers, clock } = this.#deps;
     // While it reconnects, and once it is closed.
     if (peers.info === undefined) return;
     const { server_name: node, server_id: serverId } = peers.info;
@@ -105,7 +105,7 @@ export class EarlyElections {
 
   /** All actions start before this returns, so no lease is granted between a decision and its action. */
   #observe(seen: Observation): Promise<unknown> {
-    const { peers, system, clock, leases, expected } = this.#needs;
+    const { peers, system, clock, leases, expected } = this.#deps;
     const node = (peers.info ?? system.info)?.server_name ?? "";
     const self = { node, nowMs: clock.monotonicMs(), grantedUntilMs: leases.grantedUntilMs, expected };
     const { state, actions } = decideElections(this.#state, seen, self);
@@ -114,7 +114,7 @@ export class EarlyElections {
   }
 
   #act(action: Action): unknown {
-    const { peers, system, clock, leases, logger, bootstrapAgain } = this.#needs;
+    const { peers, system, clock, leases, logger, bootstrapAgain } = this.#deps;
     switch (action.kind) {
       case "ping":
         // The node answers by itself, so a server that is busy or stopped is not taken for a lost node.
@@ -142,7 +142,7 @@ export class EarlyElections {
   }
 
   async #keepInspecting(): Promise<void> {
-    const { system, clock, logger, accounts } = this.#needs;
+    const { system, clock, logger, accounts } = this.#deps;
     do {
       try {
         if (this.#isActive) await this.#observe({ kind: "groups", views: await raftViews(system, accounts()) });
@@ -155,7 +155,7 @@ export class EarlyElections {
   }
 
   async #elect(views: readonly RaftView[]): Promise<void> {
-    const { system, clock, leases, logger } = this.#needs;
+    const { system, clock, leases, logger } = this.#deps;
     logger.info({ groups: views.map(({ group }) => group) }, "NATS has lost a leader; starting an election");
     // A request that fails may have arrived all the same.
     await Promise.allSettled(views.map((view) => startElection(system, view)));
@@ -163,7 +163,7 @@ export class EarlyElections {
   }
 
   async #transfer({ candidates, unreached }: Transfer): Promise<void> {
-    const { logger, transferLeadership } = this.#needs;
+    const { logger, transferLeadership } = this.#deps;
     if (this.#isTransferring) return;
     this.#isTransferring = true;
     try {

@@ -69,7 +69,7 @@ interface Connections {
   readonly peers: NatsConnection;
 }
 
-export interface ManagedNatsNeeds {
+export interface ManagedNatsDeps {
   readonly config: AgentConfig;
   readonly managed: ManagedNatsConfig;
   readonly clock: Clock;
@@ -81,10 +81,10 @@ export interface ManagedNatsNeeds {
 }
 
 /** Resolves when this node takes connections; the cluster may still be incomplete. */
-export async function startManagedNats(needs: ManagedNatsNeeds): Promise<ManagedNats> {
-  const { config, managed, clock, logger } = needs;
+export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNats> {
+  const { config, managed, clock, logger } = deps;
   const { region } = config;
-  const binary = await findBinary(needs);
+  const binary = await findBinary(deps);
   const folder = join(serverFolder(config.dataDir), "nats");
   await makePrivateFolder(createFiles(), folder, logger);
   const credential = await openCredential({ region, tls: config.tls, managed, folder });
@@ -112,7 +112,7 @@ export async function startManagedNats(needs: ManagedNatsNeeds): Promise<Managed
   await peers.load();
   const store = new NodeStore(folder, region);
   await store.load();
-  const nats = new ManagedNats({ ...needs, binary, settings, credential, peers, store });
+  const nats = new ManagedNats({ ...deps, binary, settings, credential, peers, store });
   await nats.start().catch(async (error: unknown) => {
     await nats.close();
     throw error;
@@ -120,7 +120,7 @@ export async function startManagedNats(needs: ManagedNatsNeeds): Promise<Managed
   return nats;
 }
 
-interface Parts extends ManagedNatsNeeds {
+interface Deps extends ManagedNatsDeps {
   readonly binary: string;
   readonly settings: NodeSettings;
   readonly credential: Credential;
@@ -129,7 +129,7 @@ interface Parts extends ManagedNatsNeeds {
 }
 
 export class ManagedNats implements LogPeers {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #closing: AbortController = new AbortController();
   #join: readonly string[];
   readonly #supervisor: Supervisor;
@@ -145,21 +145,21 @@ export class ManagedNats implements LogPeers {
   #elections!: EarlyElections;
   #loops: Promise<unknown> | undefined;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    const { managed, credential, peers } = parts;
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    const { managed, credential, peers } = deps;
     this.#join = managed.join;
-    this.#leases = new ReadLeases(parts.clock.monotonicMs());
+    this.#leases = new ReadLeases(deps.clock.monotonicMs());
     const prepare = async () => {
       await credential.trust?.(peers.certificates);
       return peers.addresses;
     };
-    this.#supervisor = new Supervisor({ ...parts, expected: managed.expected, prepare });
+    this.#supervisor = new Supervisor({ ...deps, expected: managed.expected, prepare });
   }
 
   /** In place of a `nats` block. */
   get config(): NatsConfig {
-    const { settings, managed } = this.#parts;
+    const { settings, managed } = this.#deps;
     return {
       servers: [`nats://127.0.0.1:${this.#supervisor.clientPort}`],
       replicas: Math.min(managed.expected, REPLICAS_MAX),
@@ -175,11 +175,11 @@ export class ManagedNats implements LogPeers {
 
   /** This server has no data yet, and only one with a certificate of the operator's authority can become its peer. */
   get isSafeToJoin(): boolean {
-    return this.#parts.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
+    return this.#deps.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
   }
 
   async start(): Promise<void> {
-    const { managed, store } = this.#parts;
+    const { managed, store } = this.#deps;
     const supervisor = this.#supervisor;
     await supervisor.start();
     const [streams, system, peers] = [
@@ -190,11 +190,11 @@ export class ManagedNats implements LogPeers {
     this.#connections = { streams, system, peers };
     const others = () => this.#reports();
     const { expected } = managed;
-    this.#watchdog = new Watchdog({ ...this.#parts, expected, supervisor, system, connection: streams, others });
+    this.#watchdog = new Watchdog({ ...this.#deps, expected, supervisor, system, connection: streams, others });
     const { signal } = this.#closing;
     this.#elections = new EarlyElections(
       {
-        ...this.#parts,
+        ...this.#deps,
         isEnabled: managed.earlyElections,
         leases: this.#leases,
         system,
@@ -222,7 +222,7 @@ export class ManagedNats implements LogPeers {
 
   /** Makes a route to the server at a gossip address. Resolves with why not, if it is no server of this region. */
   async join(address: string): Promise<string | undefined> {
-    const { settings, credential } = this.#parts;
+    const { settings, credential } = this.#deps;
     const seen = await probe(address, settings.region, credential.route);
     if (seen.kind !== "peer") return `${address} ${seen.why}`;
     this.#joined.add(address);
@@ -243,7 +243,7 @@ export class ManagedNats implements LogPeers {
    * has, the servers have compared the new leader's log with what this one holds, for which they would wait if it were gone.
    */
   async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
-    const { settings, logger } = this.#parts;
+    const { settings, logger } = this.#deps;
     try {
       // The log first: that comparison needs the cluster to have a leader.
       const leader = await stepDownFromStreams(this.#connections.streams, settings.region);
@@ -261,27 +261,27 @@ export class ManagedNats implements LogPeers {
     const { system, streams } = this.#connections;
     const [metadata, ofLog] = await Promise.all([
       metadataGroup(system),
-      streamGroups(streams, this.#parts.settings.region),
+      streamGroups(streams, this.#deps.settings.region),
     ]);
     return [metadata, ...ofLog];
   }
 
   live(): ReadonlySet<string> {
-    return new Set(this.#parts.peers.live().keys());
+    return new Set(this.#deps.peers.live().keys());
   }
 
   holdsReadLeases(nodes: readonly string[]): boolean {
-    return this.#leases.areHeld(nodes, this.#parts.clock.monotonicMs());
+    return this.#leases.areHeld(nodes, this.#deps.clock.monotonicMs());
   }
 
   journalsNeeded(best: Position): number | undefined {
     const nodes = this.#reports().set(this.#supervisor.nodeName, this.#watchdog.report);
-    return journalsNeeded(nodes, this.#parts.managed.expected, best);
+    return journalsNeeded(nodes, this.#deps.managed.expected, best);
   }
 
   async problem(): Promise<string | undefined> {
     const problem = await this.#watchdog.problem();
-    const unrouted = this.#parts.peers.unrouted(this.#relayed());
+    const unrouted = this.#deps.peers.unrouted(this.#relayed());
     return problem ?? (unrouted && `has no lasting route to ${unrouted}`);
   }
 
@@ -322,7 +322,7 @@ export class ManagedNats implements LogPeers {
   }
 
   async #connect(user: string): Promise<NatsConnection> {
-    const { settings, clock, logger } = this.#parts;
+    const { settings, clock, logger } = this.#deps;
     const { signal } = this.#closing;
     const login = { user, pass: settings.clientPassword, name: `${settings.name}.${user}` };
     // The server's own connection logs the same events.
@@ -341,7 +341,7 @@ export class ManagedNats implements LogPeers {
   #others(): Announcement[] {
     const live = this.live();
     for (const name of this.#announcements.keys()) if (!live.has(name)) this.#announcements.delete(name);
-    return [...this.#announcements.values()].filter(({ name }) => serverOfNode(name) !== this.#parts.settings.name);
+    return [...this.#announcements.values()].filter(({ name }) => serverOfNode(name) !== this.#deps.settings.name);
   }
 
   #reports(): Map<string, NodeReport | undefined> {
@@ -354,7 +354,7 @@ export class ManagedNats implements LogPeers {
   }
 
   #publish(isStopping: boolean): void {
-    const { settings, config } = this.#parts;
+    const { settings, config } = this.#deps;
     const announcement: Announcement = {
       name: this.#supervisor.nodeName,
       address: formatEndpoint(settings.advertise),
@@ -369,7 +369,7 @@ export class ManagedNats implements LogPeers {
   }
 
   async #announce(signal: AbortSignal): Promise<void> {
-    const { peers, clock, logger } = this.#parts;
+    const { peers, clock, logger } = this.#deps;
     let unechoed = 0;
     this.#connections.peers.subscribe(ANNOUNCEMENTS, {
       callback: (error, message) => {
@@ -395,7 +395,7 @@ export class ManagedNats implements LogPeers {
   }
 
   async #search(signal: AbortSignal): Promise<void> {
-    const { peers, managed, credential, clock, logger } = this.#parts;
+    const { peers, managed, credential, clock, logger } = this.#deps;
     let [completeMs, said, stale] = [clock.monotonicMs(), "", false];
     while (!signal.aborted) {
       try {
@@ -434,7 +434,7 @@ function missingText(
   return `${live} of ${expected} servers (server.bootstrap_expect) are connected: ${why}`;
 }
 
-async function findBinary({ logger, signal }: ManagedNatsNeeds): Promise<string> {
+async function findBinary({ logger, signal }: ManagedNatsDeps): Promise<string> {
   const found = await provideNatsServer({ onProgress: (line) => logger.info({}, line), signal, clustered: true });
   const needed = "server.bootstrap_expect above 1 needs nats-server, or a nats block";
   if (found.path === undefined) throw new Error(`${needed}. ${found.reason}`);

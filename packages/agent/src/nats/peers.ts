@@ -17,7 +17,7 @@ import type { Sighting } from "./probe.ts";
 const HEARD_MS = 3000;
 const FORMAT = 1;
 
-export interface PeersNeeds {
+export interface PeersDeps {
   readonly files: Files;
   readonly path: string;
   readonly clock: Clock;
@@ -28,18 +28,18 @@ export interface PeersNeeds {
 }
 
 export class Peers {
-  readonly #needs: PeersNeeds;
+  readonly #deps: PeersDeps;
   readonly #heard: Map<string, { readonly address: string; readonly atMs: number }> = new Map();
   /** By address, the certificate that was last seen there. */
   #routes: Map<string, string> = new Map();
   #stored: string = fileText(this.#routes);
 
-  constructor(needs: PeersNeeds) {
-    this.#needs = needs;
+  constructor(deps: PeersDeps) {
+    this.#deps = deps;
   }
 
   async load(): Promise<void> {
-    const { files, path } = this.#needs;
+    const { files, path } = this.#deps;
     if ((await files.size(path)) === undefined) return;
     this.#stored = new TextDecoder().decode(await files.read(path));
     try {
@@ -61,7 +61,7 @@ export class Peers {
   }
 
   hear(name: string, address: string): void {
-    this.#heard.set(name, { address, atMs: this.#needs.clock.monotonicMs() });
+    this.#heard.set(name, { address, atMs: this.#deps.clock.monotonicMs() });
   }
 
   /** It has said that it stops. */
@@ -71,25 +71,25 @@ export class Peers {
 
   /** Addresses by name, of the servers that are in the cluster now, this one included. */
   live(): Map<string, string> {
-    const sinceMs = this.#needs.clock.monotonicMs() - HEARD_MS;
+    const sinceMs = this.#deps.clock.monotonicMs() - HEARD_MS;
     for (const [name, { atMs }] of this.#heard) if (atMs < sinceMs) this.#heard.delete(name);
     return new Map([...this.#heard].map(([name, { address }]) => [name, address]));
   }
 
   /** Whether all expected servers are live, and each has a route. */
   get isComplete(): boolean {
-    return this.live().size >= this.#needs.expected && this.unrouted([]) === undefined;
+    return this.live().size >= this.#deps.expected && this.unrouted([]) === undefined;
   }
 
   /** An address, of a live server or among `others`, that is not connected or would be forgotten at a restart. */
   unrouted(others: readonly string[]): string | undefined {
     const live = [...this.live().values()];
-    return [...live, ...others].find((it) => it !== this.#needs.self && !(live.includes(it) && this.#routes.has(it)));
+    return [...live, ...others].find((it) => it !== this.#deps.self && !(live.includes(it) && this.#routes.has(it)));
   }
 
   /** Looks at each address that has no live server. Resolves with what it saw, and whether the routes changed. */
   async survey(join: readonly string[]): Promise<{ seen: Map<string, Sighting>; changed: boolean }> {
-    const { self, expected, probe, files, path } = this.#needs;
+    const { self, expected, probe, files, path } = this.#deps;
     const listed = (await Promise.all(join.map(resolve))).flat();
     const live = [...this.live().values()];
     const wanted = new Set([...listed, ...live, ...(live.length < expected ? this.addresses : [])]);

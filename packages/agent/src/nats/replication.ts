@@ -4,17 +4,17 @@ import { createFiles } from "@steppe/runtime";
 import { hasEmbeddedLog, serverFolder } from "@steppe/server";
 import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
 import type { AgentConfig } from "../config/index.ts";
-import { type ManagedNats, type ManagedNatsNeeds, startManagedNats } from "./managed-nats.ts";
+import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "./managed-nats.ts";
 
 export class Replication {
-  readonly #needs: ManagedNatsNeeds;
+  readonly #deps: ManagedNatsDeps;
   readonly #closing: AbortController = new AbortController();
   #nats: ManagedNats | undefined;
   #stage: "alone" | "moving" | "replicated" = "replicated";
   #growing: Promise<void> | undefined;
 
-  constructor(needs: ManagedNatsNeeds) {
-    this.#needs = needs;
+  constructor(deps: ManagedNatsDeps) {
+    this.#deps = deps;
   }
 
   get nats(): ManagedNats | undefined {
@@ -23,7 +23,7 @@ export class Replication {
 
   /** For the server, and for what the agent tells of itself. */
   get config(): AgentConfig {
-    const { config, managed } = this.#needs;
+    const { config, managed } = this.#deps;
     if (this.#stage !== "replicated") return config;
     return { ...config, server: { ...config.server, join: managed.rpcJoin }, nats: this.#nats?.config };
   }
@@ -31,14 +31,14 @@ export class Replication {
   /** A server that has an embedded log does not wait for NATS: earlier versions ran this configuration without it. */
   async start(): Promise<void> {
     if (await this.#hasEmbeddedLog()) this.#stage = "alone";
-    else this.#nats = await startManagedNats(this.#needs);
+    else this.#nats = await startManagedNats(this.#deps);
   }
 
   /** To be called once the server serves. `restart` closes it, and starts it with `prepare`. */
   grow(restart: (why: string) => Promise<void>): void {
     if (this.#stage !== "alone") return;
     this.#growing = this.#grow(restart).catch((err: unknown) => {
-      this.#needs.logger.warn(
+      this.#deps.logger.warn(
         { err },
         "cannot move to a replicated log; this server continues alone on its embedded log",
       );
@@ -48,8 +48,8 @@ export class Replication {
   /** Before each start of the server. Resolves with its configuration. */
   async prepare(): Promise<AgentConfig> {
     if (this.#stage !== "moving") return this.config;
-    await leaveEmbeddedLog(this.#needs).catch((err: unknown) => {
-      this.#needs.logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
+    await leaveEmbeddedLog(this.#deps).catch((err: unknown) => {
+      this.#deps.logger.error({ err }, "cannot move the embedded log to NATS; restart this server to try again");
     });
     this.#stage = (await this.#hasEmbeddedLog()) ? "alone" : "replicated";
     return this.config;
@@ -62,7 +62,7 @@ export class Replication {
   }
 
   async #grow(restart: (why: string) => Promise<void>): Promise<void> {
-    const { config, managed, logger } = this.#needs;
+    const { config, managed, logger } = this.#deps;
     const { signal } = this.#closing;
     if (config.server.durability !== "journal")
       throw new Error('moving the embedded log to NATS requires server.durability = "journal"');
@@ -71,14 +71,14 @@ export class Replication {
       {},
       `this server has an embedded log, so it runs alone until ${others} servers with empty data directories have joined it`,
     );
-    this.#nats = await startManagedNats({ ...this.#needs, signal });
-    await untilNewServersWait(this.#needs, this.#nats.config, signal);
+    this.#nats = await startManagedNats({ ...this.#deps, signal });
+    await untilNewServersWait(this.#deps, this.#nats.config, signal);
     if (signal.aborted) return;
     this.#stage = "moving";
     await restart("new servers have joined");
   }
 
   #hasEmbeddedLog(): Promise<boolean> {
-    return hasEmbeddedLog(createFiles(), serverFolder(this.#needs.config.dataDir));
+    return hasEmbeddedLog(createFiles(), serverFolder(this.#deps.config.dataDir));
   }
 }

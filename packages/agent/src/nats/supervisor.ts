@@ -28,7 +28,7 @@ const START_SCRUBS = 10;
 const HUNG_MS = 20_000;
 const REMIND_MS = 5000;
 
-export interface SupervisorNeeds {
+export interface SupervisorDeps {
   readonly binary: string;
   readonly settings: NodeSettings;
   readonly store: NodeStore;
@@ -41,7 +41,7 @@ export interface SupervisorNeeds {
 }
 
 export class Supervisor {
-  readonly #needs: SupervisorNeeds;
+  readonly #deps: SupervisorDeps;
   readonly #closing: AbortController = new AbortController();
   #process: NatsProcess | undefined;
   #supervising: Promise<void> | undefined;
@@ -55,8 +55,8 @@ export class Supervisor {
   /** Of a restart that was asked for: what to do while nats-server is stopped. */
   #whileStopped: (() => Promise<void>) | undefined;
 
-  constructor(needs: SupervisorNeeds) {
-    this.#needs = needs;
+  constructor(deps: SupervisorDeps) {
+    this.#deps = deps;
   }
 
   /** Chosen by the first nats-server, and kept: clients connect to it again. */
@@ -71,13 +71,13 @@ export class Supervisor {
 
   /** What NATS calls this node. */
   get nodeName(): string {
-    return nodeOfServer(this.#needs.settings.name, this.#needs.store.identity.suffix);
+    return nodeOfServer(this.#deps.settings.name, this.#deps.store.identity.suffix);
   }
 
   /** Rejects only for what another attempt would not change, such as a port that is in use. */
   async start(): Promise<void> {
     const spawn = () => this.#spawn();
-    await retry(this.#needs.clock, this.#closing.signal, spawn, (err) => {
+    await retry(this.#deps.clock, this.#closing.signal, spawn, (err) => {
       if (!this.#process?.wasKilled) throw err;
       return this.#tryAgain(err);
     });
@@ -109,7 +109,7 @@ export class Supervisor {
   }
 
   async #supervise(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const again = async () => {
       await this.#process?.stop();
       await this.#spawn();
@@ -123,7 +123,7 @@ export class Supervisor {
       if (this.#whileStopped === undefined) logger.error({ how }, "nats-server exited; restarting it");
       const failure = this.#process?.storeFailure;
       crashes = failure !== undefined && clock.monotonicMs() - startedMs < CRASH_WITHIN_MS ? crashes + 1 : 0;
-      if (failure !== undefined && crashes % CRASHES_MAX === 0 && crashes > 0 && !this.#needs.settings.syncs) {
+      if (failure !== undefined && crashes % CRASHES_MAX === 0 && crashes > 0 && !this.#deps.settings.syncs) {
         this.#whileStopped = () => this.#discardStore(failure);
       }
       await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
@@ -132,12 +132,12 @@ export class Supervisor {
   }
 
   #tryAgain(err: unknown): number {
-    this.#needs.logger.error({ err }, "nats-server cannot start; trying again");
+    this.#deps.logger.error({ err }, "nats-server cannot start; trying again");
     return RESTART_MS;
   }
 
   #spawn(): Promise<void> {
-    const { settings, store, clock, logger } = this.#needs;
+    const { settings, store, clock, logger } = this.#deps;
     return this.#inTurn(async () => {
       await this.#untilPortIsFree();
       await this.#untilDiskHasRoom();
@@ -163,7 +163,7 @@ export class Supervisor {
 
   /** `storeMs`: the time that it gets for reading its store. */
   async #launch(storeMs: number): Promise<void> {
-    const { binary, store, expected, logger, prepare } = this.#needs;
+    const { binary, store, expected, logger, prepare } = this.#deps;
     this.#process = undefined;
     // A new cluster takes its size from the number of routes. The node needs the real ones before its first campaign.
     const routes = (await prepare()).slice(0, expected - 1);
@@ -174,7 +174,7 @@ export class Supervisor {
 
   /** Kills a nats-server that takes too long, which rejects `step`. Counts rounds, since the machine may have been paused. */
   async #waitFor<T>(step: Promise<T>, verb: string, limitMs: number): Promise<T> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const done = new AbortController();
     const watch = async () => {
       for (let waitedMs = REMIND_MS; await pause(clock, REMIND_MS, done.signal); waitedMs += REMIND_MS) {
@@ -191,7 +191,7 @@ export class Supervisor {
 
   /** A node that does not run cannot ask the others whether it is safe to, so this relies on the journals. */
   async #discardStore(failure: string): Promise<void> {
-    const { settings, store, logger } = this.#needs;
+    const { settings, store, logger } = this.#deps;
     if (settings.syncs) {
       const remedy = `If the other servers are healthy, delete ${store.path}; this one will then copy the log from them`;
       throw new Error(`nats-server cannot use its store (${failure}). ${remedy}`);
@@ -201,7 +201,7 @@ export class Supervisor {
   }
 
   async #untilDiskHasRoom(): Promise<void> {
-    const { settings, store, clock, logger } = this.#needs;
+    const { settings, store, clock, logger } = this.#deps;
     if (await store.hasRoom()) return;
     logger.error({ folder: settings.storeDir }, "the disk is full; nats-server starts when there is room");
     await store.dropPrevious();
@@ -209,13 +209,13 @@ export class Supervisor {
   }
 
   async #applyRoutes(): Promise<void> {
-    await this.#write(1, await this.#needs.prepare());
+    await this.#write(1, await this.#deps.prepare());
     if (this.#process !== undefined) await this.#waitFor(this.#process.reload(), "reload", HUNG_MS);
   }
 
   /** Resolves with the file's path. */
   async #write(placeholders: number, addresses: readonly string[]): Promise<string> {
-    const { settings, store } = this.#needs;
+    const { settings, store } = this.#deps;
     const routes = [
       ...Array.from({ length: placeholders }, () => placeholderRoute(this.#placeholders++, settings.credential)),
       ...addresses.map((address) => routeTo(address, settings.credential)),
@@ -233,7 +233,7 @@ export class Supervisor {
 
   /** nats-server opens its store before its ports, so a second one would get at the files of the first. */
   async #untilPortIsFree(): Promise<void> {
-    const { settings, clock } = this.#needs;
+    const { settings, clock } = this.#deps;
     const deadlineMs = clock.monotonicMs() + PORT_WAIT_MS;
     for (;;) {
       try {

@@ -38,7 +38,7 @@ const SCRUB_EVERY_MS = 10_000;
 /** A larger store is scrubbed less often, so that it takes at most this share of the time. */
 const SCRUB_SHARE = 0.005;
 
-export interface WatchdogNeeds {
+export interface WatchdogDeps {
   readonly config: AgentConfig;
   readonly expected: number;
   readonly store: NodeStore;
@@ -77,7 +77,7 @@ interface Lag {
 type Timer = "stalled" | "silent" | "excluded" | "announced";
 
 export class Watchdog {
-  readonly #needs: WatchdogNeeds;
+  readonly #deps: WatchdogDeps;
   readonly #timers: Record<Timer, Stopwatch> = {
     stalled: new Stopwatch(),
     silent: new Stopwatch(),
@@ -89,9 +89,9 @@ export class Watchdog {
   /** Since the node was last healthy. */
   #tried: { readonly restarts: number; readonly resets: number } = { restarts: 0, resets: 0 };
 
-  constructor(needs: WatchdogNeeds) {
-    this.#needs = needs;
-    const { generation } = needs.store.identity;
+  constructor(deps: WatchdogDeps) {
+    this.#deps = deps;
+    const { generation } = deps.store.identity;
     this.#report = { generation, isHealthy: false, needsReset: false, hasRoom: false, hasJournal: false, streams: {} };
   }
 
@@ -101,14 +101,14 @@ export class Watchdog {
 
   /** What is wrong on this machine, as of the last round. An election is not: that would fail all servers at once. */
   get fault(): string | undefined {
-    return this.#needs.supervisor.isReady ? this.#fault : (this.#fault ?? "nats-server is not running");
+    return this.#deps.supervisor.isReady ? this.#fault : (this.#fault ?? "nats-server is not running");
   }
 
   /** Why this node cannot be relied on for a quorum right now. */
   async problem(): Promise<string | undefined> {
-    const { config, store, system } = this.#needs;
+    const { config, store, system } = this.#deps;
     if (this.fault !== undefined) return this.fault;
-    const others = this.#needs.others();
+    const others = this.#deps.others();
     const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
     const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
@@ -122,7 +122,7 @@ export class Watchdog {
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
-    const { clock, logger, supervisor } = this.#needs;
+    const { clock, logger, supervisor } = this.#deps;
     do {
       try {
         const repair = supervisor.isReady ? await this.#inspect() : undefined;
@@ -134,7 +134,7 @@ export class Watchdog {
   }
 
   async #scrub(signal: AbortSignal): Promise<void> {
-    const { store, clock, logger } = this.#needs;
+    const { store, clock, logger } = this.#deps;
     let tookMs = 0;
     while (await pause(clock, Math.max(SCRUB_EVERY_MS, tookMs / SCRUB_SHARE), signal)) {
       const startedMs = clock.monotonicMs();
@@ -144,9 +144,9 @@ export class Watchdog {
   }
 
   async #inspect(): Promise<Repair> {
-    const { config, expected, store, supervisor, system, connection, clock, logger } = this.#needs;
+    const { config, expected, store, supervisor, system, connection, clock, logger } = this.#deps;
     // Taken first: what the others held before must be in this node's replicas afterwards.
-    const others = this.#needs.others();
+    const others = this.#deps.others();
     const [node, metadata, streams, hasRoom] = await Promise.all([
       inspectNode(system, config.region),
       metadataGroup(system).catch(() => undefined),
@@ -162,7 +162,7 @@ export class Watchdog {
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
     // Without a majority nothing is wrong with this node. And a log that works without a metadata leader ends at a restart.
     const couldWork =
-      metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#needs.isServing());
+      metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#deps.isServing());
     const progress = `${lag?.last} ${able.sort()}`;
     const stalledMs = lasted("stalled", lag !== undefined && couldWork && hasRoom && progress);
     const isStalled = stalledMs >= STALL_MS * 2 ** this.#tried.resets;
@@ -205,7 +205,7 @@ export class Watchdog {
   }
 
   async #noteReplica(node: NodeState, isHealthy: boolean): Promise<void> {
-    const { store, supervisor, logger } = this.#needs;
+    const { store, supervisor, logger } = this.#deps;
     // What was seen before a restart must not replace what is measured during it.
     if (!supervisor.isReady) return;
     await store.replica
@@ -216,12 +216,12 @@ export class Watchdog {
   async #obstacleToWrites(groups: readonly StreamGroup[] | undefined): Promise<Lag | undefined> {
     if (groups === undefined) return { text: "the log has no leader", last: 0 };
     const subject = groups[1]?.subject;
-    const isCutOff = subject !== undefined && (await isUnrouted(this.#needs.connection, subject));
+    const isCutOff = subject !== undefined && (await isUnrouted(this.#deps.connection, subject));
     return isCutOff ? { text: "writes have no route to the log's leader", last: 0 } : undefined;
   }
 
   async #carryOut(repair: Repair): Promise<void> {
-    const { config, store, connection, clock, logger } = this.#needs;
+    const { config, store, connection, clock, logger } = this.#deps;
     const why = this.#fault;
     switch (repair.kind) {
       case "none":
@@ -259,7 +259,7 @@ export class Watchdog {
     this.#tried = reset ? { restarts: 0, resets: resets + 1 } : { restarts: restarts + 1, resets };
     this.#report = { ...this.#report, isHealthy: false };
     for (const timer of Object.values(this.#timers)) timer.read(undefined, 0);
-    await this.#needs.supervisor.restart(reset);
+    await this.#deps.supervisor.restart(reset);
   }
 }
 

@@ -37,7 +37,7 @@ import {
 import { INTERPOLATION_LOG_VERSION } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 
-export interface ServedParts {
+export interface ServedDeps {
   readonly config: AgentConfig;
   readonly keys: RegionKeys | undefined;
   readonly nodes: WatchedNodes;
@@ -64,24 +64,24 @@ export interface Served {
 }
 
 export function createServed(
-  parts: ServedParts,
+  deps: ServedDeps,
   membership: Membership,
   opened: OpenedReplica,
   leader: Leader,
   stopping: AbortSignal,
 ): Served {
-  const { config, channels, clock, random, answer = refuseAll } = parts;
+  const { config, channels, clock, random, answer = refuseAll } = deps;
   const { replica, bus } = opened;
   const { directory, forward, gossip, relay } = membership;
   const { region } = config;
   const peers = () => membership.addresses();
   const keepsWrites = () => membership.logVersion() >= 4;
   const unguarded = createWriter(replica, clock, keepsWrites);
-  const writer = parts.heap === undefined ? unguarded : guardHeap(unguarded, parts.heap, clock, parts.logger);
+  const writer = deps.heap === undefined ? unguarded : guardHeap(unguarded, deps.heap, clock, deps.logger);
   const calls = new NodeCalls();
-  const inspector = new RegionInspector({ ...parts, replica, membership });
+  const inspector = new RegionInspector({ ...deps, replica, membership });
   const api = createPipeline({
-    ...parts,
+    ...deps,
     inspector,
     replica,
     writer,
@@ -103,7 +103,7 @@ export function createServed(
     keepsInterpolation: () =>
       replica.view.logVersion >= INTERPOLATION_LOG_VERSION || membership.logVersion() >= INTERPOLATION_LOG_VERSION,
     feed: createFeed({
-      ...parts,
+      ...deps,
       replica,
       local: opened.local,
       createdMs: () => logOf(membership.self).createdMs,
@@ -129,10 +129,10 @@ export function createServed(
     writer,
     streams,
     calls,
-    singletons: parts.singletons,
-    identities: parts.keys?.identities,
+    singletons: deps.singletons,
+    identities: deps.keys?.identities,
     enforcement: config.server.introduction.enforcement,
-    logger: parts.logger,
+    logger: deps.logger,
     cutOff: watchCutOff({ log: replica.log, clock }, stopping),
     servers: peers,
     heard: (ids) => heartbeats.heard(ids),
@@ -141,8 +141,8 @@ export function createServed(
   const nothing = { name: membership.self.Name, position: EMPTY_POSITION };
   const held = async () => reportMessage((await opened.logPosition?.()) ?? nothing);
   const membershipService = { exchange: gossip.service.exchange, held, health: () => inspector.ownHealth() };
-  const relayed = (parts.meter ?? NO_METER).counter("steppe.rpc.relayed");
-  const all = relay.serve(servicesOf(api, requestCounter(parts.meter)), () => relayed.add(1));
+  const relayed = (deps.meter ?? NO_METER).counter("steppe.rpc.relayed");
+  const all = relay.serve(servicesOf(api, requestCounter(deps.meter)), () => relayed.add(1));
   return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 

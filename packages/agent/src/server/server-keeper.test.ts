@@ -6,22 +6,22 @@ import { eventually } from "@steppe/runtime/internal";
 import { DigestMismatchError } from "@steppe/state";
 import { expect, test, vi } from "vitest";
 import type { Server } from "./server.ts";
-import { ServerKeeper, type StartNeeds } from "./server-keeper.ts";
+import { ServerKeeper, type StartDeps } from "./server-keeper.ts";
 
 function keeper() {
-  const starts: StartNeeds[] = [];
+  const starts: StartDeps[] = [];
   const fatal: Error[] = [];
   const close = vi.fn(async () => undefined);
-  const start = async (needs: StartNeeds) => {
-    starts.push(needs);
+  const start = async (deps: StartDeps) => {
+    starts.push(deps);
     return { close } as unknown as Server;
   };
-  const needs = { clock: createClock(), logger: silentLogger, onFatal: (error: Error) => void fatal.push(error) };
-  return { starts, fatal, close, it: new ServerKeeper(start, needs) };
+  const deps = { clock: createClock(), logger: silentLogger, onFatal: (error: Error) => void fatal.push(error) };
+  return { starts, fatal, close, it: new ServerKeeper(start, deps) };
 }
 
 /** Fails the server that runs, and waits until it runs again. */
-async function fail(it: ServerKeeper, starts: readonly StartNeeds[], error: Error): Promise<void> {
+async function fail(it: ServerKeeper, starts: readonly StartDeps[], error: Error): Promise<void> {
   const count = starts.length;
   starts.at(-1)?.onFatal(error);
   await eventually(() => expect(starts.length > count && it.server !== undefined).toBe(true));
@@ -33,7 +33,7 @@ test("the log was lost, starts again knowing why", async () => {
   const position = { identity: { epoch: 0, id: "", base: 0 }, last: 9, mark: undefined };
   const lost = new LogGapError("b holds more", { name: "b", position });
   await fail(it, starts, lost);
-  expect(starts.map((needs) => needs.lost)).toEqual([undefined, lost]);
+  expect(starts.map((deps) => deps.lost)).toEqual([undefined, lost]);
   expect(fatal).toEqual([]);
 });
 
@@ -58,7 +58,7 @@ test("its state differs from the leader's, starts again three times, then ends",
 
 test("a server that diverges during each of its starts is closed each time, and the process ends", async () => {
   const events: string[] = [];
-  const start = async ({ onFatal }: StartNeeds) => {
+  const start = async ({ onFatal }: StartDeps) => {
     events.push("start");
     await Promise.resolve();
     onFatal(new DigestMismatchError("differs"));

@@ -4,14 +4,14 @@ import { DigestMismatchError } from "@steppe/state";
 import type { Server } from "./server.ts";
 
 /** What a start of the server is given. */
-export interface StartNeeds {
+export interface StartDeps {
   readonly signal: AbortSignal;
   /** Why the log that was followed before was left. */
   readonly lost: LogGapError | undefined;
   onFatal(error: Error): void;
 }
 
-export interface KeeperNeeds {
+export interface KeeperDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   /** The server cannot go on, nor would it help to start it again. */
@@ -28,16 +28,16 @@ const MISMATCH_WITHIN_MS = 600_000;
  * others: the new one settles which log to follow before it serves. In between there is none, and requests answer 503.
  */
 export class ServerKeeper {
-  readonly #start: (needs: StartNeeds) => Promise<Server>;
-  readonly #needs: KeeperNeeds;
+  readonly #start: (deps: StartDeps) => Promise<Server>;
+  readonly #deps: KeeperDeps;
   readonly #closing = new AbortController();
   #server: Server | undefined;
   #restarting: Promise<void> | undefined;
   #mismatchesMs: readonly number[] = [];
 
-  constructor(start: (needs: StartNeeds) => Promise<Server>, needs: KeeperNeeds) {
+  constructor(start: (deps: StartDeps) => Promise<Server>, deps: KeeperDeps) {
     this.#start = start;
-    this.#needs = needs;
+    this.#deps = deps;
   }
 
   get server(): Server | undefined {
@@ -46,7 +46,7 @@ export class ServerKeeper {
 
   /** Tries again for as long as the region's log is unavailable. Rejects for any other reason. */
   async start(lost?: LogGapError): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const { signal } = this.#closing;
     const start = () => {
       const onFatal = (error: Error) => this.#failed(error, started);
@@ -86,7 +86,7 @@ export class ServerKeeper {
 
   #failed(error: Error, started: Promise<Server>): void {
     if (error instanceof LogGapError || this.#mayBeOfAnotherLog(error)) void this.#replace(started, error);
-    else this.#needs.onFatal(error);
+    else this.#deps.onFatal(error);
   }
 
   /** A server can fail before its start has ended, as when its journal leads to another state, or after it was replaced. */
@@ -103,13 +103,13 @@ export class ServerKeeper {
    */
   #mayBeOfAnotherLog(error: Error): boolean {
     if (!(error instanceof DigestMismatchError)) return false;
-    const nowMs = this.#needs.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     this.#mismatchesMs = [...this.#mismatchesMs.filter((ms) => nowMs - ms < MISMATCH_WITHIN_MS), nowMs];
     return this.#mismatchesMs.length <= MISMATCHES_MAX;
   }
 
   async #again(why: unknown): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const { signal } = this.#closing;
     logger.warn({ err: why }, "restarting the server to determine the region's current log");
     const before = this.#server;

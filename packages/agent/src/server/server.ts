@@ -41,7 +41,7 @@ import { createServed } from "./served.ts";
 /** How long running requests may take to finish when the server leaves. */
 const CLOSE_GRACE_MS = 3000;
 
-export interface ServerParts {
+export interface ServerDeps {
   readonly config: AgentConfig;
   readonly openRegion: OpenRegion;
   readonly apply: typeof apply;
@@ -102,21 +102,21 @@ export interface Server {
 }
 
 /** Resolves when the server answers. */
-export async function startServer(parts: ServerParts): Promise<Server> {
-  const { config, clock, random, logger } = parts;
+export async function startServer(deps: ServerDeps): Promise<Server> {
+  const { config, clock, random, logger } = deps;
   const stopping = new AbortController();
 
   // 1. Which servers there are, this one first.
-  const ports = { http: parts.httpPort, rpc: parts.rpcPort ?? config.ports.rpc };
-  const membership = new Membership({ ...parts, ports });
+  const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
+  const membership = new Membership({ ...deps, ports });
 
   // 2. The region's state, loaded from this server's disk and kept current by the log.
-  const opened = await openReplica({ ...parts, others: membership, logVersion: () => membership.logVersion() });
+  const opened = await openReplica({ ...deps, others: membership, logVersion: () => membership.logVersion() });
   const { replica, bus } = opened;
   let keys: RegionKeys | undefined;
   try {
     await membership.open(opened);
-    keys = parts.keyFolder && (await openKeys(parts, parts.keyFolder, membership, opened));
+    keys = deps.keyFolder && (await openKeys(deps, deps.keyFolder, membership, opened));
   } catch (error) {
     // A start may be retried in this process, and two replicas must not write one journal.
     await replica.close();
@@ -135,14 +135,14 @@ export async function startServer(parts: ServerParts): Promise<Server> {
     heartbeatTimingOf(config.server),
     stopping.signal,
   );
-  const singletons = createSingletons({ ...parts, nodes }, replica, membership.forward);
-  const federation = federationDuties({ ...parts, keys, nodes, singletons }, replica, membership);
-  const leader = createLeader({ ...parts, federation }, membership, opened, keys);
+  const singletons = createSingletons({ ...deps, nodes }, replica, membership.forward);
+  const federation = federationDuties({ ...deps, keys, nodes, singletons }, replica, membership);
+  const leader = createLeader({ ...deps, federation }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
-    { ...parts, keys, nodes, singletons },
+    { ...deps, keys, nodes, singletons },
     membership,
     opened,
     leader,
@@ -150,13 +150,13 @@ export async function startServer(parts: ServerParts): Promise<Server> {
   );
 
   // 5. It serves, shows itself, stands for election, and schedules.
-  const grpc = await parts.listen(implementations);
+  const grpc = await deps.listen(implementations);
   const loops = [snapshots, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
   loops.push(membership.run(bus, stopping.signal));
   leadership.start();
   const workers = startWorkers(
     { count: config.server.numSchedulers, types: config.server.enabledSchedulers },
-    { ...parts, name: membership.self.Name, replica, bus, clock, random, logger },
+    { ...deps, name: membership.self.Name, replica, bus, clock, random, logger },
   );
 
   const { directory, gossip, self } = membership;
@@ -188,12 +188,12 @@ export async function startServer(parts: ServerParts): Promise<Server> {
 }
 
 async function openKeys(
-  parts: ServerParts,
+  deps: ServerDeps,
   folder: KeyFolder,
   membership: Membership,
   opened: OpenedReplica,
 ): Promise<RegionKeys> {
   const { replica, bus, settings } = opened;
   const peers = settings.kind === "embedded" ? NO_PEERS : keyringPeers(membership, opened);
-  return await openKeyring({ ...parts, self: membership.self.Name, folder, peers, view: replica.view, bus });
+  return await openKeyring({ ...deps, self: membership.self.Name, folder, peers, view: replica.view, bus });
 }

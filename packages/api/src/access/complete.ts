@@ -19,7 +19,7 @@ export interface TokenLifetimes {
   readonly tokenMaxTtlMs: number;
 }
 
-export interface CompleteParts {
+export interface CompleteDeps {
   readonly acl: StateView["acl"];
   readonly lifetimes: TokenLifetimes;
   /** Unix nanoseconds. */
@@ -31,13 +31,13 @@ const VALID_NAME = /^[a-zA-Z0-9-]{1,128}$/;
 export const VALID_ID: RegExp = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const TEXT_MAX = 256;
 
-export function completeObjects(put: AclObjects, parts: CompleteParts): AclObjects {
+export function completeObjects(put: AclObjects, deps: CompleteDeps): AclObjects {
   return {
     Policies: put.Policies.map((it, i) => completePolicy(it, i)),
-    Tokens: completeTokens(put.Tokens, parts),
-    Roles: put.Roles.map((it, i) => completeRole(it, i, parts)),
-    AuthMethods: put.AuthMethods.map((it, i) => completeMethod(it, i, parts)),
-    BindingRules: put.BindingRules.map((it, i) => completeBinding(it, i, parts)),
+    Tokens: completeTokens(put.Tokens, deps),
+    Roles: put.Roles.map((it, i) => completeRole(it, i, deps)),
+    AuthMethods: put.AuthMethods.map((it, i) => completeMethod(it, i, deps)),
+    BindingRules: put.BindingRules.map((it, i) => completeBinding(it, i, deps)),
     OneTimeTokens: [],
     Revisions: [],
   };
@@ -62,35 +62,35 @@ function jobReasons({ Namespace, JobID, Group, Task }: NonNullable<AclPolicy["Jo
   return Task !== "" && Group === "" ? ["group must be set to set task"] : [];
 }
 
-function completeTokens(tokens: readonly AclToken[], parts: CompleteParts): AclToken[] {
+function completeTokens(tokens: readonly AclToken[], deps: CompleteDeps): AclToken[] {
   if (new Set(tokens.map(({ Global }) => Global)).size > 1) {
     throw new SteppeError("invalid", "cannot upsert mixed global and non-global tokens");
   }
-  return tokens.map((it, i) => completeToken(it, i, parts));
+  return tokens.map((it, i) => completeToken(it, i, deps));
 }
 
-function completeToken(given: AclToken, index: number, parts: CompleteParts): AclToken {
-  const before = given.AccessorID === "" ? undefined : parts.acl.tokens.get(given.AccessorID);
+function completeToken(given: AclToken, index: number, deps: CompleteDeps): AclToken {
+  const before = given.AccessorID === "" ? undefined : deps.acl.tokens.get(given.AccessorID);
   const isOwn = VALID_ID.test(given.AccessorID) && VALID_ID.test(given.SecretID) && given.Type !== "management";
   if (given.AccessorID !== "" && before === undefined && !isOwn) {
     throw new SteppeError("invalid", `cannot find token ${given.AccessorID}`);
   }
   const ttl = given.ExpirationTTL === "" ? 0 : (parseDuration(given.ExpirationTTL) ?? Number.NaN);
-  const CreateTime = before?.CreateTime ?? parts.now;
+  const CreateTime = before?.CreateTime ?? deps.now;
   const expires = given.ExpirationTime ?? (ttl > 0 ? CreateTime + ttl : undefined);
   const reasons = [
     ...(given.Name.length > TEXT_MAX ? ["token name too long"] : []),
     ...typeReasons(given),
     ...(before === undefined
-      ? expiryReasons(ttl, expires, CreateTime, parts.lifetimes)
+      ? expiryReasons(ttl, expires, CreateTime, deps.lifetimes)
       : changeReasons(given, before, ttl)),
   ];
   refuse("token", index, reasons);
   return {
     ...given,
-    AccessorID: given.AccessorID || parts.id(),
-    SecretID: before?.SecretID ?? (given.SecretID || parts.id()),
-    Roles: rolesOf(given.Roles, parts),
+    AccessorID: given.AccessorID || deps.id(),
+    SecretID: before?.SecretID ?? (given.SecretID || deps.id()),
+    Roles: rolesOf(given.Roles, deps),
     CreateTime,
     ExpirationTime: before === undefined ? expires : before.ExpirationTime,
     ExpirationTTL: before?.ExpirationTTL ?? (ttl > 0 ? formatDuration(ttl) : ""),
@@ -134,7 +134,7 @@ function changeReasons(given: AclToken, before: AclToken, ttl: number): string[]
 }
 
 /** By ID, so that a role may be renamed. */
-function rolesOf(links: readonly AclRoleLink[], { acl }: CompleteParts): AclRoleLink[] {
+function rolesOf(links: readonly AclRoleLink[], { acl }: CompleteDeps): AclRoleLink[] {
   const ids = links.map(({ ID, Name }) => {
     const role = ID === "" ? [...acl.roles.values()].find((it) => it.Name === Name) : acl.roles.get(ID);
     if (role === undefined) throw new SteppeError("invalid", `cannot find role ${ID || Name}`);
@@ -143,7 +143,7 @@ function rolesOf(links: readonly AclRoleLink[], { acl }: CompleteParts): AclRole
   return [...new Set(ids)].map((ID) => ({ ID, Name: "" }));
 }
 
-function completeRole(role: AclRole, index: number, { acl, id }: CompleteParts): AclRole {
+function completeRole(role: AclRole, index: number, { acl, id }: CompleteDeps): AclRole {
   const reasons = [...nameReasons(role.Name), ...descriptionReasons(role.Description)];
   if (role.Policies.length === 0) reasons.push("at least one policy should be specified");
   refuse("role", index, reasons);
@@ -152,7 +152,7 @@ function completeRole(role: AclRole, index: number, { acl, id }: CompleteParts):
   return { ...role, ID: role.ID || id(), Policies, Hash: hashOf(role.Name, role.Description, Policies) };
 }
 
-function completeMethod(given: AclAuthMethod, index: number, { acl, now }: CompleteParts): AclAuthMethod {
+function completeMethod(given: AclAuthMethod, index: number, { acl, now }: CompleteDeps): AclAuthMethod {
   const before = acl.authMethods.get(given.Name);
   // What is not given stays as it was.
   const method = before === undefined ? given : merged(given, before);
@@ -184,7 +184,7 @@ function merged(given: AclAuthMethod, before: AclAuthMethod): AclAuthMethod {
 
 const BIND_TYPES = ["role", "policy", "management"];
 
-function completeBinding(given: AclBindingRule, index: number, { acl, id, now }: CompleteParts): AclBindingRule {
+function completeBinding(given: AclBindingRule, index: number, { acl, id, now }: CompleteDeps): AclBindingRule {
   const before = acl.bindingRules.get(given.ID);
   if (given.ID !== "" && before === undefined) {
     throw new SteppeError("invalid", `cannot find binding rule ${given.ID}`);

@@ -9,7 +9,7 @@ import type { AccessRule } from "./rules.ts";
 /** How soon a stream that carries nothing notices that its token is gone. */
 const RECHECK_MS = 250;
 
-export interface GuardParts {
+export interface GuardDeps {
   readonly callers: Callers;
   readonly view: StateView;
   readonly clock: Clock;
@@ -19,21 +19,21 @@ export interface GuardParts {
 
 /** Runs `handle` for a caller whose token passes the method's access rule. */
 export async function authorized<Request extends ApiRequest, Response>(
-  parts: GuardParts,
+  deps: GuardDeps,
   { kind, access: rule }: { readonly kind: string; readonly access: AccessRule<Request> },
   request: Request,
   call: Call,
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
-  const rulesAt = parts.view.indexes.changedAt("acl");
-  const { access, isUnknown } = await checked(parts, rule, request, call);
+  const rulesAt = deps.view.indexes.changedAt("acl");
+  const { access, isUnknown } = await checked(deps, rule, request, call);
   const response = await handle(request, access);
   // While a read caught up or blocked, the thing may have come, or the token may have gone.
-  if (kind === "write" || parts.view.indexes.changedAt("acl") === rulesAt) {
-    if (isUnknown) rule(access, request, parts.view);
+  if (kind === "write" || deps.view.indexes.changedAt("acl") === rulesAt) {
+    if (isUnknown) rule(access, request, deps.view);
     return response;
   }
-  const now = await admit(parts, rule, request);
+  const now = await admit(deps, rule, request);
   if (now.access.isManagement || kind === "relay") return response;
   // A list was filtered by the earlier rules, and may show what is denied by now.
   return await handle({ ...request, Query: QueryOptions.create({ ...request.Query, MinQueryIndex: 0 }) }, now.access);
@@ -41,28 +41,28 @@ export async function authorized<Request extends ApiRequest, Response>(
 
 /** A stream ends with the refusal once its token is deleted, expires or loses the right; nothing passes after that. */
 export async function* whileAuthorized<Request extends ApiRequest, Piece>(
-  parts: GuardParts,
+  deps: GuardDeps,
   rule: AccessRule<Request>,
   request: Request,
   outer: Call,
   handle: (call: Call) => AsyncIterable<Piece>,
 ): AsyncGenerator<Piece, void> {
   const ended = new AbortController();
-  let admitted = await checked(parts, rule, request, outer);
+  let admitted = await checked(deps, rule, request, outer);
   const call: Call = {
     timeoutMs: outer.timeoutMs,
     signal: AbortSignal.any([outer.signal, ended.signal]),
     // What is left out of a stream goes by the rules of the moment.
     get access() {
-      return parts.callers.of(tokenOf(request)).access;
+      return deps.callers.of(tokenOf(request)).access;
     },
   };
   const recheck = async () => {
-    const { access } = await parts.callers.identify(tokenOf(request));
-    if (access !== admitted.access || admitted.isUnknown) admitted = await admit(parts, rule, request);
+    const { access } = await deps.callers.identify(tokenOf(request));
+    if (access !== admitted.access || admitted.isUnknown) admitted = await admit(deps, rule, request);
   };
   const keepChecking = async () => {
-    while (await pause(parts.clock, RECHECK_MS, call.signal)) await recheck();
+    while (await pause(deps.clock, RECHECK_MS, call.signal)) await recheck();
   };
   keepChecking().catch((refusal: unknown) => ended.abort(refusal));
   try {
@@ -86,25 +86,25 @@ interface Admission {
 
 /** A token, a policy or the thing asked for may be newer than this replica: it catches up before it says no. */
 async function checked<Q extends ApiRequest>(
-  parts: GuardParts,
+  deps: GuardDeps,
   rule: AccessRule<Q>,
   request: Q,
   call: Call,
 ): Promise<Admission> {
   try {
-    const admission = await admit(parts, rule, request);
+    const admission = await admit(deps, rule, request);
     if (!admission.isUnknown) return admission;
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
   }
-  await parts.catchUp(call.timeoutMs).catch((error: unknown) => {
+  await deps.catchUp(call.timeoutMs).catch((error: unknown) => {
     if (request.Query?.AllowStale !== true) throw error;
   });
-  return await admit(parts, rule, request);
+  return await admit(deps, rule, request);
 }
 
 async function admit<Q extends ApiRequest>(
-  { callers, view }: GuardParts,
+  { callers, view }: GuardDeps,
   rule: AccessRule<Q>,
   request: Q,
 ): Promise<Admission> {

@@ -20,7 +20,7 @@ export interface HttpAgent {
 }
 
 export interface HttpRequest {
-  readonly needs: HttpAgent;
+  readonly deps: HttpAgent;
   /** What stands in the path for the route's placeholder; empty where it has none. It may hold slashes. */
   readonly id: string;
   /** The query parameters. */

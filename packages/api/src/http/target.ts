@@ -45,16 +45,16 @@ export function writeOptions(http: HttpRequest, body: Body = NO_BODY, job?: Job)
 }
 
 /** How long the write may wait for a region that cannot be reached; undefined: it is refused. */
-function waitUntil({ params: { queue }, needs }: HttpRequest): number | undefined {
+function waitUntil({ params: { queue }, deps }: HttpRequest): number | undefined {
   if (queue === undefined) return undefined;
   const time = parseDuration(queue);
-  if (time !== undefined && time > 0 && time <= DAY) return needs.clock.wallNs() + time;
+  if (time !== undefined && time > 0 && time <= DAY) return deps.clock.wallNs() + time;
   throw new SteppeError("invalid", `Invalid queue ${quote(queue)}: expected a duration of at most 24h, such as 10m`);
 }
 
 /** The URL counts before the body, and the body before the job in it. */
 export function targetOf(
-  { needs, params, headers }: Pick<HttpRequest, "needs" | "params" | "headers">,
+  { deps, params, headers }: Pick<HttpRequest, "deps" | "params" | "headers">,
   { message, fields }: Body = NO_BODY,
   job?: Job,
 ): Target {
@@ -63,8 +63,8 @@ export function targetOf(
   return {
     Region:
       job !== undefined && namesRegions(job)
-        ? homeOf(needs, job, region)
-        : resolveRegion(needs, region || (job?.Region ?? "")),
+        ? homeOf(deps, job, region)
+        : resolveRegion(deps, region || (job?.Region ?? "")),
     Namespace: namespace || "default",
     AuthToken: authToken(headers) || stringField(message, fields, "SecretID"),
   };
@@ -74,10 +74,10 @@ export function targetOf(
  * The region that a name given in a request means; empty = own. `global` is an ordinary name where a region is called
  * so, be it alive or not, and means "here" where none is: old clients write it into every job.
  */
-export function resolveRegion(needs: HttpAgent, name: string): string {
-  if (name === needs.region) return "";
+export function resolveRegion(deps: HttpAgent, name: string): string {
+  if (name === deps.region) return "";
   if (name !== "global") return name;
-  const isKnown = needs.regions().includes("global") || needs.members().some((member) => member.Region === "global");
+  const isKnown = deps.regions().includes("global") || deps.members().some((member) => member.Region === "global");
   return isKnown ? "global" : "";
 }
 
@@ -85,11 +85,11 @@ export function resolveRegion(needs: HttpAgent, name: string): string {
  * Where a job that names its regions is sent: the one that is asked for, else the own one if it is among
  * them, else the first that can be reached. That one gives the others their copies.
  */
-function homeOf(needs: HttpAgent, job: Job, asked: string): string {
-  if (asked !== "") return resolveRegion(needs, asked);
+function homeOf(deps: HttpAgent, job: Job, asked: string): string {
+  if (asked !== "") return resolveRegion(deps, asked);
   const names = regionsOf(job);
-  if (names.includes(needs.region)) return "";
-  const alive = needs.regions();
+  if (names.includes(deps.region)) return "";
+  const alive = deps.regions();
   return names.find((name) => alive.includes(name)) ?? names[0] ?? "";
 }
 

@@ -4,14 +4,14 @@ import { hasTemplateSyntax, isRestarted, quote } from "@steppe/model";
 import type { Job, Task, TaskGroup } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 
-interface InterpolationParts {
+interface InterpolationDeps {
   readonly view: StateView;
   /** Whether all servers of the region store the choice. */
   keepsInterpolation(): boolean;
 }
 
 /** Sets `InterpolatesAsNomad` on the tasks of an admitted job, and returns warnings. */
-export function chooseInterpolation(job: Job, region: InterpolationParts): string[] {
+export function chooseInterpolation(job: Job, region: InterpolationDeps): string[] {
   const stored = region.view.jobs.get(job.Namespace, job.ID)?.job;
   const storedGroups = new Map(stored?.TaskGroups.map((group) => [group.Name, group]));
   const isKept = region.keepsInterpolation();

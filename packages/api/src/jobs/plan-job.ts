@@ -23,7 +23,7 @@ import { inSlices } from "@steppe/server";
 import { isSingleton, jobKey, type StateView, singletonElsewhere, transitionConflict, withJob } from "@steppe/state";
 import { AllocationRow } from "../lists/stubs.ts";
 
-export interface PlanParts {
+export interface PlanDeps {
   readonly view: StateView;
   readonly random: Random;
   /** Unix nanoseconds. */
@@ -42,7 +42,7 @@ export interface PlannedJob {
  * What registering the job would do, found by doing it: the scheduler runs as it would, on a view
  * that shows the new version, and its plan goes nowhere. `job` is canonical and valid, and the view stays as it is.
  */
-export function* planJob(job: Job, { view, random, now }: PlanParts): Steps<PlannedJob> {
+export function* planJob(job: Job, { view, random, now }: PlanDeps): Steps<PlannedJob> {
   const existing = view.jobs.get(job.Namespace, job.ID)?.job;
   const conflict = (existing && transitionConflict(view, job, existing)) ?? singletonElsewhere(view, job);
   if (conflict !== undefined) throw new SteppeError("refused", conflict);

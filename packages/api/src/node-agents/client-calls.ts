@@ -4,7 +4,7 @@ import { type Channels, connectClientCalls } from "@steppe/regions";
 import type { StateView } from "@steppe/state";
 import { NO_PATH_TO_NODE, type NodeCalls, noPathToNode } from "./node-calls.ts";
 
-export interface ClientCallParts {
+export interface ClientCallDeps {
   readonly view: StateView;
   readonly calls: NodeCalls;
   readonly channels: Channels;
@@ -25,9 +25,9 @@ const RETRY_MS = 100;
  * Requests to the node agents of this region. A node is connected to one server: where that is not this
  * one, the others are asked in turn, and none of them passes the request on again.
  */
-export function createClientCalls(parts: ClientCallParts): Service<ClientCallsDefinition> {
-  const { view, calls, channels, region, clock } = parts;
-  const others = () => parts.peers().map((address) => connectClientCalls(address, region, channels));
+export function createClientCalls(deps: ClientCallDeps): Service<ClientCallsDefinition> {
+  const { view, calls, channels, region, clock } = deps;
+  const others = () => deps.peers().map((address) => connectClientCalls(address, region, channels));
 
   return {
     async *open(request, call) {

@@ -8,7 +8,7 @@ import type { NodeAgentsService } from "@steppe/regions";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
 import { planFor } from "@steppe/state/internal";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { createNodeAgents, type NodeAgentNeeds } from "./node-agents.ts";
+import { createNodeAgents, type NodeAgentDeps } from "./node-agents.ts";
 import { NodeCalls } from "./node-calls.ts";
 import { NodeStreams } from "./node-streams.ts";
 
@@ -23,10 +23,7 @@ let agents: NodeAgentsService;
 /** One allocation on each node. */
 let placed: Record<string, string>;
 
-function agentsOf(
-  { replica, writer, keys }: HttpRegion,
-  enforcement: NodeAgentNeeds["enforcement"],
-): NodeAgentsService {
+function agentsOf({ replica, writer, keys }: HttpRegion, enforcement: NodeAgentDeps["enforcement"]): NodeAgentsService {
   return createNodeAgents({
     singletons: region.singletons,
     replica,
@@ -128,7 +125,7 @@ describe("a new node", () => {
     expect(made).toMatchObject({ status: 200 });
     return made.json.JWT as string;
   };
-  const registerTo = (enforcement: NodeAgentNeeds["enforcement"], Introduction: string) => {
+  const registerTo = (enforcement: NodeAgentDeps["enforcement"], Introduction: string) => {
     const Nodes = [mockNode({ ID: OWN, SecretID: "own secret", Name: "new", NodePool: "gpu" })];
     return agentsOf(guarded, enforcement).register({ Nodes, RequestID: "", Introduction }, call());
   };

@@ -6,7 +6,7 @@ import type { CutOff, Identities, IntroductionConfig, Replica, Writer } from "@s
 import type { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreams } from "./node-streams.ts";
 
-export interface NodeAgentNeeds {
+export interface NodeAgentDeps {
   readonly replica: Replica;
   readonly writer: Writer;
   readonly streams: NodeStreams;
@@ -31,37 +31,37 @@ export interface NodeAgentNeeds {
  * that they live nor hear what they are to do, so it refuses them all, and ends their streams with an error: agents
  * then go to another server, before they are missed.
  */
-export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
-  const { replica, writer, streams } = needs;
+export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
+  const { replica, writer, streams } = deps;
   const { view } = replica;
-  const ttl = () => Math.round(needs.heartbeatTtlMs() * 1e6);
+  const ttl = () => Math.round(deps.heartbeatTtlMs() * 1e6);
 
   return {
     async register(request, call) {
       for (const node of request.Nodes) checkNode(node);
       const fresh = request.Nodes.filter(({ ID }) => view.nodes.get(ID) === undefined);
-      if (needs.enforcement !== "none") for (const node of fresh) await checkIntroduced(node, request.Introduction);
+      if (deps.enforcement !== "none") for (const node of fresh) await checkIntroduced(node, request.Introduction);
       await bringPools(request.Nodes, call);
       const writes = request.Nodes.map((node, n) =>
         writer.write(writeOptions(request.RequestID, n), call, { $case: "RegisterNode", value: { Node: node } }),
       );
       const outcomes = await Promise.all(writes);
-      needs.heard(request.Nodes.map((node) => node.ID));
+      deps.heard(request.Nodes.map((node) => node.ID));
       const index = outcomes.reduce((latest, outcome) => Math.max(latest, outcome.Index), 0);
-      return { Index: index, HeartbeatTTL: ttl(), Servers: needs.servers() };
+      return { Index: index, HeartbeatTTL: ttl(), Servers: deps.servers() };
     },
 
     async heartbeat(request, call) {
-      needs.cutOff.refuse();
+      deps.cutOff.refuse();
       const known = request.Nodes.filter((identity) => view.nodes.get(identity.NodeID) !== undefined);
       const unknown = request.Nodes.filter((identity) => view.nodes.get(identity.NodeID) === undefined);
       for (const identity of known) checkSecret(identity);
       const ids = known.map((identity) => identity.NodeID);
-      needs.heard(ids);
+      deps.heard(ids);
       await revive(ids, call);
       return {
         HeartbeatTTL: ttl(),
-        Servers: needs.servers(),
+        Servers: deps.servers(),
         IneligibleNodeIDs: ids.filter((id) => view.nodes.get(id)?.SchedulingEligibility === "ineligible"),
         UnknownNodeIDs: unknown.map((identity) => identity.NodeID),
       };
@@ -74,7 +74,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
       const stream = new NodeStream(view);
       streams.add(ids, stream);
       // An agent that comes from another server may be late with its heartbeat.
-      needs.heard(ids);
+      deps.heard(ids);
       try {
         yield* stream.messages(ids, signal);
       } finally {
@@ -87,32 +87,32 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
       const { cutOff, signal } = await caughtUp(call);
       if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(Node);
-      yield* needs.calls.requests(Node.NodeID, signal);
+      yield* deps.calls.requests(Node.NodeID, signal);
       cutOff.throwIfAborted();
     },
 
     async answer(answer, _call) {
       if (answer.Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(answer.Node);
-      return { Gone: !(await needs.calls.answer(answer)) };
+      return { Gone: !(await deps.calls.answer(answer)) };
     },
 
     async signIdentity({ Node, AllocID, TaskName, IdentityName }, _call) {
       if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(Node);
-      if (needs.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
+      if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
       const allocation = view.allocations.get(AllocID);
       if (allocation === undefined || allocation.NodeID !== Node.NodeID || allocation.clientTerminal) {
         throw new SteppeError("not-found", "allocation not found");
       }
-      return await needs.identities.sign(allocation, TaskName, IdentityName);
+      return await deps.identities.sign(allocation, TaskName, IdentityName);
     },
 
     // Also while it is cut off from the log, so that an election costs no lease.
     async renewLease(request) {
       if (request.Node === undefined) throw new SteppeError("invalid", "missing node identity");
       checkSecret(request.Node);
-      return await needs.singletons.renewFor(request);
+      return await deps.singletons.renewFor(request);
     },
 
     async updateAllocations(request, call) {
@@ -142,7 +142,7 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
    * the agent would then stop. `signal` is what ends a stream.
    */
   async function caughtUp(call: Pick<Call, "signal">): Promise<{ cutOff: AbortSignal; signal: AbortSignal }> {
-    const cutOff = needs.cutOff.signal();
+    const cutOff = deps.cutOff.signal();
     const signal = AbortSignal.any([call.signal, cutOff]);
     await replica.applier.waitFor(await replica.freshness.lastIndex(signal), signal);
     return { cutOff, signal };
@@ -151,12 +151,12 @@ export function createNodeAgents(needs: NodeAgentNeeds): NodeAgentsService {
   /** Once a node is known, its secret tells who it is. */
   async function checkIntroduced({ Name: name, NodePool }: Node, introduction: string): Promise<void> {
     try {
-      if (needs.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
-      await needs.identities.checkIntroduction(introduction, { name, pool: NodePool || "default" });
+      if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
+      await deps.identities.checkIntroduction(introduction, { name, pool: NodePool || "default" });
     } catch (err) {
       // One that says something wrong is refused in any case.
-      if (needs.enforcement === "strict" || introduction !== "") throw err;
-      needs.logger.warn({ node: name }, "new node registered without an introduction token");
+      if (deps.enforcement === "strict" || introduction !== "") throw err;
+      deps.logger.warn({ node: name }, "new node registered without an introduction token");
     }
   }
 

@@ -1,4 +1,4 @@
-import { describeCommand, newestFirst, planReplication, type ReplicationParts, replicate } from "@steppe/federation";
+import { describeCommand, newestFirst, planReplication, type ReplicationDeps, replicate } from "@steppe/federation";
 import { SteppeError, toJson } from "@steppe/model";
 import type { AclReplicationStatus, AclSharedResponse } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -68,7 +68,7 @@ export const aclReplication = {
   },
 } satisfies Partial<Methods<"acl">>;
 
-function partsOf({ config, view, forward }: Region): ReplicationParts {
+function partsOf({ config, view, forward }: Region): ReplicationDeps {
   return { config: config.acl, region: config.region, view, route: forward };
 }
 

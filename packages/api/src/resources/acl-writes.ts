@@ -173,7 +173,7 @@ function bindings(
   const [path, missingId] = [`/v1/acl/${noun}`, MISSING[kind]];
   // The body's secret says nothing of who asks: it is that of the token that is written.
   const request = async (http: HttpRequest) => {
-    if (http.needs.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
+    if (http.deps.access === undefined) throw new SteppeError("invalid", "ACL support disabled");
     const body = await requiredBody(http);
     const time = own(body, duration);
     const given = fromJson<Fields>(

@@ -71,7 +71,7 @@ export const events: Methods<"events"> = {
 /** `{}` shows that the stream lives. When it ends before the client ends it, the last line has an `Error`. */
 async function* linesOf(
   batches: AsyncIterable<EventBatch>,
-  { params, needs, signal }: HttpRequest,
+  { params, deps, signal }: HttpRequest,
 ): AsyncGenerator<string> {
   const withPayload = parseBool(params.payload ?? "") !== false;
   let hasBegun = false;
@@ -82,7 +82,7 @@ async function* linesOf(
     }
   } catch (error) {
     if (!hasBegun) throw error;
-    if (!(error instanceof SteppeError || signal.aborted)) needs.logger.warn({ err: error }, "event stream failed");
+    if (!(error instanceof SteppeError || signal.aborted)) deps.logger.warn({ err: error }, "event stream failed");
     yield `${JSON.stringify({ Error: error instanceof SteppeError ? error.message : "internal error" })}\n`;
   }
 }

@@ -136,7 +136,7 @@ export const jobRegistration = {
         const [message, fields] = ["JobValidateRequest", await requiredBody(http)];
         const job = specified(fromJson<JobValidateRequest>(message, fields, message).Job);
         const Write = writeOptions(http, { message, fields }, job);
-        return { Write, Job: { ...job, Region: Write.Region || http.needs.region } };
+        return { Write, Job: { ...job, Region: Write.Region || http.deps.region } };
       },
       reply: validateJson,
     },
@@ -224,12 +224,12 @@ async function readSubmission<Request extends Submission>(
   const request = fromJson<Request>(message, fields, message);
   const job = specified(request.Job);
   check(job, http.id, request);
-  if (namesRegions(job)) requireUpgradedServers(job, http.needs.members());
+  if (namesRegions(job)) requireUpgradedServers(job, http.deps.members());
   if (isWide(job)) await yieldToRequests();
   const Write = writeOptions(http, { message, fields }, job);
-  const region = Write.Region || http.needs.region;
+  const region = Write.Region || http.deps.region;
   const moved = { ...job, Region: wasStored(job) ? job.Region : region, Namespace: Write.Namespace };
-  const asked = targetOf(http, { message, fields }).Region || http.needs.region;
+  const asked = targetOf(http, { message, fields }).Region || http.deps.region;
   const regionWarnings = namesRegions(job) ? redirection(asked, region) : contradiction(http, job, region);
   return { ...request, Write, Job: moved, regionWarnings };
 }
@@ -256,8 +256,8 @@ function checkEvalPriority({ EvalPriority }: { readonly EvalPriority: number }):
 }
 
 /** A job that names one region and is sent to another goes where it is sent, and says so. */
-function contradiction({ needs }: HttpRequest, job: Job, region: string): string[] {
-  if (job.Region === "" || (resolveRegion(needs, job.Region) || needs.region) === region) return [];
+function contradiction({ deps }: HttpRequest, job: Job, region: string): string[] {
+  if (job.Region === "" || (resolveRegion(deps, job.Region) || deps.region) === region) return [];
   return [`job specifies region "${job.Region}" but was registered in region "${region}", which the request specifies`];
 }
 
@@ -270,10 +270,10 @@ function redirection(asked: string, region: string): string[] {
 }
 
 /** Nomad's CLI plans a multiregion job in each of its regions, and shows nothing unless all of them respond. */
-function standIn({ needs }: HttpRequest, { Write, Job: job }: Submission): Partial<Submission> {
-  const [names, alive] = [job === undefined ? [] : regionsOf(job), needs.regions()];
+function standIn({ deps }: HttpRequest, { Write, Job: job }: Submission): Partial<Submission> {
+  const [names, alive] = [job === undefined ? [] : regionsOf(job), deps.regions()];
   if (Write === undefined || !names.includes(Write.Region) || alive.includes(Write.Region)) return {};
-  const Region = names.includes(needs.region) ? needs.region : names.find((name) => alive.includes(name));
+  const Region = names.includes(deps.region) ? deps.region : names.find((name) => alive.includes(name));
   if (Region === undefined) return {};
   const warning = `region "${Write.Region}" cannot be reached, so this is the plan of region "${Region}"`;
   return { Write: { ...Write, Region }, regionWarnings: [warning] };
@@ -281,7 +281,7 @@ function standIn({ needs }: HttpRequest, { Write, Job: job }: Submission): Parti
 
 /** Those that are stopped or cannot be reached too: the region that is asked sees to it that they stop the job. */
 function otherRegions(http: HttpRequest): string[] {
-  const known = new Set([...http.needs.regions(), ...knownRegions(http.needs.members())]);
-  known.delete(targetOf(http).Region || http.needs.region);
+  const known = new Set([...http.deps.regions(), ...knownRegions(http.deps.members())]);
+  known.delete(targetOf(http).Region || http.deps.region);
   return [...known].sort();
 }

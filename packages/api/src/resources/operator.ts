@@ -139,7 +139,7 @@ export const operator = {
       request(http) {
         const { id = "", address = "" } = http.params;
         if (id !== "" && address !== "") throw new SteppeError("invalid", "must specify either id or address");
-        return { Successor: successorOf(http, targetOf(http).Region || http.needs.region, id || address) };
+        return { Successor: successorOf(http, targetOf(http).Region || http.deps.region, id || address) };
       },
       reply: noBody,
     },
@@ -237,9 +237,9 @@ function raftServers({ Replicas, Groups: [metadata] }: LogResponse): object[] {
 }
 
 /** Member name of a live server that is called so; empty where none is asked for. */
-function successorOf({ needs }: HttpRequest, region: string, wanted: string): string {
+function successorOf({ deps }: HttpRequest, region: string, wanted: string): string {
   if (wanted === "") return "";
-  const found = needs.members().find((it) => it.Region === region && it.Status === "alive" && isNamed(it, wanted));
+  const found = deps.members().find((it) => it.Region === region && it.Status === "alive" && isNamed(it, wanted));
   if (found !== undefined) return found.Name;
   throw new SteppeError("refused", `no live server of region ${region} has ID or address ${wanted}`);
 }

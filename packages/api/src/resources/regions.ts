@@ -104,7 +104,7 @@ function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
     // To the router, these two mean other regions than one of that name.
     const isAlias =
       http.id === "*" ||
-      (http.id === "global" && http.needs.region !== "global" && resolveRegion(http.needs, http.id) === "");
+      (http.id === "global" && http.deps.region !== "global" && resolveRegion(http.deps, http.id) === "");
     if (isAlias) throw notFound(http.id);
     return { Write: { ...writeOptions(http), Region: http.id }, Draining };
   };

@@ -11,7 +11,7 @@ import type { FailingChecks } from "@steppe/proto";
 import type { CheckPlan, RestartOnFailure } from "./check-plan.ts";
 import type { Probe, ProbeResult } from "./probe.ts";
 
-export interface AllocationChecksParts {
+export interface AllocationChecksDeps {
   readonly allocId: string;
   /** `job.group[0]`, as the API names it. */
   readonly allocName: string;
@@ -52,13 +52,13 @@ export interface CheckStanding {
 const PENDING_OUTPUT = "nomad: waiting to run";
 
 export class AllocationChecks {
-  readonly #parts: AllocationChecksParts;
+  readonly #deps: AllocationChecksDeps;
   readonly #runners = new Map<string, CheckRunner>();
   /** The failing checks to report to the servers, or undefined if all pass. Updated by `follow`. */
   failing: FailingChecks | undefined;
 
-  constructor(parts: AllocationChecksParts) {
-    this.#parts = parts;
+  constructor(deps: AllocationChecksDeps) {
+    this.#deps = deps;
   }
 
   get isEmpty(): boolean {
@@ -74,7 +74,7 @@ export class AllocationChecks {
       this.#runners.delete(key);
     }
     for (const [key, plan] of wanted) {
-      const runner = this.#runners.get(key) ?? new CheckRunner(plan, this.#parts);
+      const runner = this.#runners.get(key) ?? new CheckRunner(plan, this.#deps);
       this.#runners.set(key, runner);
       if (runs(plan.task)) runner.begin();
       else runner.pause();
@@ -103,16 +103,16 @@ export class AllocationChecks {
 
 class CheckRunner {
   readonly plan: CheckPlan;
-  readonly #parts: AllocationChecksParts;
+  readonly #deps: AllocationChecksDeps;
   readonly #id: string;
   result: CheckResult;
   passingSinceNs: number | undefined;
   #probing: AbortController | undefined;
 
-  constructor(plan: CheckPlan, parts: AllocationChecksParts) {
+  constructor(plan: CheckPlan, deps: AllocationChecksDeps) {
     this.plan = plan;
-    this.#parts = parts;
-    this.#id = createHash("sha256").update(`${parts.allocId} ${plan.key}`).digest("hex").slice(0, 32);
+    this.#deps = deps;
+    this.#id = createHash("sha256").update(`${deps.allocId} ${plan.key}`).digest("hex").slice(0, 32);
     this.result = this.#newResult("pending", PENDING_OUTPUT, 0);
   }
 
@@ -137,7 +137,7 @@ class CheckRunner {
 
   /** Probes at the check's interval until the signal aborts. Never rejects. */
   async #probeLoop(signal: AbortSignal): Promise<void> {
-    const { clock, probe } = this.#parts;
+    const { clock, probe } = this.#deps;
     const { question, timeoutMs, intervalMs, restart } = this.plan;
     const beganMs = clock.monotonicMs();
     for (let failures = 0; !signal.aborted; ) {
@@ -147,7 +147,7 @@ class CheckRunner {
       const isHealthy = answer.isWarning ? restart?.ignoresWarnings || answer.ok : answer.ok;
       failures = isHealthy || !counts ? 0 : failures + 1;
       this.#record(answer.ok, answer.output, answer.statusCode);
-      this.#parts.answered(this.plan, answer);
+      this.#deps.answered(this.plan, answer);
       if (restart !== undefined && failures >= restart.limit) {
         failures = 0;
         this.#restart(restart);
@@ -158,13 +158,13 @@ class CheckRunner {
 
   #record(ok: boolean, output: string, statusCode: number): void {
     const before = this.result.Status;
-    this.passingSinceNs = ok ? (this.passingSinceNs ?? this.#parts.clock.wallNs()) : undefined;
+    this.passingSinceNs = ok ? (this.passingSinceNs ?? this.#deps.clock.wallNs()) : undefined;
     this.result = this.#newResult(ok ? "success" : "failure", output, statusCode);
-    if (this.result.Status !== before) this.#parts.changed();
+    if (this.result.Status !== before) this.#deps.changed();
   }
 
   #restart({ task }: RestartOnFailure): void {
-    this.#parts.restart(task, `healthcheck: check ${JSON.stringify(this.plan.check)} unhealthy`);
+    this.#deps.restart(task, `healthcheck: check ${JSON.stringify(this.plan.check)} unhealthy`);
   }
 
   #newResult(Status: CheckResult["Status"], Output: string, statusCode: number): CheckResult {
@@ -174,10 +174,10 @@ class CheckRunner {
       Mode: mode,
       Status,
       Output,
-      Timestamp: Math.floor(this.#parts.clock.wallNs() / 1e9),
+      Timestamp: Math.floor(this.#deps.clock.wallNs() / 1e9),
       ...(statusCode !== 0 && { StatusCode: statusCode }),
       ...(task !== "" && { Task: task }),
-      Group: this.#parts.allocName,
+      Group: this.#deps.allocName,
       Service: service,
       Check: check,
     };

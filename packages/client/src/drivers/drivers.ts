@@ -12,7 +12,7 @@ import { PODMAN_PLUGIN, PodmanDriver } from "./podman/podman-driver.ts";
 import { createRawExecDriver, RAW_EXEC_PLUGIN } from "./raw-exec.ts";
 import { type Options, type OptionTable, readOptions } from "./read-options.ts";
 
-export interface DriverParts {
+export interface DriverDeps {
   readonly config: CompiledConfig;
   readonly nodeId: string;
   readonly nodeAddress: string;
@@ -21,24 +21,24 @@ export interface DriverParts {
   readonly logger: Logger;
 }
 
-const MAKERS: Readonly<Record<CompiledConfig["drivers"][number], (parts: DriverParts) => Driver>> = {
+const MAKERS: Readonly<Record<CompiledConfig["drivers"][number], (deps: DriverDeps) => Driver>> = {
   docker: ({ config, nodeId, nodeAddress, machine, clock, logger }) => {
     const options = compileDockerOptions(config.driverOptions.docker ?? {}, config.hostEnv);
     return new DockerDriver({ options, nodeId, nodeAddress, machine, clock, logger, stateDir: config.stateDir });
   },
-  podman: (parts) => new PodmanDriver(parts, pluginOf(parts, "podman", PODMAN_PLUGIN), parts.config.hostEnv),
-  exec: (parts) => new ExecDriver(parts, pluginOf(parts, "exec", ISOLATED_PLUGIN)),
-  java: (parts) => new JavaDriver(parts, pluginOf(parts, "java", ISOLATED_PLUGIN)),
-  raw_exec: (parts) => createRawExecDriver(parts, pluginOf(parts, "raw_exec", RAW_EXEC_PLUGIN)),
+  podman: (deps) => new PodmanDriver(deps, pluginOf(deps, "podman", PODMAN_PLUGIN), deps.config.hostEnv),
+  exec: (deps) => new ExecDriver(deps, pluginOf(deps, "exec", ISOLATED_PLUGIN)),
+  java: (deps) => new JavaDriver(deps, pluginOf(deps, "java", ISOLATED_PLUGIN)),
+  raw_exec: (deps) => createRawExecDriver(deps, pluginOf(deps, "raw_exec", RAW_EXEC_PLUGIN)),
   mock_driver: ({ clock }) => createMockDriver(clock),
 };
 
-function pluginOf<T extends OptionTable>({ config }: DriverParts, name: string, table: T): Options<T> {
+function pluginOf<T extends OptionTable>({ config }: DriverDeps, name: string, table: T): Options<T> {
   return readOptions(own(config.driverOptions, name) ?? {}, table, `plugin ${name}`);
 }
 
 /** Throws `DriverError` for invalid plugin options. */
-export function createDrivers(parts: DriverParts): ReadonlyMap<string, Driver> {
-  removeAbandonedCgroups(parts.clock.wallNs() / 1e6);
-  return new Map(parts.config.drivers.map((name) => [name, MAKERS[name](parts)]));
+export function createDrivers(deps: DriverDeps): ReadonlyMap<string, Driver> {
+  removeAbandonedCgroups(deps.clock.wallNs() / 1e6);
+  return new Map(deps.config.drivers.map((name) => [name, MAKERS[name](deps)]));
 }

@@ -31,7 +31,7 @@ const TASK_OPTIONS = {
 
 const WITH_OOM_SCORE = 'echo "$1" >/proc/self/oom_score_adj; shift; exec "$@"';
 
-export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeof RAW_EXEC_PLUGIN> = {}): Driver {
+export function createRawExecDriver(deps: ProcessContext, plugin: Options<typeof RAW_EXEC_PLUGIN> = {}): Driver {
   const checkUser = userCheck(plugin);
   const optionsOf = (context: TaskContext) => readOptions(context.config, TASK_OPTIONS, "config");
 
@@ -67,12 +67,12 @@ export function createRawExecDriver(parts: ProcessContext, plugin: Options<typeo
       const scored = score === undefined ? line : ["/bin/sh", "-c", WITH_OOM_SCORE, "sh", String(score), ...line];
       const groups = cgroupsOf(context);
       const options = { workDir, cgroupProcs: groups?.procsFile };
-      const handle = await startProcess(parts, { ...context, env }, inCgroups(groups, scored), options);
-      return withCgroups(groups, handle, parts.clock);
+      const handle = await startProcess(deps, { ...context, env }, inCgroups(groups, scored), options);
+      return withCgroups(groups, handle, deps.clock);
     },
     recover: async (context, state) => {
-      const handle = recoverProcess(parts, context, state);
-      return handle && withCgroups(cgroupsOf(context), handle, parts.clock);
+      const handle = recoverProcess(deps, context, state);
+      return handle && withCgroups(cgroupsOf(context), handle, deps.clock);
     },
     exec: (context, command, tty) => {
       const { line, env } = launch(context, command);

@@ -5,7 +5,7 @@
 // 3. A request is aborted when its caller has gone.
 import { backoffMs, type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
 import type { NodeCall, NodeIdentity, NodeRequest } from "@steppe/proto";
-import type { NodeAgentServer } from "../needs.ts";
+import type { NodeAgentServer } from "../server-api.ts";
 import type { ServerPool } from "../server-pool.ts";
 
 /** A queue of the input messages that the caller sends during a call. */
@@ -54,7 +54,7 @@ export interface CallContext {
 /** Yields the chunks of a call's response. Throws `SteppeError` to reject the call. */
 export type RequestHandler = (call: NodeCall, context: CallContext) => AsyncIterable<Uint8Array>;
 
-export interface RequestServerParts {
+export interface RequestServerDeps {
   readonly identity: NodeIdentity;
   readonly pool: ServerPool;
   readonly answer: RequestHandler;
@@ -74,17 +74,17 @@ interface Running {
 }
 
 export class RequestServer {
-  readonly #parts: RequestServerParts;
+  readonly #deps: RequestServerDeps;
   readonly #closing = new AbortController();
   readonly #running = new Map<string, Running>();
 
-  constructor(parts: RequestServerParts) {
-    this.#parts = parts;
+  constructor(deps: RequestServerDeps) {
+    this.#deps = deps;
   }
 
   /** Serves until closed. Never rejects. */
   async run(): Promise<void> {
-    const { pool, clock, random, logger } = this.#parts;
+    const { pool, clock, random, logger } = this.#deps;
     for (let failures = 0; !this.#closing.signal.aborted; failures++) {
       try {
         await this.#follow(() => {
@@ -105,7 +105,7 @@ export class RequestServer {
   }
 
   async #follow(alive: () => void): Promise<void> {
-    const { pool, identity } = this.#parts;
+    const { pool, identity } = this.#deps;
     const server = pool.server();
     const signal = AbortSignal.any([this.#closing.signal, pool.moved]);
     for await (const request of server.takeRequests({ Node: identity }, signal)) {
@@ -123,7 +123,7 @@ export class RequestServer {
 
   /** Never rejects. */
   async #serve(CallID: string, call: NodeCall, server: NodeAgentServer): Promise<void> {
-    const { identity, answer, logger } = this.#parts;
+    const { identity, answer, logger } = this.#deps;
     const running = { controller: new AbortController(), input: new CallInput() };
     const { signal } = running.controller;
     this.#running.set(CallID, running);
@@ -172,7 +172,7 @@ export class RequestServer {
     } catch (error) {
       if (signal.aborted) return { done: true, chunk: EMPTY };
       if (!(error instanceof SteppeError))
-        this.#parts.logger.warn({ err: error }, "failed to handle a node API request");
+        this.#deps.logger.warn({ err: error }, "failed to handle a node API request");
       const Code = error instanceof SteppeError ? error.code : "refused";
       return { refusal: { Code, Message: error instanceof Error ? error.message : String(error) } };
     }

@@ -34,9 +34,9 @@ import { AllocationNetwork, type HostNetworkManagers, networkRequest } from "../
 import * as taskEvents from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
 import { migrateDisk } from "../volumes/previous-disk.ts";
-import { AllocationFence, type FenceParts } from "./allocation-fence.ts";
+import { AllocationFence, type FenceDeps } from "./allocation-fence.ts";
 import { AllocationDir } from "./allocation-files.ts";
-import { AllocationServices, type ServiceOwner, type ServicesParts } from "./allocation-services.ts";
+import { AllocationServices, type ServiceOwner, type ServicesDeps } from "./allocation-services.ts";
 import type { AllocationSnapshot, AllocationStore } from "./allocation-store.ts";
 import { type ClientStatus, clientStatus, type StatusAndReason } from "./client-status.ts";
 import { adoptFormerSupervisor } from "./former-supervisor.ts";
@@ -46,7 +46,7 @@ import { killWaves, nextStep, type TaskStanding } from "./lifecycle.ts";
 import { awaitRemoteEnd } from "./previous-allocation.ts";
 import type { Remains } from "./removals.ts";
 import { RUN_TOO_LONG, RunLimit } from "./run-limit.ts";
-import { type StepParts, stepsOf, tokenOf } from "./steps.ts";
+import { type StepDeps, stepsOf, tokenOf } from "./steps.ts";
 import {
   addedServiceVariables,
   environmentOf,
@@ -58,7 +58,7 @@ import {
 import { TaskRequests } from "./task-requests.ts";
 import { TaskRunner } from "./task-runner.ts";
 
-export interface AllocRunnerParts extends StepParts, ServicesParts, FenceParts {
+export interface AllocRunnerDeps extends StepDeps, ServicesDeps, FenceDeps {
   readonly region: string;
   readonly allocDir: string;
   readonly hostEnv: Variables;
@@ -74,7 +74,7 @@ const STARTED_WITHOUT_LEASE = taskEvents.leaseEnded(
 );
 
 export class AllocRunner {
-  readonly #parts: AllocRunnerParts;
+  readonly #deps: AllocRunnerDeps;
   readonly #dir: AllocationDir;
   readonly #tasks = new Map<string, TaskRunner>();
   /** For users. */
@@ -111,34 +111,34 @@ export class AllocRunner {
   #resuming: AllocationSnapshot | undefined;
 
   /** Throws when the job has no such group. */
-  constructor(assigned: AssignedAllocation, job: Job, parts: AllocRunnerParts) {
-    this.#parts = { ...parts, logger: parts.logger.child({ alloc: assigned.ID }) };
+  constructor(assigned: AssignedAllocation, job: Job, deps: AllocRunnerDeps) {
+    this.#deps = { ...deps, logger: deps.logger.child({ alloc: assigned.ID }) };
     this.#assigned = assigned;
     this.#job = job;
     this.#group = groupOf(job, assigned);
-    this.#dir = new AllocationDir(parts.allocDir, assigned.ID);
-    this.#receivedNs = parts.clock.wallNs();
-    this.#runLimit = new RunLimit(parts.clock, () => void this.#stopTooLong());
+    this.#dir = new AllocationDir(deps.allocDir, assigned.ID);
+    this.#receivedNs = deps.clock.wallNs();
+    this.#runLimit = new RunLimit(deps.clock, () => void this.#stopTooLong());
     this.#fence = assigned.Singleton ? this.#newFence() : undefined;
     this.requests = new TaskRequests({
       allocId: assigned.ID,
       jobId: job.ID,
       logsDir: this.#dir.logs,
       tasks: this.#tasks,
-      coreMhz: coreSpeed(parts.node.NodeResources),
-      clock: parts.clock,
+      coreMhz: coreSpeed(deps.node.NodeResources),
+      clock: deps.clock,
       restartAll: () => this.#restartAll(),
     });
     this.#health = new HealthJudge(
-      parts.clock,
+      deps.clock,
       this.#closing.signal,
       () => this.#reconcile(),
       (task, reason) => this.#tasks.get(task)?.noteUnhealthy(reason),
     );
-    this.#services = new AllocationServices(this.#asServiceOwner(), parts);
-    const request = () => networkRequest(this.#group, assigned, parts.node, groupVariables(this.#place));
+    this.#services = new AllocationServices(this.#asServiceOwner(), deps);
+    const request = () => networkRequest(this.#group, assigned, deps.node, groupVariables(this.#place));
     const reconcile = () => this.#reconcile();
-    this.#network = new AllocationNetwork(this.#group, parts.drivers, parts.networks, request, reconcile);
+    this.#network = new AllocationNetwork(this.#group, deps.drivers, deps.networks, request, reconcile);
     for (const task of this.#group.Tasks) this.#tasks.set(task.Name, this.#taskRunner(task));
   }
 
@@ -211,7 +211,7 @@ export class AllocRunner {
 
   /** A singleton's lease already keeps two allocations apart. */
   async #awaitRemoteEnd(): Promise<void> {
-    const { reads, node, clock } = this.#parts;
+    const { reads, node, clock } = this.#deps;
     const previous = { id: this.#assigned.PreviousAllocation, token: tokenOf(this.#assigned, node) };
     if (previous.id === "" || this.#fence !== undefined) return;
     await awaitRemoteEnd(
@@ -224,7 +224,7 @@ export class AllocRunner {
 
   /** Resolves with why nothing came of a sticky disk that the allocation before it had. */
   async #migrateDisk(previousRoot: string | undefined): Promise<string | undefined> {
-    const { reads, random, node } = this.#parts;
+    const { reads, random, node } = this.#deps;
     const id = this.#assigned.PreviousAllocation;
     const previous = { id, root: previousRoot, callId: random.id(), token: tokenOf(this.#assigned, node) };
     const { Sticky = false, Migrate = false } = this.#group.EphemeralDisk ?? {};
@@ -248,7 +248,7 @@ export class AllocRunner {
   }
 
   async resume(snapshot: AllocationSnapshot): Promise<void> {
-    adoptFormerSupervisor(this.#place, this.#parts.logger);
+    adoptFormerSupervisor(this.#place, this.#deps.logger);
     this.#storedJob = this.#job;
     this.#health.restore(snapshot.deployment);
     this.#services.checks.failing = snapshot.failingChecks;
@@ -355,7 +355,7 @@ export class AllocRunner {
       },
       fail: (reason: string) => this.fail(reason),
     };
-    return new AllocationFence(owner, this.#parts);
+    return new AllocationFence(owner, this.#deps);
   }
 
   #beginToStop(): void {
@@ -418,7 +418,7 @@ export class AllocRunner {
   }
 
   get remains(): Remains {
-    const reclaimer = this.#group.Tasks.map((it) => driverOf(it, this.#parts.drivers)).find((it) => it?.reclaim);
+    const reclaimer = this.#group.Tasks.map((it) => driverOf(it, this.#deps.drivers)).find((it) => it?.reclaim);
     return { id: this.id, dir: this.#dir, reclaimer };
   }
 
@@ -445,7 +445,7 @@ export class AllocRunner {
   async #killInOrder(because?: taskEvents.TaskEventFactory): Promise<void> {
     const delayNs = this.#group.ShutdownDelay ?? 0;
     if (delayNs > 0 && !this.terminal && !this.#assigned.NoShutdownDelay) {
-      await Promise.race([this.ended, this.#parts.clock.after(delayNs / 1e6, this.#closing.signal).catch(() => {})]);
+      await Promise.race([this.ended, this.#deps.clock.after(delayNs / 1e6, this.#closing.signal).catch(() => {})]);
     }
     for (const wave of killWaves(this.#standings())) {
       if (this.#detached) return;
@@ -526,7 +526,7 @@ export class AllocRunner {
 
   /** Returns why it failed, if it did. */
   #store(): string | undefined {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     try {
       if (this.#storedJob !== this.#job) store.writeJob(this.id, this.#job, this.#group);
       this.#storedJob = this.#job;
@@ -539,7 +539,7 @@ export class AllocRunner {
   }
 
   async #retryStore(err: unknown): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     logger.error({ err, alloc: this.id }, "cannot store the allocation's state; retrying");
     this.#isRetryingStore = true;
     do await clock.after(STORE_RETRY_MS);
@@ -549,16 +549,16 @@ export class AllocRunner {
 
   #report(): void {
     this.#store();
-    this.#parts.report(this.currentUpdate());
+    this.#deps.report(this.currentUpdate());
     if (!this.terminal || this.#finishedMs !== 0) return;
-    this.#finishedMs = this.#parts.clock.monotonicMs();
+    this.#finishedMs = this.#deps.clock.monotonicMs();
     this.#runLimit.close();
     this.#fence?.close();
     this.#closing.abort();
     // Who comes after it may want the same ports.
     this.#network
       .close()
-      .catch((error) => this.#parts.logger.warn({ err: error }, "failed to remove the task group's network"))
+      .catch((error) => this.#deps.logger.warn({ err: error }, "failed to remove the task group's network"))
       .finally(() => this.#ended.resolve());
   }
 
@@ -591,7 +591,7 @@ export class AllocRunner {
   }
 
   #taskRunner(first: Task): TaskRunner {
-    const { clock, random, drivers } = this.#parts;
+    const { clock, random, drivers } = this.#deps;
     const task = () => this.#group.Tasks.find((other) => other.Name === first.Name) ?? first;
     return new TaskRunner({
       task,
@@ -601,20 +601,20 @@ export class AllocRunner {
         return restartRules(this.#job.Type, this.#group.RestartPolicy, RestartPolicy, Lifecycle);
       },
       prepare: () => this.#buildDir(task()),
-      steps: [this.#network.step(), ...stepsOf(first, this.#place, this.#parts)],
+      steps: [this.#network.step(), ...stepsOf(first, this.#place, this.#deps)],
       fence: this.#fence?.forTask(task, driverOf(first, drivers)),
       context: (attempt, additions) => taskContext(task(), attempt, this.#place, additions),
       serviceVariables: (additions) => addedServiceVariables(task(), this.#place, additions),
       changed: () => this.#reconcile(),
-      maxKillTimeoutMs: this.#parts.maxKillTimeoutMs,
+      maxKillTimeoutMs: this.#deps.maxKillTimeoutMs,
       clock,
       random,
-      logger: this.#parts.logger,
+      logger: this.#deps.logger,
     });
   }
 
   #buildDir(task: Task): void {
-    const { drivers } = this.#parts;
+    const { drivers } = this.#deps;
     const user = interpolate(task.User, environmentOf(task, this.#place).variables);
     const filesystem = drivers.get(task.Driver)?.filesystem ?? "host";
     // A user of the host has to get to its directory, which nobody else needs to see.
@@ -625,7 +625,7 @@ export class AllocRunner {
   }
 
   get #place(): TaskPlace {
-    const { node, region, hostEnv, drivers } = this.#parts;
+    const { node, region, hostEnv, drivers } = this.#deps;
     const [assigned, job, group, dir] = [this.#assigned, this.#job, this.#group, this.#dir];
     return { assigned, job, group, node, region, hostEnv, dir, drivers, epoch: this.#fence?.epoch };
   }

@@ -14,8 +14,8 @@ import * as taskEvents from "../task/events.ts";
 import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { AllocationLease, type LeaseGrant } from "./allocation-lease.ts";
 
-export interface FenceParts {
-  /** See `AllocationLeaseParts.renew`. */
+export interface FenceDeps {
+  /** See `AllocationLeaseDeps.renew`. */
   readonly renewLease: (
     allocId: string,
     epoch: number,
@@ -66,7 +66,7 @@ const POLL_MAX_MS = 500;
 
 export class AllocationFence {
   readonly #owner: FenceOwner;
-  readonly #parts: FenceParts;
+  readonly #deps: FenceDeps;
   readonly #watchdog: Watchdog;
   readonly #tasks = new Map<string, FencedTask>();
   /** Tasks that wait for a grant. Each is called after every response, with a reason if the lease was not granted. */
@@ -76,9 +76,9 @@ export class AllocationFence {
   #lease: AllocationLease | undefined;
   #hasSignalled = false;
 
-  constructor(owner: FenceOwner, parts: FenceParts) {
+  constructor(owner: FenceOwner, deps: FenceDeps) {
     this.#owner = owner;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#watchdog = new Watchdog(owner.allocId, owner.supervisorDir, (reason) =>
       owner.fail(`failed to start the watchdog that enforces the singleton's lease: ${reason}`),
     );
@@ -106,7 +106,7 @@ export class AllocationFence {
    * `ttlMs` is the longest that process's lease can have lasted, or 0 if no task was ever reported to the servers.
    */
   async outwaitPredecessor(ttlMs: number): Promise<void> {
-    const { clock, logger, uptimeMs, startedMs } = this.#parts;
+    const { clock, logger, uptimeMs, startedMs } = this.#deps;
     const mayRun = () => uptimeMs() < startedMs + ttlMs || this.#watchdog.hasPredecessor;
     if (mayRun())
       logger.warn({}, "this singleton's saved state is missing; waiting until its earlier tasks have ended");
@@ -142,7 +142,7 @@ export class AllocationFence {
   }
 
   #startLease(restored?: LeaseGrant): void {
-    const { clock, logger, uptimeMs, renewLease } = this.#parts;
+    const { clock, logger, uptimeMs, renewLease } = this.#deps;
     const owner = this.#owner;
     this.#lease = new AllocationLease(
       {
@@ -178,7 +178,7 @@ export class AllocationFence {
     const done = Promise.withResolvers<void>();
     let noted = { reason: "", atMs: Number.NEGATIVE_INFINITY };
     const wake = (reason?: string) => {
-      const atMs = this.#parts.uptimeMs();
+      const atMs = this.#deps.uptimeMs();
       if (reason === undefined) return done.resolve();
       if (reason === noted.reason || atMs < noted.atMs + EVENT_INTERVAL_MS) return;
       noted = { reason, atMs };
@@ -201,7 +201,7 @@ export class AllocationFence {
   async #clear(name: string): Promise<void> {
     const task = this.#tasks.get(name);
     for (let waitMs = 5; task !== undefined && !(await killTarget(task.target)); waitMs *= 2) {
-      if (!(await pause(this.#parts.clock, Math.min(waitMs, POLL_MAX_MS), this.#closed.signal))) return;
+      if (!(await pause(this.#deps.clock, Math.min(waitMs, POLL_MAX_MS), this.#closed.signal))) return;
     }
     if (this.#tasks.delete(name)) void this.#orderWatchdog();
     // Notice an expired lease now, so that a kill by the watchdog is not mistaken for the task's own exit.

@@ -14,7 +14,7 @@ export interface LeaseGrant {
   readonly killAtMs: number;
 }
 
-export interface AllocationLeaseParts {
+export interface AllocationLeaseDeps {
   readonly clock: Clock;
   /**
    * Calls `RenewLease`; calls may overlap. `server` starts at 0 and is incremented to try another server (see
@@ -40,7 +40,7 @@ const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 500;
 
 export class AllocationLease {
-  readonly #parts: AllocationLeaseParts;
+  readonly #deps: AllocationLeaseDeps;
   readonly #closed = new AbortController();
   readonly #stopped = new AbortController();
   #grant: LeaseGrant | undefined;
@@ -49,8 +49,8 @@ export class AllocationLease {
   #failure = "no server has responded";
 
   /** `restored` is the last grant that a previous agent process received. */
-  constructor(parts: AllocationLeaseParts, restored?: LeaseGrant) {
-    this.#parts = parts;
+  constructor(deps: AllocationLeaseDeps, restored?: LeaseGrant) {
+    this.#deps = deps;
     this.#grant = restored;
   }
 
@@ -82,7 +82,7 @@ export class AllocationLease {
   }
 
   async #keepRenewing(): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const { signal } = this.#stopped;
     let server = 0;
     let failures = 0;
@@ -98,7 +98,7 @@ export class AllocationLease {
   }
 
   async #request(server: number): Promise<void> {
-    const { clock, renew } = this.#parts;
+    const { clock, renew } = this.#deps;
     const sentMs = clock.monotonicMs();
     const late = () => new Error("the server did not respond in time");
     const response = await within(clock, REQUEST_TIMEOUT_MS, late, async (timeout) =>
@@ -118,7 +118,7 @@ export class AllocationLease {
     const grant = { epoch, signalAtMs: sinceMs + signalAfterMs, killAtMs: sinceMs + killAfterMs };
     if (before !== undefined && before.epoch !== epoch) {
       this.#stop(`The singleton's lease of epoch ${before.epoch} has ended`);
-    } else if (grant.signalAtMs <= this.#parts.clock.monotonicMs()) {
+    } else if (grant.signalAtMs <= this.#deps.clock.monotonicMs()) {
       this.#wait("the grant arrived too late");
     } else {
       // Responses can arrive out of order, so keep the later deadline. A restored grant is always replaced, since a
@@ -128,32 +128,32 @@ export class AllocationLease {
       this.#renewAtMs = Math.max(this.#renewAtMs ?? 0, sentMs + renewEveryMs);
       this.#failure = "no server has responded";
       if (before === undefined) void this.#enforce();
-      this.#parts.granted(this.#grant);
+      this.#deps.granted(this.#grant);
     }
   }
 
   #wait(reason: string): void {
     this.#failure = reason;
-    this.#parts.waiting?.(reason);
+    this.#deps.waiting?.(reason);
   }
 
   async #enforce(): Promise<void> {
     await this.#until("signalAtMs", this.#stopped.signal);
     this.#expire();
     await this.#until("killAtMs", this.#closed.signal);
-    if (!this.#closed.signal.aborted) this.#parts.kill();
+    if (!this.#closed.signal.aborted) this.#deps.kill();
   }
 
   /** Waits for a deadline of the grant, which renewals may extend during the wait. */
   async #until(deadline: "signalAtMs" | "killAtMs", signal: AbortSignal): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const leftMs = () => (this.#grant?.[deadline] ?? 0) - clock.monotonicMs();
     // Round up: on a clock that runs at a different rate, ever shorter waits might never reach the deadline.
     while (leftMs() > 0 && !signal.aborted) await pause(clock, Math.ceil(leftMs()), signal);
   }
 
   #isOverdue(): boolean {
-    return this.#grant !== undefined && this.#parts.clock.monotonicMs() >= this.#grant.signalAtMs;
+    return this.#grant !== undefined && this.#deps.clock.monotonicMs() >= this.#grant.signalAtMs;
   }
 
   #expire(): void {
@@ -163,6 +163,6 @@ export class AllocationLease {
   #stop(reason: string): void {
     if (this.#stopped.signal.aborted) return;
     this.#stopped.abort();
-    this.#parts.stop(reason);
+    this.#deps.stop(reason);
   }
 }

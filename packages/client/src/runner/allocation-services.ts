@@ -17,7 +17,7 @@ import type { ConsulRegistry } from "../consul/registry.ts";
 import type { Driver, DriverNetwork, ExecProcess } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
 
-export interface ServicesParts {
+export interface ServicesDeps {
   readonly node: Node;
   readonly drivers: ReadonlyMap<string, Driver>;
   readonly probe: NetworkProbe;
@@ -46,19 +46,19 @@ export class AllocationServices {
   /** Service fields that only the node can resolve, for the report to the servers. Updated by `follow`. */
   resolved: ResolvedService[] = [];
   readonly #owner: ServiceOwner;
-  readonly #parts: ServicesParts;
+  readonly #deps: ServicesDeps;
   readonly #offers: ConsulOffers | undefined;
 
-  constructor(owner: ServiceOwner, parts: ServicesParts) {
+  constructor(owner: ServiceOwner, deps: ServicesDeps) {
     this.#owner = owner;
-    this.#parts = parts;
+    this.#deps = deps;
     const { ID: allocId, Name: allocName } = owner.assigned();
-    this.#offers = parts.consul && new ConsulOffers(allocId, parts.consul, owner);
+    this.#offers = deps.consul && new ConsulOffers(allocId, deps.consul, owner);
     this.checks = new AllocationChecks({
       allocId,
       allocName,
       probe: this.#probe,
-      clock: parts.clock,
+      clock: deps.clock,
       changed: () => owner.changed(),
       restart: (task, reason) => owner.restart(task, reason),
       answered: (plan, answer) => this.#offers?.answered(plan, answer),
@@ -69,7 +69,7 @@ export class AllocationServices {
   follow(): void {
     const owner = this.#owner;
     const [group, assigned] = [owner.group(), owner.assigned()];
-    const placed = servicesIn(group, assigned, this.#parts.node, owner.variables, owner.driverNetwork);
+    const placed = servicesIn(group, assigned, this.#deps.node, owner.variables, owner.driverNetwork);
     const running = placed.filter(({ task }) => owner.runs(task));
     this.resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it, owner.address())) || []);
     this.#offers?.follow(group, assigned, owner.address(), placed, owner.runs);
@@ -100,7 +100,7 @@ export class AllocationServices {
 
   readonly #probe: Probe = (question, timeoutMs, signal) => {
     if (question.kind === "script") return probeScript(question, this.#owner.exec, timeoutMs, signal);
-    const { node, drivers, probe } = this.#parts;
+    const { node, drivers, probe } = this.#deps;
     const host = question.host || this.#owner.address() || nodeAddress(node);
     // Probe the target of a port relay directly: the relay accepts connections even when nothing listens behind it.
     const isOfNode = this.#owner.assigned().Claims?.HostIPs.includes(host);

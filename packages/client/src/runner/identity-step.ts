@@ -15,7 +15,7 @@ export type SignIdentity = (
   signal: AbortSignal,
 ) => Promise<NodeSignIdentityResponse>;
 
-export interface IdentityStepParts {
+export interface IdentityStepDeps {
   readonly identities: readonly WorkloadIdentity[];
   readonly driver: string;
   sign(identity: string, signal: AbortSignal): Promise<NodeSignIdentityResponse>;
@@ -32,29 +32,29 @@ export function shownIdentities({ Identity, Identities }: Task): WorkloadIdentit
   return [...(Identity === undefined ? [] : [Identity]), ...Identities].filter(({ Env, File }) => Env || File);
 }
 
-export function identityStep(parts: IdentityStepParts): PrestartStep {
-  return new IdentityStep(parts);
+export function identityStep(deps: IdentityStepDeps): PrestartStep {
+  return new IdentityStep(deps);
 }
 
 class IdentityStep implements PrestartStep {
   readonly name = "identity";
-  readonly #parts: IdentityStepParts;
+  readonly #deps: IdentityStepDeps;
   readonly #closing = new AbortController();
   /** Aborted at the task's next start, which fetches new identities. */
   #renewals = new AbortController();
 
-  constructor(parts: IdentityStepParts) {
-    this.#parts = parts;
+  constructor(deps: IdentityStepDeps) {
+    this.#deps = deps;
   }
 
   async run(request: PrestartRequest): Promise<Additions> {
     this.#renewals.abort();
     this.#renewals = new AbortController();
     const signal = AbortSignal.any([request.signal, this.#closing.signal]);
-    const given = this.#parts.identities.map(async (identity) => {
+    const given = this.#deps.identities.map(async (identity) => {
       const signed = await this.#signed(identity, request, signal);
       if (signed === undefined) return [];
-      write(identity, signed.JWT, request.context, this.#parts.driver);
+      write(identity, signed.JWT, request.context, this.#deps.driver);
       if (signed.TTL > 0) void this.#renew(identity, signed.TTL, request);
       return identity.Env ? [[variableOf(identity), signed.JWT] as const] : [];
     });
@@ -71,7 +71,7 @@ class IdentityStep implements PrestartStep {
     { note }: Pick<PrestartRequest, "note">,
     signal: AbortSignal,
   ): Promise<NodeSignIdentityResponse | undefined> {
-    const { sign, clock, random, logger } = this.#parts;
+    const { sign, clock, random, logger } = this.#deps;
     const attempt = () => sign(Name, signal);
     return retry(clock, signal, attempt, (error, failures) => {
       logger.warn({ err: error, identity: Name }, "failed to get a signed workload identity; retrying");
@@ -82,14 +82,14 @@ class IdentityStep implements PrestartStep {
 
   async #renew(identity: WorkloadIdentity, ttlNs: number, request: PrestartRequest): Promise<void> {
     const signal = AbortSignal.any([this.#renewals.signal, this.#closing.signal]);
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     for (let ttl = ttlNs; ttl > 0; ) {
       await pause(clock, ttl / 2e6, signal);
       const signed = await this.#signed(identity, { note: () => undefined }, signal);
       if (signed === undefined) return;
       ttl = signed.TTL;
       try {
-        write(identity, signed.JWT, request.context, this.#parts.driver);
+        write(identity, signed.JWT, request.context, this.#deps.driver);
         await applyChangeMode(identity, request);
       } catch (error) {
         logger.warn(

@@ -19,7 +19,7 @@ import { sharedLinkStep, writesBelowAlloc } from "./shared-link-step.ts";
 import { type ServeTask, TaskApiStep } from "./task-api-step.ts";
 import type { TaskPlace } from "./task-context.ts";
 
-export interface StepParts {
+export interface StepDeps {
   readonly reads: RegionReads;
   /** Undefined if Consul is not configured. */
   readonly consul?: ConsulRegistry | undefined;
@@ -38,46 +38,46 @@ export interface StepParts {
 }
 
 /** A task's prestart steps, in order. Templates come last, because they may read the output of the other steps. */
-export function stepsOf(task: Task, place: TaskPlace, parts: StepParts): PrestartStep[] {
+export function stepsOf(task: Task, place: TaskPlace, deps: StepDeps): PrestartStep[] {
   const { job, group, node, dir, drivers, assigned } = place;
   const steps: PrestartStep[] = [];
   const filesystem = driverOf(task, drivers)?.filesystem;
   // A chroot needs no symlink: the shared directory is already mounted at `alloc/`.
   if (filesystem !== "chroot" && writesBelowAlloc(task)) steps.push(sharedLinkStep);
-  const secrets = new SecretsStep(task, filesystem, parts.logger);
+  const secrets = new SecretsStep(task, filesystem, deps.logger);
   // A mock task has no process, and load tests start thousands of them.
-  if (parts.secretsTmpfs && task.Driver !== "mock_driver") steps.push(secrets);
+  if (deps.secretsTmpfs && task.Driver !== "mock_driver") steps.push(secrets);
   if (task.DispatchPayload !== undefined)
     steps.push(dispatchPayloadStep(job, task, join(dir.task(task.Name), "local")));
   const identities = shownIdentities(task);
   if (identities.length > 0) {
-    const sign = (name: string, signal: AbortSignal) => parts.sign(assigned.ID, task.Name, name, signal);
-    steps.push(identityStep({ ...parts, identities, sign, driver: task.Driver }));
+    const sign = (name: string, signal: AbortSignal) => deps.sign(assigned.ID, task.Name, name, signal);
+    steps.push(identityStep({ ...deps, identities, sign, driver: task.Driver }));
     // Only a task with an identity can authenticate to the Task API, so other tasks get no socket.
-    if (parts.serveTask !== undefined) steps.push(new TaskApiStep(parts.serveTask, parts.logger));
+    if (deps.serveTask !== undefined) steps.push(new TaskApiStep(deps.serveTask, deps.logger));
   }
   if (task.VolumeMounts.length > 0) {
     steps.push(volumeStep({ task, group, node, driver: drivers.get(task.Driver), index: assigned.NameIndex }));
   }
-  const vault = vaultStepOf(task, assigned.ID, parts);
+  const vault = vaultStepOf(task, assigned.ID, deps);
   if (vault !== undefined) steps.push(vault);
   const reader = { namespace: assigned.Namespace, token: tokenOf(assigned, node, task.Name) };
-  const sources = { ...parts, ...reader, task, consul: parts.consul?.api, vault };
-  if (task.Secrets.length > 0) steps.push(secretStep(sources, parts.pluginDir ?? ""));
+  const sources = { ...deps, ...reader, task, consul: deps.consul?.api, vault };
+  if (task.Secrets.length > 0) steps.push(secretStep(sources, deps.pluginDir ?? ""));
   if (task.Artifacts.length > 0) {
-    steps.push(artifactStep(task, parts.clock, (path) => secrets.wasEmptied(path), parts.artifacts));
+    steps.push(artifactStep(task, deps.clock, (path) => secrets.wasEmptied(path), deps.artifacts));
   }
   if (task.Templates.length > 0) steps.push(templateStep(sources));
   return steps;
 }
 
 /** If Vault is not configured, a task with a `vault` block runs without a token. Job registration warns of this. */
-function vaultStepOf(task: Task, allocId: string, { vault: api, ...parts }: StepParts): VaultStep | undefined {
+function vaultStepOf(task: Task, allocId: string, { vault: api, ...deps }: StepDeps): VaultStep | undefined {
   const { Vault: vault, Name, Identities } = task;
   if (vault === undefined || api === undefined) return undefined;
   const wanted = Identities.find((it) => it.Name === `vault_${vault.Cluster || "default"}`)?.Name;
-  const identity = async (name: string) => (await parts.sign(allocId, Name, name, new AbortController().signal)).JWT;
-  return new VaultStep({ ...parts, api, vault, identity: wanted === undefined ? undefined : () => identity(wanted) });
+  const identity = async (name: string) => (await deps.sign(allocId, Name, name, new AbortController().signal)).JWT;
+  return new VaultStep({ ...deps, api, vault, identity: wanted === undefined ? undefined : () => identity(wanted) });
 }
 
 /** The token with which the node reads from the servers on behalf of an allocation, or of one of its tasks. */

@@ -12,7 +12,7 @@ export interface LogSource {
   ended(): boolean;
 }
 
-export interface TaskRequestsParts {
+export interface TaskRequestsDeps {
   readonly allocId: string;
   readonly jobId: string;
   readonly logsDir: string;
@@ -25,20 +25,20 @@ export interface TaskRequestsParts {
 }
 
 export class TaskRequests {
-  readonly #parts: TaskRequestsParts;
+  readonly #deps: TaskRequestsDeps;
   readonly #usage: UsageMeter;
 
-  constructor(parts: TaskRequestsParts) {
-    this.#parts = parts;
-    this.#usage = new UsageMeter(parts.coreMhz);
+  constructor(deps: TaskRequestsDeps) {
+    this.#deps = deps;
+    this.#usage = new UsageMeter(deps.coreMhz);
   }
 
   /** Restarts the named task, or every running task if `task` is empty. `all` includes tasks that have ended. */
   async restart(task: string, all: boolean): Promise<void> {
-    const runners = [...this.#parts.tasks.values()];
+    const runners = [...this.#deps.tasks.values()];
     if (runners.every(({ state }) => state.State === "dead")) throw new SteppeError("refused", "Task not running");
     if (task !== "" && all) throw new SteppeError("refused", "can't restart all tasks when task name is set");
-    if (all) return this.#parts.restartAll();
+    if (all) return this.#deps.restartAll();
     await Promise.all((task === "" ? this.#running() : [this.#task(task)]).map((runner) => runner.restart()));
   }
 
@@ -56,7 +56,7 @@ export class TaskRequests {
 
   /** Runs the command of one of the task's `action` blocks. */
   runAction(task: string, name: string, job: string, tty: boolean): { readonly process: ExecProcess } {
-    const { allocId, jobId } = this.#parts;
+    const { allocId, jobId } = this.#deps;
     if (job !== jobId) throw new SteppeError("refused", `allocation ${allocId} does not belong to job ${quote(job)}`);
     const { task: owner } = this.#task(task);
     const action = owner.Actions.find((it) => it.Name === name);
@@ -68,7 +68,7 @@ export class TaskRequests {
 
   /** Throws if the task does not exist or has not started. */
   logSource(task: string, stream: "stdout" | "stderr"): LogSource {
-    const { tasks, logsDir } = this.#parts;
+    const { tasks, logsDir } = this.#deps;
     const runner = tasks.get(task);
     if (runner === undefined) throw new SteppeError("invalid", `unknown task name ${quote(task)}`);
     if (runner.state.StartedAt === 0) {
@@ -78,7 +78,7 @@ export class TaskRequests {
   }
 
   async stats(task: string): Promise<AllocationUsage> {
-    const { tasks, clock } = this.#parts;
+    const { tasks, clock } = this.#deps;
     const Timestamp = clock.wallNs();
     const wanted = task === "" ? [...tasks.keys()] : [task];
     if (task !== "") this.#task(task);
@@ -90,16 +90,16 @@ export class TaskRequests {
 
   /** The pending restart or template change of each task. Tasks without one are omitted. */
   async pending(signal: AbortSignal): Promise<{ readonly Tasks: Readonly<Record<string, string>> }> {
-    const reasons = [...this.#parts.tasks].map(async ([name, runner]) => [name, await runner.pending(signal)]);
+    const reasons = [...this.#deps.tasks].map(async ([name, runner]) => [name, await runner.pending(signal)]);
     return { Tasks: Object.fromEntries((await Promise.all(reasons)).filter(([, reason]) => reason !== undefined)) };
   }
 
   #running(): TaskRunner[] {
-    return [...this.#parts.tasks.values()].filter((runner) => runner.state.State === "running");
+    return [...this.#deps.tasks.values()].filter((runner) => runner.state.State === "running");
   }
 
   #task(name: string): TaskRunner {
-    const runner = this.#parts.tasks.get(name);
+    const runner = this.#deps.tasks.get(name);
     if (runner === undefined) throw new SteppeError("refused", `Could not find task runner for task: ${name}`);
     return runner;
   }

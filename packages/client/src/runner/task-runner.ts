@@ -29,7 +29,7 @@ import { type Additions, Prestart, PrestartError, type PrestartStep, type Runnin
 import { decideRestart, type RestartHistory, type RestartRules, type TaskEnd } from "../task/restart.ts";
 import type { TaskFence } from "./allocation-fence.ts";
 
-export interface TaskRunnerParts {
+export interface TaskRunnerDeps {
   /** The task's current definition. An in-place update may change its kill signal and timeouts. */
   readonly task: () => Task;
   readonly driver: Driver | undefined;
@@ -79,7 +79,7 @@ const KILL_TIMEOUT_NS = 5e9;
 const RESTART_OF_ALL = "User requested all tasks to restart";
 
 export class TaskRunner {
-  readonly #parts: TaskRunnerParts;
+  readonly #deps: TaskRunnerDeps;
   #released = Promise.withResolvers<void>();
   readonly #killed = new AbortController();
   /** Aborted to cut a shutdown delay short. */
@@ -101,14 +101,14 @@ export class TaskRunner {
   /** Set while the task is being stopped for a restart: on request, together with all tasks, or for failing checks. */
   #restartAsked: "user" | "in-order" | "failing" | undefined;
 
-  constructor(parts: TaskRunnerParts) {
-    this.#parts = parts;
-    this.#prestart = new Prestart(parts.fence === undefined ? parts.steps : [parts.fence.step, ...parts.steps]);
-    this.#history = { count: 0, intervalStartNs: parts.clock.wallNs() };
+  constructor(deps: TaskRunnerDeps) {
+    this.#deps = deps;
+    this.#prestart = new Prestart(deps.fence === undefined ? deps.steps : [deps.fence.step, ...deps.steps]);
+    this.#history = { count: 0, intervalStartNs: deps.clock.wallNs() };
   }
 
   get task(): Task {
-    return this.#parts.task();
+    return this.#deps.task();
   }
 
   get state(): TaskState {
@@ -126,7 +126,7 @@ export class TaskRunner {
 
   /** The variables from prestart steps that the task's services refer to. */
   get serviceVariables(): Variables {
-    return { ...this.#storedVariables, ...this.#parts.serviceVariables(this.#prestart.additions) };
+    return { ...this.#storedVariables, ...this.#deps.serviceVariables(this.#prestart.additions) };
   }
 
   get driverNetwork(): DriverNetwork | undefined {
@@ -157,7 +157,7 @@ export class TaskRunner {
     const handle =
       snapshot.handle === undefined
         ? undefined
-        : await this.#parts.driver?.recover(this.#context(this.#attempt - 1), snapshot.handle);
+        : await this.#deps.driver?.recover(this.#context(this.#attempt - 1), snapshot.handle);
     if (handle !== undefined) {
       this.#become({ kind: "running", handle });
       this.#released.resolve();
@@ -250,7 +250,7 @@ export class TaskRunner {
   }
 
   #killTimeoutMs(): number {
-    return Math.min((this.task.KillTimeout ?? KILL_TIMEOUT_NS) / 1e6, this.#parts.maxKillTimeoutMs);
+    return Math.min((this.task.KillTimeout ?? KILL_TIMEOUT_NS) / 1e6, this.#deps.maxKillTimeoutMs);
   }
 
   async #end(handle: TaskHandle): Promise<void> {
@@ -266,7 +266,7 @@ export class TaskRunner {
   /** Runs a command in the running task's environment. */
   exec(command: readonly string[], tty: boolean): ExecProcess {
     this.#running();
-    const { driver } = this.#parts;
+    const { driver } = this.#deps;
     if (driver?.exec === undefined) throw new SteppeError("refused", "task driver does not support exec");
     return driver.exec(this.#context(Math.max(0, this.#attempt - 1)), command, tty);
   }
@@ -298,7 +298,7 @@ export class TaskRunner {
   }
 
   #context(attempt: number): TaskContext {
-    return this.#parts.context(attempt, this.#prestart.additions);
+    return this.#deps.context(attempt, this.#prestart.additions);
   }
 
   /** Runs the prestart steps. Throws `PrestartError`. */
@@ -317,7 +317,7 @@ export class TaskRunner {
       },
       restart: (reason) => this.restart(reason),
       signal: (name, reason) => this.signal(name, reason),
-      run: async (command, timeoutMs) => runWithTimeout(this.exec(command, false), timeoutMs, this.#parts.clock),
+      run: async (command, timeoutMs) => runWithTimeout(this.exec(command, false), timeoutMs, this.#deps.clock),
       fail: (because) => void this.kill(because, false, true),
     };
   }
@@ -335,22 +335,22 @@ export class TaskRunner {
     try {
       await work;
     } catch (error) {
-      this.#parts.logger.error({ err: error, task: this.task.Name }, "task runner failed");
+      this.#deps.logger.error({ err: error, task: this.task.Name }, "task runner failed");
       this.#emit(taskEvents.setupFailure(String(error)));
-      if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
+      if (this.#deps.fence !== undefined) await this.#deps.fence.clear();
       this.#die(true);
     }
   }
 
   async #run(): Promise<void> {
     // Kill leftovers: a previous agent process may have started the task and died before storing its handle.
-    if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
+    if (this.#deps.fence !== undefined) await this.#deps.fence.clear();
     await this.#released.promise;
     if (this.#detached) return;
     if (this.#kill !== undefined) return this.#dieKilled();
     this.#emit(taskEvents.setUp);
     try {
-      this.#parts.prepare();
+      this.#deps.prepare();
     } catch (error) {
       this.#emit(taskEvents.setupFailure(`failed to build task directory: ${(error as Error).message}`));
       return this.#die(true);
@@ -364,7 +364,7 @@ export class TaskRunner {
     for (;;) {
       const handle = typeof current === "object" && "exited" in current ? current : undefined;
       const end = handle === undefined ? (current as TaskEnd | "killed") : await this.#untilEnd(handle);
-      if (this.#parts.fence !== undefined) await this.#parts.fence.clear();
+      if (this.#deps.fence !== undefined) await this.#deps.fence.clear();
       if (this.#detached) return;
       const delayMs = this.#afterEnd(end);
       // The task's exit is stored by now, so the driver can discard its own record.
@@ -393,7 +393,7 @@ export class TaskRunner {
   }
 
   async #start(): Promise<TaskHandle | TaskEnd | "killed"> {
-    const { driver, clock, fence } = this.#parts;
+    const { driver, clock, fence } = this.#deps;
     const task = this.task;
     try {
       if (driver === undefined) throw new DriverError(`driver ${JSON.stringify(task.Driver)} not found`, false);
@@ -437,7 +437,7 @@ export class TaskRunner {
   }
 
   async #stop(handle: TaskHandle): Promise<ExitResult> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const task = this.task;
     const request = this.#kill;
     this.#become({ kind: "killing", handle });
@@ -471,12 +471,12 @@ export class TaskRunner {
   #becomePausing(): void {
     this.#become({ kind: "pausing" });
     const Restarts = this.#state.Restarts + 1;
-    this.#state = { ...this.#state, State: "pending", Restarts, LastRestart: this.#parts.clock.wallNs() };
+    this.#state = { ...this.#state, State: "pending", Restarts, LastRestart: this.#deps.clock.wallNs() };
   }
 
   /** Applies the restart policy. Returns the delay before the next start, or undefined if the task is dead. */
   #decide(end: TaskEnd): number | undefined {
-    const { clock, random, rules } = this.#parts;
+    const { clock, random, rules } = this.#deps;
     const { decision, history } = decideRestart(rules(), this.#history, end, clock.wallNs(), random.fraction());
     this.#history = history;
     switch (decision.kind) {
@@ -495,7 +495,7 @@ export class TaskRunner {
   }
 
   async #pause(delayMs: number): Promise<void> {
-    await this.#parts.clock.after(delayMs, this.#killed.signal).catch(() => {
+    await this.#deps.clock.after(delayMs, this.#killed.signal).catch(() => {
       // The task was killed or detached during the delay. The caller checks for both.
     });
   }
@@ -508,12 +508,12 @@ export class TaskRunner {
   }
 
   #die(failed: boolean): void {
-    const finished = this.#state.FinishedAt === 0 ? this.#parts.clock.wallNs() : this.#state.FinishedAt;
+    const finished = this.#state.FinishedAt === 0 ? this.#deps.clock.wallNs() : this.#state.FinishedAt;
     this.#state = { ...this.#state, State: "dead", Failed: failed, FinishedAt: finished };
     this.#become({ kind: "dead" });
     this.#prestart.close();
     this.#dead.resolve();
-    this.#parts.changed();
+    this.#deps.changed();
   }
 
   #become(phase: Phase): void {
@@ -523,9 +523,9 @@ export class TaskRunner {
   }
 
   #emit(createEvent: taskEvents.TaskEventFactory): void {
-    const events = [...this.#state.Events, createEvent(this.#parts.clock.wallNs())].slice(-taskEvents.EVENTS_MAX);
+    const events = [...this.#state.Events, createEvent(this.#deps.clock.wallNs())].slice(-taskEvents.EVENTS_MAX);
     this.#state = { ...this.#state, Events: events };
-    this.#parts.changed();
+    this.#deps.changed();
   }
 }
 

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { backoffMs, type Clock, type Logger, pause, type Random } from "@steppe/model";
 import { type Query, Refusal } from "../query.ts";
 
-export interface AnswersParts {
+export interface AnswersDeps {
   /** Called when a query has a new result, or is rejected before its first result. */
   readonly changed: () => void;
   /** How often a rejected query is retried; 0 = no limit. The default of 12 takes about five minutes, as in Nomad. */
@@ -34,12 +34,12 @@ interface QueryWatch {
 }
 
 export class Answers {
-  readonly #parts: AnswersParts;
+  readonly #deps: AnswersDeps;
   readonly #watches = new Map<string, QueryWatch>();
   #closed = false;
 
-  constructor(parts: AnswersParts) {
-    this.#parts = parts;
+  constructor(deps: AnswersDeps) {
+    this.#deps = deps;
   }
 
   /** The query's latest result, or undefined before the first one. */
@@ -61,7 +61,7 @@ export class Answers {
   }
 
   throwIfRefused(): void {
-    const { refusalsMax = REFUSALS_MAX } = this.#parts;
+    const { refusalsMax = REFUSALS_MAX } = this.#deps;
     for (const [name, { refusals }] of this.#watches) {
       if (refusalsMax > 0 && refusals > refusalsMax) throw new Error(this.describe(name));
     }
@@ -100,7 +100,7 @@ export class Answers {
   }
 
   async #fetchLoop(watch: QueryWatch): Promise<void> {
-    const { changed, clock, random, logger } = this.#parts;
+    const { changed, clock, random, logger } = this.#deps;
     const { query, closing, tried } = watch;
     const { signal } = closing;
     let index: number | undefined;

@@ -15,7 +15,7 @@ import type { PrestartRequest, PrestartStep } from "../task/prestart.ts";
 import { SecretQueries } from "../vault/secret-queries.ts";
 import { Answers } from "./answers.ts";
 import { Queries } from "./queries.ts";
-import type { TemplateStepParts } from "./template-step.ts";
+import type { TemplateStepDeps } from "./template-step.ts";
 
 const PLUGIN_TIMEOUT_MS = 10_000;
 const PLUGIN_REPLY = is.object({ result: is.optional(is.map(is.string)), error: is.optional(is.string) });
@@ -23,14 +23,14 @@ const PLUGIN_REPLY = is.object({ result: is.optional(is.map(is.string)), error: 
 type Items = Readonly<Record<string, unknown>>;
 
 /** `pluginDir`: holds `secrets/PROVIDER` for providers other than nomad and vault. */
-export function secretStep(parts: TemplateStepParts, pluginDir: string): PrestartStep {
+export function secretStep(deps: TemplateStepDeps, pluginDir: string): PrestartStep {
   const secrets: Record<string, string> = {};
-  const waiting = [...parts.task.Secrets];
+  const waiting = [...deps.task.Secrets];
   return {
     name: "secret",
     run: async (request) => {
       for (const secret of [...waiting]) {
-        const items = await itemsOf(secret, parts, pluginDir, request, { ...request.context.variables, ...secrets });
+        const items = await itemsOf(secret, deps, pluginDir, request, { ...request.context.variables, ...secrets });
         if (request.signal.aborted) break;
         for (const [key, value] of Object.entries(items))
           secrets[`secret.${secret.Name}.${key}`] = goString(fromPlain(value, true));
@@ -43,23 +43,23 @@ export function secretStep(parts: TemplateStepParts, pluginDir: string): Prestar
 
 async function itemsOf(
   { Provider, Path, Config = {}, Env }: Secret,
-  parts: TemplateStepParts,
+  deps: TemplateStepDeps,
   pluginDir: string,
   request: PrestartRequest,
   known: Variables,
 ): Promise<Items> {
   if (Provider === "nomad") {
-    const variable = new Queries(parts).variable(`${Path}@${Config.namespace ?? parts.namespace}`);
-    return (await waitForValue(variable, parts, request))?.Items ?? {};
+    const variable = new Queries(deps).variable(`${Path}@${Config.namespace ?? deps.namespace}`);
+    return (await waitForValue(variable, deps, request))?.Items ?? {};
   }
   if (Provider === "vault") {
-    if (parts.vault === undefined)
+    if (deps.vault === undefined)
       throw new Error(`secret provider "vault" requires vault to be enabled in the node agent's configuration`);
-    const { data } = (await waitForValue(new SecretQueries(parts.vault, parts.clock).read(Path), parts, request)) ?? {};
+    const { data } = (await waitForValue(new SecretQueries(deps.vault, deps.clock).read(Path), deps, request)) ?? {};
     return ((Config.engine === "kv_v2" ? data?.data : data) ?? {}) as Items;
   }
   const asked = Object.entries(Env).map(([name, value]) => [name, interpolate(value, known)]);
-  const ofJob = { NOMAD_NAMESPACE: parts.namespace, NOMAD_JOB_ID: known.NOMAD_JOB_ID };
+  const ofJob = { NOMAD_NAMESPACE: deps.namespace, NOMAD_JOB_ID: known.NOMAD_JOB_ID };
   const env = { ...Object.fromEntries(asked), ...ofJob, CPI_OPERATION: "fetch" };
   const program = join(pluginDir, "secrets", basename(Provider));
   const { stdout } = await promisify(execFile)(program, ["fetch", Path], { env, timeout: PLUGIN_TIMEOUT_MS });
@@ -71,13 +71,13 @@ async function itemsOf(
 /** Waits until the query has a value. Resolves with undefined if the task is killed first. */
 async function waitForValue<T>(
   query: Query<T>,
-  parts: TemplateStepParts,
+  deps: TemplateStepDeps,
   request: PrestartRequest,
 ): Promise<T | undefined> {
   const { signal, note } = request;
   let changed = Promise.withResolvers<void>();
   const wake = () => changed.resolve();
-  const answers = new Answers({ ...parts, changed: wake });
+  const answers = new Answers({ ...deps, changed: wake });
   signal.addEventListener("abort", wake);
   try {
     answers.follow(new Map([[query.name, query]]), false);

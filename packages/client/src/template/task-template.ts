@@ -24,7 +24,7 @@ import { REFUSED_FUNCTIONS, WITHOUT_CONSUL, WITHOUT_VAULT } from "./refused-func
 import { regionAsConsul } from "./region-as-consul.ts";
 import { vaultFunctions } from "./vault-functions.ts";
 
-export interface TemplateParts {
+export interface TemplateDeps {
   readonly task: Task;
   readonly context: TaskContext;
   readonly queries: Queries;
@@ -60,7 +60,7 @@ export class TaskTemplate {
   /** Throws when the template cannot be read, or its file would be outside of the task's directories. */
   constructor(
     block: TemplateBlock,
-    { task, context, queries, consul, vault, answers, lastKnown, clock }: TemplateParts,
+    { task, context, queries, consul, vault, answers, lastKnown, clock }: TemplateDeps,
   ) {
     const wallNs = () => clock.wallNs();
     this.block = block;

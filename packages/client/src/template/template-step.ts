@@ -16,7 +16,7 @@ import { LastKnown } from "./last-known.ts";
 import { Queries, type ReadContext } from "./queries.ts";
 import { TaskTemplate } from "./task-template.ts";
 
-export interface TemplateStepParts extends ReadContext {
+export interface TemplateStepDeps extends ReadContext {
   readonly task: Task;
   /** If undefined, the Consul functions read the region's variables and services instead. */
   readonly consul: ConsulApi | undefined;
@@ -36,13 +36,13 @@ const WAIT = { minNs: 5e9, maxNs: 240e9 };
 const SPLAY_NS = 5e9;
 const SCRIPT_TIMEOUT_NS = 5e9;
 
-export function templateStep(parts: TemplateStepParts): PrestartStep {
-  return new TemplateStep(parts);
+export function templateStep(deps: TemplateStepDeps): PrestartStep {
+  return new TemplateStep(deps);
 }
 
 class TemplateStep implements PrestartStep {
   readonly name = "template";
-  readonly #parts: TemplateStepParts;
+  readonly #deps: TemplateStepDeps;
   readonly #answers: Answers;
   readonly #closing = new AbortController();
   #changed = Promise.withResolvers<void>();
@@ -56,15 +56,15 @@ class TemplateStep implements PrestartStep {
   /** Whether a query result has changed since the last rendering, or was missing in that rendering. */
   #isStale = false;
 
-  constructor(parts: TemplateStepParts) {
-    this.#parts = parts;
+  constructor(deps: TemplateStepDeps) {
+    this.#deps = deps;
     const changed = () => {
       this.#isStale = true;
       this.#changed.resolve();
     };
-    this.#answers = new Answers({ ...parts, changed });
+    this.#answers = new Answers({ ...deps, changed });
     // Re-render before the task is notified of a new token, or it would restart with revoked credentials.
-    parts.vault?.onNewToken(async () => {
+    deps.vault?.onNewToken(async () => {
       await this.#answers.replaceLeased();
       this.#renderAgain();
     });
@@ -73,7 +73,7 @@ class TemplateStep implements PrestartStep {
   async run(request: PrestartRequest): Promise<Additions> {
     this.#request = request;
     if (this.#templates.length === 0) await this.#begin(request);
-    else if (this.#parts.task.RestartPolicy?.RenderTemplates === true) this.#renderAgain();
+    else if (this.#deps.task.RestartPolicy?.RenderTemplates === true) this.#renderAgain();
     if (!request.recovered) this.#dirty.clear();
     return this.#additions();
   }
@@ -107,9 +107,9 @@ class TemplateStep implements PrestartStep {
 
   async #begin(request: PrestartRequest): Promise<void> {
     const { context, recovered, signal } = request;
-    const { task, clock, consul, logger } = this.#parts;
-    const vault = this.#parts.vault && new SecretQueries(this.#parts.vault, clock);
-    const queries = new Queries(this.#parts);
+    const { task, clock, consul, logger } = this.#deps;
+    const vault = this.#deps.vault && new SecretQueries(this.#deps.vault, clock);
+    const queries = new Queries(this.#deps);
     const lastKnown = new LastKnown(context, logger);
     try {
       const shared = { task, context, queries, consul, vault, answers: this.#answers, lastKnown, clock };
@@ -127,7 +127,7 @@ class TemplateStep implements PrestartStep {
   }
 
   async #untilRendered(templates: readonly TaskTemplate[], { note, signal }: PrestartRequest): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const waited = new AbortController();
     const stop = () => this.#changed.resolve();
     signal.addEventListener("abort", stop, { once: true });
@@ -201,7 +201,7 @@ class TemplateStep implements PrestartStep {
    * Debounces changes: waits for `wait.min` of quiet, but at most `wait.max`. The smallest values of all blocks win.
    */
   async #debounce(): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const waits = this.#templates.map(({ block: { Wait } }) => Wait);
     const minMs = Math.min(...waits.map((wait) => wait?.Min ?? WAIT.minNs)) / 1e6;
     const maxMs = Math.min(...waits.map((wait) => wait?.Max ?? WAIT.maxNs)) / 1e6;
@@ -230,7 +230,7 @@ class TemplateStep implements PrestartStep {
 
   /** Applies the `change_mode` of the changed templates, after a random fraction of their splay. */
   async #applyChangeModes(): Promise<void> {
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     const acting = [...this.#dirty].filter(({ block }) => block.ChangeMode !== "noop");
     const splayNs = Math.max(0, ...acting.map(({ block }) => block.Splay ?? SPLAY_NS));
     if (acting.length > 0) await clock.after((splayNs / 1e6) * random.fraction(), this.#closing.signal).catch(() => {});

@@ -14,8 +14,8 @@ import {
   NodeRegisterResponse,
   type NodeUpdateAllocationsRequest,
 } from "@steppe/proto";
-import type { Connect, NodeAgentServer } from "../needs.ts";
 import { isTerminal } from "../runner/client-status.ts";
+import type { Connect, NodeAgentServer } from "../server-api.ts";
 
 const TTL_NS = 10e9;
 const BATCH_MAX = 1000;

@@ -11,7 +11,7 @@ import * as taskEvents from "../task/events.ts";
 import { type Additions, PrestartError, type PrestartRequest, type PrestartStep } from "../task/prestart.ts";
 import type { VaultAccess, VaultApi, VaultToken } from "./vault-api.ts";
 
-export interface VaultStepParts {
+export interface VaultStepDeps {
   readonly api: VaultApi;
   readonly vault: Vault;
   /** Returns the signed workload identity to log in with. Undefined if the task has no Vault identity. */
@@ -29,18 +29,18 @@ const KEPT_BYTES_MAX = 64 * 1024;
 
 export class VaultStep implements PrestartStep, VaultAccess {
   readonly name = "vault";
-  readonly #parts: VaultStepParts;
+  readonly #deps: VaultStepDeps;
   readonly #closing = new AbortController();
   readonly #listeners: (() => Promise<void>)[] = [];
   #current: VaultToken | undefined;
   #request: PrestartRequest | undefined;
 
-  constructor(parts: VaultStepParts) {
-    this.#parts = parts;
+  constructor(deps: VaultStepDeps) {
+    this.#deps = deps;
   }
 
   get api(): VaultApi {
-    return this.#parts.api;
+    return this.#deps.api;
   }
 
   readonly token = (): string => this.#current?.token ?? "";
@@ -50,7 +50,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   async run(request: PrestartRequest): Promise<Additions> {
-    const { vault } = this.#parts;
+    const { vault } = this.#deps;
     this.#request = request;
     if (this.#current === undefined) {
       this.#current = (request.recovered ? recoveredToken(request.context) : undefined) ?? (await this.#first());
@@ -76,7 +76,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
 
   /** Obtains a new token and writes it to the task's directory. */
   async #derive(): Promise<VaultToken> {
-    const { vault, identity } = this.#parts;
+    const { vault, identity } = this.#deps;
     const { context } = this.#request as PrestartRequest;
     const role = vault.Role || this.api.config.role;
     const made =
@@ -91,7 +91,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   #child({ allocId, taskName }: TaskContext, role: string): Promise<VaultToken> {
-    const { Policies } = this.#parts.vault;
+    const { Policies } = this.#deps.vault;
     if (this.api.config.token === "") {
       throw new Error(
         "the task has no workload identity for Vault: set vault.default_identity on the servers, or vault.token on the node agent",
@@ -103,7 +103,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   async #keepRenewing(): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     const { signal } = this.#closing;
     try {
       for (let longestMs = 0; this.#current?.renewable === true && this.#current.leaseMs > 0; ) {
@@ -125,7 +125,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
 
   /** Retries transient failures with backoff, and throws any other error. */
   async #patiently(call: () => Promise<VaultToken>): Promise<VaultToken> {
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     const token = await retry(clock, this.#closing.signal, call, (error, failures) => {
       if (!isTransient(error)) throw error;
       return backoffMs(RETRY, failures, random);
@@ -135,7 +135,7 @@ export class VaultStep implements PrestartStep, VaultAccess {
   }
 
   async #replace(): Promise<void> {
-    const { ChangeMode, ChangeSignal } = this.#parts.vault;
+    const { ChangeMode, ChangeSignal } = this.#deps.vault;
     this.#current = await this.#patiently(() => this.#derive());
     await Promise.all(this.#listeners.map((listener) => listener()));
     const task = this.#request?.task;

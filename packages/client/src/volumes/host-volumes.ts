@@ -5,7 +5,7 @@ import type { Driver, Mount } from "../drivers/driver.ts";
 import { interpolate } from "../drivers/interpolate.ts";
 import type { PrestartStep } from "../task/prestart.ts";
 
-export interface VolumeStepParts {
+export interface VolumeStepDeps {
   readonly task: Task;
   readonly group: TaskGroup;
   readonly node: Node;
@@ -15,7 +15,7 @@ export interface VolumeStepParts {
 }
 
 /** Fails the task if a volume cannot be mounted, because the data that it wrote would not persist. */
-export function volumeStep({ task, group, node, driver, index }: VolumeStepParts): PrestartStep {
+export function volumeStep({ task, group, node, driver, index }: VolumeStepDeps): PrestartStep {
   return {
     name: "volumes",
     run: async ({ context }) => {

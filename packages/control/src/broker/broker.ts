@@ -13,7 +13,7 @@ import { SUBJECTS } from "../bus.ts";
 import { LARGE, wantedBy } from "../job-size.ts";
 import type { AppliedEntry } from "../region-log.ts";
 import { failedWithFollowUp } from "./closing.ts";
-import type { BrokerNeeds } from "./needs.ts";
+import type { BrokerDeps } from "./deps.ts";
 import { OpenEvaluations } from "./open-evaluations.ts";
 import { type BrokerSettings, FOLLOW_UP_MS, FOLLOW_UP_SPREAD_MS } from "./options.ts";
 import type { QueueStats } from "./queue.ts";
@@ -51,7 +51,7 @@ interface Delivery {
  */
 export class Broker {
   readonly #term: number;
-  readonly #needs: BrokerNeeds;
+  readonly #deps: BrokerDeps;
   readonly #settings: BrokerSettings;
   readonly #signal: AbortSignal;
   readonly #open: OpenEvaluations;
@@ -66,14 +66,14 @@ export class Broker {
   /** Until when `run` sleeps unless it is rung; on the monotonic clock. */
   #wakesAtMs: number = Number.POSITIVE_INFINITY;
 
-  constructor(term: number, needs: BrokerNeeds, settings: BrokerSettings, signal: AbortSignal) {
+  constructor(term: number, deps: BrokerDeps, settings: BrokerSettings, signal: AbortSignal) {
     this.#term = term;
-    this.#needs = needs;
+    this.#deps = deps;
     this.#settings = settings;
     this.#signal = signal;
-    this.#writer = new EvaluationWriter(term, needs, signal);
-    this.#conflictsAtMs = needs.clock.monotonicMs() + settings.conflictRetryMs;
-    const { indexes } = needs.view;
+    this.#writer = new EvaluationWriter(term, deps, signal);
+    this.#conflictsAtMs = deps.clock.monotonicMs() + settings.conflictRetryMs;
+    const { indexes } = deps.view;
     this.#open = new OpenEvaluations(settings, Math.max(indexes.changedAt("nodes"), indexes.changedAt("allocations")));
   }
 
@@ -83,7 +83,7 @@ export class Broker {
 
   /** Serves until the signal aborts. */
   async run(): Promise<void> {
-    const { bus, clock, onApplied, view } = this.#needs;
+    const { bus, clock, onApplied, view } = this.#deps;
     const unsubscribe = onApplied((applied) => this.#follow(applied));
     const wallNs = clock.wallNs();
     for (const evaluation of view.evaluations.byId.values()) {
@@ -107,7 +107,7 @@ export class Broker {
     const evaluations = changes.evaluations.size + changes.removedEvaluations.size;
     const concerns = evaluations > 0 || changes.freedClasses.size > 0 || changes.schedulerConfiguration;
     if (!concerns) return;
-    const wallNs = this.#needs.clock.wallNs();
+    const wallNs = this.#deps.clock.wallNs();
     for (const evaluation of changes.evaluations.values()) this.#open.take(evaluation, wallNs);
     for (const evaluation of changes.removedEvaluations.values()) {
       this.#open.take({ ...evaluation, Status: "canceled" }, wallNs);
@@ -122,12 +122,12 @@ export class Broker {
    */
   #moveOn(): void {
     this.#pump();
-    if (this.#needs.clock.monotonicMs() + this.#nextDueInMs() < this.#wakesAtMs) this.#alarm.ring();
+    if (this.#deps.clock.monotonicMs() + this.#nextDueInMs() < this.#wakesAtMs) this.#alarm.ring();
   }
 
   /** Everything that is due now: take back, hand out, write. */
   #pump(): void {
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#conflictsAtMs) {
       this.#open.retryConflicted();
@@ -141,7 +141,7 @@ export class Broker {
   }
 
   #nextDueInMs(): number {
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     const untilWallMs = (this.#open.delayed.nextDueNs() - clock.wallNs()) / 1e6;
     const waiters = this.#waiters.map(({ untilMs }) => untilMs);
     const gatheredMs = this.#gathersUntilMs ?? Number.POSITIVE_INFINITY;
@@ -150,7 +150,7 @@ export class Broker {
   }
 
   #failed(evaluation: Evaluation): Evaluation[] {
-    const { clock, random, view, logger } = this.#needs;
+    const { clock, random, view, logger } = this.#deps;
     const { ID: id, Namespace, JobID } = evaluation;
     logger.warn({ evaluation: id, job: JobID }, "evaluation reached its delivery limit");
     const delayMs = FOLLOW_UP_MS + random.fraction() * FOLLOW_UP_SPREAD_MS;
@@ -162,7 +162,7 @@ export class Broker {
   #dequeue(payload: Uint8Array): Promise<Uint8Array> {
     const request = BrokerDequeueRequest.decode(payload);
     return new Promise((resolve) => {
-      const untilMs = this.#needs.clock.monotonicMs() + Math.min(request.WaitMs, this.#settings.holdMaxMs);
+      const untilMs = this.#deps.clock.monotonicMs() + Math.min(request.WaitMs, this.#settings.holdMaxMs);
       const answer = (response: BrokerDequeueResponse) => resolve(BrokerDequeueResponse.encode(response).finish());
       if (this.#signal.aborted) return answer(BrokerDequeueResponse.create());
       this.#waiters.push({ request, untilMs, answer });
@@ -194,13 +194,13 @@ export class Broker {
         break;
       }
       batch.push(delivery);
-      wanted += wantedBy(this.#needs.view.jobs.get(delivery.evaluation.Namespace, delivery.evaluation.JobID));
+      wanted += wantedBy(this.#deps.view.jobs.get(delivery.evaluation.Namespace, delivery.evaluation.JobID));
     } while (batch.length < request.Max && wanted < LARGE);
     return batch;
   }
 
   #deliver(request: BrokerDequeueRequest, nowMs: number): Delivery | undefined {
-    const { random, view } = this.#needs;
+    const { random, view } = this.#deps;
     if (view.schedulerConfiguration.PauseEvalBroker || !this.#open.queue.hasReady(request.Types)) return undefined;
     const token = random.id();
     const taken = this.#open.queue.dequeue(request.Types, request.WorkerID, token, nowMs, request.Confirms);
@@ -221,7 +221,7 @@ export class Broker {
   }
 
   #nack(id: string, token: string): boolean {
-    const accepted = this.#open.queue.nack(id, token, this.#needs.clock.monotonicMs());
+    const accepted = this.#open.queue.nack(id, token, this.#deps.clock.monotonicMs());
     this.#moveOn();
     return accepted;
   }
@@ -231,19 +231,19 @@ export class Broker {
     if (this.#open.queue.holds(id, token)) {
       const gone = new Alarm();
       this.#acks.set(token, { id, gone });
-      await gone.wait(this.#needs.clock, this.#settings.ackLagMs, this.#signal);
+      await gone.wait(this.#deps.clock, this.#settings.ackLagMs, this.#signal);
       this.#acks.delete(token);
     }
     if (this.#open.queue.holds(id, token)) {
       this.#nack(id, token);
       return false;
     }
-    const evaluation = this.#needs.view.evaluations.get(id);
+    const evaluation = this.#deps.view.evaluations.get(id);
     return evaluation === undefined || evaluation.Status !== "pending";
   }
 
   #touch(payload: Uint8Array): void {
-    this.#open.queue.touch(BrokerTouch.decode(payload).WorkerID, this.#needs.clock.monotonicMs());
+    this.#open.queue.touch(BrokerTouch.decode(payload).WorkerID, this.#deps.clock.monotonicMs());
   }
 
   /** What a worker that is gone would be given is lost until it is missed. */

@@ -10,18 +10,18 @@ import type { Propose } from "../region-log.ts";
  */
 export class EvaluationWriter {
   readonly #term: number;
-  readonly #needs: { readonly clock: Clock; readonly logger: Logger; readonly propose: Propose };
+  readonly #deps: { readonly clock: Clock; readonly logger: Logger; readonly propose: Propose };
   readonly #signal: AbortSignal;
   #gathered: Evaluation[] = [];
   #writing = false;
 
   constructor(
     term: number,
-    needs: { readonly clock: Clock; readonly logger: Logger; readonly propose: Propose },
+    deps: { readonly clock: Clock; readonly logger: Logger; readonly propose: Propose },
     signal: AbortSignal,
   ) {
     this.#term = term;
-    this.#needs = needs;
+    this.#deps = deps;
     this.#signal = signal;
   }
 
@@ -35,13 +35,13 @@ export class EvaluationWriter {
     while (this.#gathered.length > 0 && !this.#signal.aborted) {
       const count = countFitting(this.#gathered);
       if (await this.#wrote(this.#gathered.slice(0, count))) this.#gathered.splice(0, count);
-      else await new Alarm().wait(this.#needs.clock, RETRY_MS, this.#signal);
+      else await new Alarm().wait(this.#deps.clock, RETRY_MS, this.#signal);
     }
     this.#writing = false;
   }
 
   async #wrote(Evaluations: Evaluation[]): Promise<boolean> {
-    const { propose, logger } = this.#needs;
+    const { propose, logger } = this.#deps;
     try {
       const kind = { $case: "UpsertEvaluations", value: { Term: this.#term, Evaluations } } as const;
       const { Refusal: refusal } = await propose(kind, { signal: this.#signal });

@@ -2,7 +2,7 @@ import type { Command, DeploymentAdvance, Evaluation } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import type { AppliedEntry } from "../region-log.ts";
 import { type Decision, decideDeployment, dueAtNs, seenIndexOf, takeCensus } from "./decide.ts";
-import type { DeploymentNeeds } from "./needs.ts";
+import type { DeploymentDeps } from "./deps.ts";
 
 /**
  * Watches the active deployments during one term.
@@ -15,7 +15,7 @@ import type { DeploymentNeeds } from "./needs.ts";
  */
 export class DeploymentWatcher {
   readonly #term: number;
-  readonly #needs: DeploymentNeeds;
+  readonly #deps: DeploymentDeps;
   readonly #signal: AbortSignal;
   readonly #alarm: Alarm = new Alarm();
   readonly #changed: Set<string> = new Set();
@@ -24,14 +24,14 @@ export class DeploymentWatcher {
   /** Unix nanoseconds by deployment, of those that have a deadline. */
   readonly #due: Map<string, number> = new Map();
 
-  constructor(term: number, needs: DeploymentNeeds, signal: AbortSignal) {
+  constructor(term: number, deps: DeploymentDeps, signal: AbortSignal) {
     this.#term = term;
-    this.#needs = needs;
+    this.#deps = deps;
     this.#signal = signal;
   }
 
   async run(): Promise<void> {
-    const { view, clock, onApplied } = this.#needs;
+    const { view, clock, onApplied } = this.#deps;
     const unsubscribe = onApplied((applied) => this.#follow(applied));
     for (const [id, { active }] of view.deployments.byId) if (active) this.#changed.add(id);
     while (!this.#signal.aborted) {
@@ -64,13 +64,13 @@ export class DeploymentWatcher {
   async #look(ids: readonly string[]): Promise<void> {
     const writes: Promise<void>[] = [];
     const advances: DeploymentAdvance[] = [];
-    const beganMs = this.#needs.clock.monotonicMs();
+    const beganMs = this.#deps.clock.monotonicMs();
     for (const id of this.#signal.aborted ? [] : ids) {
       const decision = this.#decide(id);
       if (decision.kind === "advance") advances.push({ DeploymentID: id, ReplaceAllocIDs: [...decision.replace] });
       else if (decision.kind !== "wait") writes.push(this.#write([id], this.#commandOf(id, decision)));
     }
-    this.#lookedMs = this.#needs.clock.monotonicMs() - beganMs;
+    this.#lookedMs = this.#deps.clock.monotonicMs() - beganMs;
     for (let at = 0; at < advances.length; at += ADVANCES_MAX) {
       const Advances = advances.slice(at, at + ADVANCES_MAX);
       const command = { $case: "AdvanceDeployments", value: { Term: this.#term, Advances } } as const;
@@ -85,7 +85,7 @@ export class DeploymentWatcher {
   }
 
   #decide(id: string): Decision {
-    const { view, clock } = this.#needs;
+    const { view, clock } = this.#deps;
     const entry = view.deployments.get(id);
     this.#due.delete(id);
     if (entry === undefined || !entry.active) return { kind: "wait" };
@@ -101,7 +101,7 @@ export class DeploymentWatcher {
   }
 
   *#evaluationsOf(namespace: string, jobId: string): Generator<Evaluation> {
-    const { evaluations } = this.#needs.view;
+    const { evaluations } = this.#deps.view;
     for (const id of evaluations.ofJob(namespace, jobId)?.ids ?? []) {
       const evaluation = evaluations.get(id);
       if (evaluation !== undefined) yield evaluation;
@@ -119,7 +119,7 @@ export class DeploymentWatcher {
 
   /** Never rejects. What was refused is looked at again with the change that made it so. */
   async #write(ids: readonly string[], command: NonNullable<Command["Kind"]>): Promise<void> {
-    const { clock, logger, propose } = this.#needs;
+    const { clock, logger, propose } = this.#deps;
     try {
       const { Refusal } = await propose(command, { signal: this.#signal });
       // Looked at again, for its next deadline.

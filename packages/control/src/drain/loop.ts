@@ -1,14 +1,14 @@
 import type { Command } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import { decideDrains } from "./decide.ts";
-import type { DrainNeeds } from "./needs.ts";
+import type { DrainDeps } from "./deps.ts";
 
 /**
  * Empties the nodes that drain, during one term, until the signal aborts. What is to be done
  * follows from the state alone, so a new leader goes on where the last one was.
  */
-export async function runDrains(term: number, needs: DrainNeeds, signal: AbortSignal): Promise<void> {
-  const { clock, view, onApplied } = needs;
+export async function runDrains(term: number, deps: DrainDeps, signal: AbortSignal): Promise<void> {
+  const { clock, view, onApplied } = deps;
   const alarm = new Alarm();
   const draining = new Set<string>();
   const look = (id: string): void => {
@@ -24,7 +24,7 @@ export async function runDrains(term: number, needs: DrainNeeds, signal: AbortSi
   while (!signal.aborted) {
     const nowNs = clock.wallNs();
     const { migrate, completed, nextDeadlineNs } = decideDrains(view, draining, nowNs);
-    const wrote = (await markAll(term, needs, migrate, signal)) && (await complete(term, needs, completed, signal));
+    const wrote = (await markAll(term, deps, migrate, signal)) && (await complete(term, deps, completed, signal));
     const untilMs = wrote ? (nextDeadlineNs - nowNs) / 1e6 : RETRY_MS;
     await alarm.wait(clock, Math.max(untilMs, 0), signal);
     // What changes within a moment is looked at together: an entry that empties a node moves many.
@@ -33,30 +33,30 @@ export async function runDrains(term: number, needs: DrainNeeds, signal: AbortSi
   unsubscribe();
 }
 
-async function markAll(Term: number, needs: DrainNeeds, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
+async function markAll(Term: number, deps: DrainDeps, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
   for (let at = 0; at < ids.length; at += ALLOCATIONS_MAX) {
     const AllocIDs = ids.slice(at, at + ALLOCATIONS_MAX);
-    if (!(await write(needs, { $case: "MigrateAllocations", value: { Term, AllocIDs } }, signal))) return false;
-    needs.logger.info({ allocations: AllocIDs.length }, "migrating allocations off draining nodes");
+    if (!(await write(deps, { $case: "MigrateAllocations", value: { Term, AllocIDs } }, signal))) return false;
+    deps.logger.info({ allocations: AllocIDs.length }, "migrating allocations off draining nodes");
   }
   return true;
 }
 
 async function complete(
   Term: number,
-  needs: DrainNeeds,
+  deps: DrainDeps,
   NodeIDs: readonly string[],
   signal: AbortSignal,
 ): Promise<boolean> {
   if (NodeIDs.length === 0) return true;
-  const wrote = await write(needs, { $case: "CompleteDrains", value: { Term, NodeIDs: [...NodeIDs] } }, signal);
-  if (wrote) needs.logger.info({ nodes: NodeIDs.length, first: NodeIDs[0] }, "node drain complete");
+  const wrote = await write(deps, { $case: "CompleteDrains", value: { Term, NodeIDs: [...NodeIDs] } }, signal);
+  if (wrote) deps.logger.info({ nodes: NodeIDs.length, first: NodeIDs[0] }, "node drain complete");
   return wrote;
 }
 
 /** False when it is to be tried again. */
 async function write(
-  { logger, propose }: DrainNeeds,
+  { logger, propose }: DrainDeps,
   kind: NonNullable<Command["Kind"]>,
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -6,8 +6,8 @@ import { Ledger, planFor } from "@steppe/state/internal";
 import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
+import { GC_SETTINGS } from "./deps.ts";
 import { collectEverything, runGarbageCollection } from "./loop.ts";
-import { GC_SETTINGS } from "./needs.ts";
 
 const HOUR = 3600e9;
 

@@ -1,20 +1,20 @@
 import { Alarm } from "../alarm.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
-import type { GcNeeds, GcSettings } from "./needs.ts";
+import type { GcDeps, GcSettings } from "./deps.ts";
 
 /** Takes away, during one term, what nothing needs any more, until the signal aborts. */
 export async function runGarbageCollection(
   term: number,
-  needs: GcNeeds,
+  deps: GcDeps,
   settings: GcSettings,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, logger } = needs;
+  const { clock, logger } = deps;
   while (!signal.aborted) {
     await new Alarm().wait(clock, settings.intervalMs, signal);
     if (signal.aborted) return;
     try {
-      await collect(term, needs, cutoffsAt(clock.wallNs(), settings), signal);
+      await collect(term, deps, cutoffsAt(clock.wallNs(), settings), signal);
     } catch (error) {
       if (!signal.aborted) logger.warn({ err: error }, "garbage collection failed; trying again");
     }
@@ -33,22 +33,17 @@ function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
 }
 
 /** Everything that has ended is old enough: what a user who asks for it wants gone. */
-export function collectEverything(needs: GcNeeds, signal: AbortSignal): Promise<number> {
+export function collectEverything(deps: GcDeps, signal: AbortSignal): Promise<number> {
   const now = Number.POSITIVE_INFINITY;
-  return collect(
-    0,
-    needs,
-    { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now },
-    signal,
-  );
+  return collect(0, deps, { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now }, signal);
 }
 
 /**
  * Resolves with the log index at the end, 0 when there was nothing to do. Written in commands well under the log's
  * limit, and walked in slices: a pass over a million evaluations must not hold up the lease.
  */
-async function collect(term: number, needs: GcNeeds, cutoffs: Cutoffs, signal: AbortSignal): Promise<number> {
-  const { clock, view, logger } = needs;
+async function collect(term: number, deps: GcDeps, cutoffs: Cutoffs, signal: AbortSignal): Promise<number> {
+  const { clock, view, logger } = deps;
   let gathered = noGarbage();
   let index = 0;
   let removed = 0;
@@ -57,7 +52,7 @@ async function collect(term: number, needs: GcNeeds, cutoffs: Cutoffs, signal: A
     const batch = gathered;
     gathered = noGarbage();
     for (const value of split(batch)) {
-      const outcome = await needs.propose({ $case: "CollectGarbage", value: { ...value, Term: term } }, { signal });
+      const outcome = await deps.propose({ $case: "CollectGarbage", value: { ...value, Term: term } }, { signal });
       if (outcome.Refusal !== undefined) throw new Error(outcome.Refusal.Message);
       index = outcome.Index;
       removed += outcome.Removed;

@@ -4,14 +4,14 @@ import { type Bus, SUBJECTS } from "../bus.ts";
 
 /** Passes on to the leader which nodes this server heard of, many in one message. */
 export class HeartbeatCollector {
-  readonly #needs: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> };
+  readonly #deps: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> };
   readonly #signal: AbortSignal;
   #heard: Set<string> = new Set();
   #sending = false;
 
   /** Sends until the signal aborts. */
-  constructor(needs: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> }, signal: AbortSignal) {
-    this.#needs = needs;
+  constructor(deps: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> }, signal: AbortSignal) {
+    this.#deps = deps;
     this.#signal = signal;
   }
 
@@ -23,14 +23,14 @@ export class HeartbeatCollector {
   async #sendSoon(): Promise<void> {
     this.#sending = true;
     // Rejects only when this server is closing; its nodes then go to another one.
-    await pause(this.#needs.clock, GATHER_MS, this.#signal);
+    await pause(this.#deps.clock, GATHER_MS, this.#signal);
     this.#sending = false;
     const ids = [...this.#heard];
     this.#heard = new Set();
     if (this.#signal.aborted) return;
     for (let at = 0; at < ids.length; at += IDS_MAX) {
       const batch = HeartbeatBatch.encode({ NodeIDs: ids.slice(at, at + IDS_MAX) }).finish();
-      this.#needs.bus.publish(SUBJECTS.heartbeat, batch);
+      this.#deps.bus.publish(SUBJECTS.heartbeat, batch);
     }
   }
 }

@@ -26,7 +26,7 @@ export interface WatchedNodes extends NodeLiveness {
   readonly revision: number;
 }
 
-export interface LivenessNeeds {
+export interface LivenessDeps {
   readonly bus: Pick<Bus, "subscribe" | "request" | "serve">;
   readonly clock: Clock;
   readonly view: Pick<StateView, "nodes">;
@@ -46,12 +46,12 @@ const HISTORY_PAGE_SIZE = 10_000;
 
 /** Resolves when it knows what the region's other servers know. Watches until the signal aborts. */
 export async function watchHeartbeats(
-  needs: LivenessNeeds,
+  deps: LivenessDeps,
   timing: HeartbeatTiming,
   signal: AbortSignal,
 ): Promise<WatchedNodes> {
-  const { bus, clock } = needs;
-  const tracker = new LivenessTracker(needs, timing);
+  const { bus, clock } = deps;
+  const tracker = new LivenessTracker(deps, timing);
   bus.subscribe(SUBJECTS.heartbeat, (payload) => tracker.hear(HeartbeatBatch.decode(payload).NodeIDs), signal);
   await fetchHistory(bus, tracker, signal);
   const respond = async (payload: Uint8Array) =>
@@ -65,7 +65,7 @@ export async function watchHeartbeats(
   return tracker;
 }
 
-async function fetchHistory(bus: LivenessNeeds["bus"], tracker: LivenessTracker, signal: AbortSignal): Promise<void> {
+async function fetchHistory(bus: LivenessDeps["bus"], tracker: LivenessTracker, signal: AbortSignal): Promise<void> {
   for (let After = "", failures = 0; failures < HISTORY_FAILURES_MAX; ) {
     const request = HeartbeatHistoryRequest.encode({ After }).finish();
     try {
@@ -92,15 +92,15 @@ interface TrackedNode {
 
 class LivenessTracker implements WatchedNodes {
   revision = 0;
-  readonly #needs: LivenessNeeds;
+  readonly #deps: LivenessDeps;
   readonly #timing: HeartbeatTiming;
   readonly #nodes = new Map<string, TrackedNode>();
   #tickedAtMs: number;
 
-  constructor(needs: LivenessNeeds, timing: HeartbeatTiming) {
-    this.#needs = needs;
+  constructor(deps: LivenessDeps, timing: HeartbeatTiming) {
+    this.#deps = deps;
     this.#timing = timing;
-    this.#tickedAtMs = needs.clock.monotonicMs();
+    this.#tickedAtMs = deps.clock.monotonicMs();
   }
 
   isHeard(id: string): boolean {
@@ -112,18 +112,18 @@ class LivenessTracker implements WatchedNodes {
   }
 
   heardAgoMs(id: string): number {
-    return this.#needs.clock.monotonicMs() - (this.#nodes.get(id)?.heardAtMs ?? -Infinity);
+    return this.#deps.clock.monotonicMs() - (this.#nodes.get(id)?.heardAtMs ?? -Infinity);
   }
 
   hear(ids: readonly string[]): void {
-    const heardAtMs = this.#needs.clock.monotonicMs();
+    const heardAtMs = this.#deps.clock.monotonicMs();
     const isNews = ids.some((id) => !this.isHeard(id));
     for (const id of ids) this.#nodes.set(id, { heardAtMs, quietMs: 0, status: "heard" });
     if (isNews) this.#changed();
   }
 
   tick(): void {
-    const { clock, view, isCutOff } = this.#needs;
+    const { clock, view, isCutOff } = this.#deps;
     const nowMs = clock.monotonicMs();
     const listenedMs = isCutOff() ? 0 : Math.min(nowMs - this.#tickedAtMs, TICK_MAX_MS);
     const limitMs = patienceMs(view.nodes.size, this.#timing);
@@ -147,7 +147,7 @@ class LivenessTracker implements WatchedNodes {
 
   /** One page, in the order of IDs, so that any server can give the next. */
   history(after: string): HeartbeatHistory {
-    const nowMs = this.#needs.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     const page = [...this.#nodes].filter(([id]) => id > after).sort(([a], [b]) => (a < b ? -1 : 1));
     return {
       Nodes: page.slice(0, HISTORY_PAGE_SIZE).map(([ID, { heardAtMs, quietMs, status }]) => ({
@@ -161,7 +161,7 @@ class LivenessTracker implements WatchedNodes {
 
   /** Takes effect with the next tick. A heartbeat that was seen here meanwhile is newer. */
   adopt({ Nodes }: HeartbeatHistory): void {
-    const nowMs = this.#needs.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     for (const { ID, HeardAgoMs, QuietMs, Silent } of Nodes) {
       if (this.#nodes.has(ID)) continue;
       const heardAtMs = HeardAgoMs === undefined ? undefined : nowMs - HeardAgoMs;
@@ -171,6 +171,6 @@ class LivenessTracker implements WatchedNodes {
 
   #changed(): void {
     this.revision += 1;
-    this.#needs.onChange();
+    this.#deps.onChange();
   }
 }

@@ -2,16 +2,16 @@ import { HeartbeatBatch } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import { SUBJECTS } from "../bus.ts";
 import { HeartbeatTimers, type HeartbeatTiming, patienceMs, silentStatus } from "./decide.ts";
-import type { HeartbeatNeeds } from "./needs.ts";
+import type { HeartbeatDeps } from "./deps.ts";
 
 /** Marks nodes down, or disconnected, that were not heard of in time, during one term, until the signal aborts. */
 export async function runHeartbeats(
   term: number,
-  needs: HeartbeatNeeds,
+  deps: HeartbeatDeps,
   timing: HeartbeatTiming,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, view, bus, onApplied } = needs;
+  const { clock, view, bus, onApplied } = deps;
   const timers = new HeartbeatTimers();
   const alarm = new Alarm();
 
@@ -53,7 +53,7 @@ export async function runHeartbeats(
       // Those that are so already are timed all the same.
       if (status === "disconnected") for (const id of silent) timers.set(id, clock.monotonicMs() + patience);
       const changed = silent.filter((id) => view.nodes.get(id)?.Status !== status);
-      await mark(term, needs, timers, status, changed, signal);
+      await mark(term, deps, timers, status, changed, signal);
     }
   }
   unsubscribe();
@@ -61,7 +61,7 @@ export async function runHeartbeats(
 
 async function mark(
   Term: number,
-  { clock, logger, propose }: HeartbeatNeeds,
+  { clock, logger, propose }: HeartbeatDeps,
   timers: HeartbeatTimers,
   Status: string,
   missed: readonly string[],

@@ -1,5 +1,5 @@
 import type { Lease } from "@steppe/proto";
-import type { LeaseNeeds } from "./needs.ts";
+import type { LeaseDeps } from "./deps.ts";
 
 /** What follows from the life of a claim. All milliseconds. */
 export interface LeaseTiming {
@@ -54,7 +54,7 @@ export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs
  * longer ago than its life, half a life of silence is enough. A holder renews in less, should the wall clock be wrong.
  */
 export function seeAtStart(
-  { lease, index, time }: LeaseNeeds["view"],
+  { lease, index, time }: LeaseDeps["view"],
   self: string,
   wallNs: number,
   nowMs: number,

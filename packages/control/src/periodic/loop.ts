@@ -3,7 +3,7 @@ import { isSingleton, type JobKey } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { Heap } from "../heap.ts";
 import { dueAtNs, launchNow } from "./decide.ts";
-import type { PeriodicNeeds } from "./needs.ts";
+import type { PeriodicDeps } from "./deps.ts";
 
 interface Due {
   readonly key: JobKey;
@@ -17,7 +17,7 @@ interface Due {
  */
 export class PeriodicLauncher {
   readonly #term: number;
-  readonly #needs: PeriodicNeeds;
+  readonly #deps: PeriodicDeps;
   readonly #signal: AbortSignal;
   readonly #alarm: Alarm = new Alarm();
   readonly #heap: Heap<Due> = new Heap(
@@ -28,14 +28,14 @@ export class PeriodicLauncher {
   readonly #due: Map<JobKey, Due> = new Map();
   readonly #launching: Set<JobKey> = new Set();
 
-  constructor(term: number, needs: PeriodicNeeds, signal: AbortSignal) {
+  constructor(term: number, deps: PeriodicDeps, signal: AbortSignal) {
     this.#term = term;
-    this.#needs = needs;
+    this.#deps = deps;
     this.#signal = signal;
   }
 
   async run(): Promise<void> {
-    const { view, clock, onApplied } = this.#needs;
+    const { view, clock, onApplied } = this.#deps;
     const unsubscribe = onApplied(({ changes }) => {
       for (const key of changes.jobs) this.#plan(key);
     });
@@ -54,14 +54,14 @@ export class PeriodicLauncher {
   /** In slices: reading a cron expression takes a tenth of a millisecond, and the lease is to be renewed meanwhile. */
   async #planAll(keys: readonly JobKey[]): Promise<void> {
     for (const [i, key] of keys.entries()) {
-      if (i % SLICE === SLICE - 1) await new Alarm().wait(this.#needs.clock, 0, this.#signal);
+      if (i % SLICE === SLICE - 1) await new Alarm().wait(this.#deps.clock, 0, this.#signal);
       if (this.#signal.aborted) return;
       this.#plan(key);
     }
   }
 
   #plan(key: JobKey): void {
-    const { view, ticks } = this.#needs;
+    const { view, ticks } = this.#deps;
     const job = view.jobs.byKey.get(key);
     // A singleton is launched by the holder of its lease, in `federation/src/singleton`.
     const atNs =
@@ -76,7 +76,7 @@ export class PeriodicLauncher {
   }
 
   async #launch(key: JobKey): Promise<void> {
-    const { view, clock, ticks } = this.#needs;
+    const { view, clock, ticks } = this.#deps;
     const job = view.jobs.byKey.get(key);
     const LaunchTime = job === undefined ? undefined : launchNow(job, clock.wallNs(), ticks);
     if (job !== undefined && LaunchTime !== undefined) {
@@ -89,7 +89,7 @@ export class PeriodicLauncher {
   }
 
   async #propose(value: LaunchPeriodic): Promise<void> {
-    const { clock, logger, propose } = this.#needs;
+    const { clock, logger, propose } = this.#deps;
     const job = value.JobID;
     try {
       const { Refusal } = await propose({ $case: "LaunchPeriodic", value }, { signal: this.#signal });

@@ -3,7 +3,7 @@ import { type Command, Entry, type Outcome } from "@steppe/proto";
 import { createStepClock, type StepClock, seededRandom } from "@steppe/runtime/internal";
 import { apply, State, type StateView } from "@steppe/state";
 import type { Bus } from "../bus.ts";
-import type { LeaderNeeds } from "../leader.ts";
+import type { LeaderDeps } from "../leader.ts";
 import type { AppliedEntry, Propose } from "../region-log.ts";
 import { LocalBus } from "./local-bus.ts";
 
@@ -40,7 +40,7 @@ export class TestRegion {
 }
 
 /** One process of the region: its replica and its ends of log and bus. It is what the duties need. */
-export class Member implements LeaderNeeds {
+export class Member implements LeaderDeps {
   readonly name: string;
   readonly clock: Clock;
   readonly random: Random;

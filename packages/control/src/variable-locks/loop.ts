@@ -3,7 +3,7 @@ import type { Variable, VariableLockName } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
 
-export interface VariableLockNeeds {
+export interface VariableLockDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: { readonly variables: { readonly locked: ReadonlyMap<string, Variable> } };
@@ -20,8 +20,8 @@ const BATCH_MAX = 500;
  * Ends locks that are not renewed, during one term. It only says when to look: `apply` decides by log time whether a
  * lock has run out. A lock that nobody could renew while there was no leader gets its whole time again.
  */
-export async function runVariableLocks(term: number, needs: VariableLockNeeds, signal: AbortSignal): Promise<void> {
-  const { clock, logger, view, propose, onApplied } = needs;
+export async function runVariableLocks(term: number, deps: VariableLockDeps, signal: AbortSignal): Promise<void> {
+  const { clock, logger, view, propose, onApplied } = deps;
   const alarm = new Alarm();
   const beganNs = clock.wallNs();
   const unsubscribe = onApplied(({ changes }) => {

@@ -4,11 +4,11 @@ import { isOpen } from "@steppe/state";
 import { LARGE, wantedBy } from "../job-size.ts";
 import type { CpuSlices } from "./cpu-slices.ts";
 import { exhaustedPlan, lacksRoom, nextMove, type Submission, submissionOf } from "./decide.ts";
-import type { WorkerNeeds, WorkerSettings } from "./needs.ts";
+import type { WorkerDeps, WorkerSettings } from "./deps.ts";
 import type { PlanLock } from "./plan-lock.ts";
 
-type ProcessNeeds = Pick<
-  WorkerNeeds,
+type ProcessDeps = Pick<
+  WorkerDeps,
   "clock" | "random" | "view" | "propose" | "waitFor" | "schedule" | "scheduleLarge" | "splitPlan" | "underway"
 >;
 
@@ -24,13 +24,13 @@ export interface Shared {
  * delivered again.
  */
 export async function processEvaluation(
-  needs: ProcessNeeds,
+  deps: ProcessDeps,
   { catchUpMs }: Pick<WorkerSettings, "catchUpMs">,
   { EvalID, Namespace, JobID, WaitIndex }: BrokerDelivery,
   { turns, slices }: Shared,
 ): Promise<void> {
-  const { view } = needs;
-  await catchUp(needs, WaitIndex, catchUpMs);
+  const { view } = deps;
+  await catchUp(deps, WaitIndex, catchUpMs);
   const isLarge = wantedBy(view.jobs.get(Namespace, JobID)) >= LARGE;
   let lost = false;
   for (let used: number | undefined = 0; ; ) {
@@ -38,7 +38,7 @@ export async function processEvaluation(
     // Whoever lost a race once is not to lose the next one to this worker's own plans.
     used = await turns.take(isLarge || lost, async () => {
       await slices.enter();
-      return await attempt(needs, catchUpMs, EvalID, before, isLarge);
+      return await attempt(deps, catchUpMs, EvalID, before, isLarge);
     });
     if (used === undefined) return;
     lost = true;
@@ -50,64 +50,64 @@ export async function processEvaluation(
  * ended.
  */
 async function attempt(
-  needs: ProcessNeeds,
+  deps: ProcessDeps,
   catchUpMs: number,
   id: string,
   used: number,
   isLarge: boolean,
 ): Promise<number | undefined> {
-  const { view, random } = needs;
+  const { view, random } = deps;
   const evaluation = view.evaluations.get(id);
   if (evaluation === undefined || !isOpen(evaluation)) return undefined;
-  const { scheduleLarge } = needs;
-  const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : needs.schedule(evaluation);
+  const { scheduleLarge } = deps;
+  const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
   // What others will take may be refused them, and nothing would tell then that there is room after all.
-  if (needs.underway?.isEmpty === false && lacksRoom(plan)) return used;
-  const move = nextMove(evaluation.Type, used, await submitSeen(needs, plan, catchUpMs));
+  if (deps.underway?.isEmpty === false && lacksRoom(plan)) return used;
+  const move = nextMove(evaluation.Type, used, await submitSeen(deps, plan, catchUpMs));
   if (move.kind === "done") return undefined;
   if (move.kind === "error") throw new Error(`plan refused: ${move.reason}`);
   if (move.kind === "again") return move.used;
   const job = view.jobs.get(evaluation.Namespace, evaluation.JobID)?.job;
   const last = exhaustedPlan(evaluation, job, plan, random.id(), view.index);
-  const { kind, reason } = await submit(needs, last, catchUpMs);
+  const { kind, reason } = await submit(deps, last, catchUpMs);
   if (kind === "committed") return undefined;
   throw new Error(`could not mark the evaluation as failed: ${reason}`);
 }
 
 /** While it is on its way, other passes count what it takes. */
-async function submitSeen(needs: ProcessNeeds, plan: Plan, catchUpMs: number): Promise<Submission> {
-  needs.underway?.add(plan);
+async function submitSeen(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise<Submission> {
+  deps.underway?.add(plan);
   try {
-    return await submit(needs, plan, catchUpMs);
+    return await submit(deps, plan, catchUpMs);
   } finally {
-    needs.underway?.remove(plan);
+    deps.underway?.remove(plan);
   }
 }
 
 /** Whole where it fits into a log entry. Who encodes it knows that; to find out before would be to encode it twice. */
-async function submit(needs: ProcessNeeds, plan: Plan, catchUpMs: number): Promise<Submission> {
+async function submit(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise<Submission> {
   try {
-    return await submitParts(needs, [plan], catchUpMs);
+    return await submitParts(deps, [plan], catchUpMs);
   } catch (error) {
     if (!(error instanceof SteppeError && error.code === "too-large")) throw error;
   }
-  return await submitParts(needs, needs.splitPlan(plan), catchUpMs);
+  return await submitParts(deps, deps.splitPlan(plan), catchUpMs);
 }
 
 /** Parts go one after the other, since each is checked against what the ones before left. */
-async function submitParts(needs: ProcessNeeds, parts: readonly Plan[], catchUpMs: number): Promise<Submission> {
+async function submitParts(deps: ProcessDeps, parts: readonly Plan[], catchUpMs: number): Promise<Submission> {
   const outcomes: Outcome[] = [];
   for (const part of parts) {
-    const outcome = await needs.propose({ $case: "ApplyPlan", value: part });
+    const outcome = await deps.propose({ $case: "ApplyPlan", value: part });
     outcomes.push(outcome);
-    await catchUp(needs, outcome.Index, catchUpMs);
+    await catchUp(deps, outcome.Index, catchUpMs);
     if (outcome.Refusal !== undefined || outcome.RejectedNodes.length > 0) break;
   }
   return submissionOf(outcomes);
 }
 
-async function catchUp(needs: ProcessNeeds, index: number, catchUpMs: number): Promise<void> {
-  if (needs.view.index >= index) return;
+async function catchUp(deps: ProcessDeps, index: number, catchUpMs: number): Promise<void> {
+  if (deps.view.index >= index) return;
   const late = () => new Error(`replica did not reach index ${index} in ${catchUpMs} ms`);
-  await within(needs.clock, catchUpMs, late, (signal) => needs.waitFor(index, signal));
+  await within(deps.clock, catchUpMs, late, (signal) => deps.waitFor(index, signal));
 }

@@ -11,7 +11,7 @@ import { LOG_VERSION } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { SUBJECTS } from "../bus.ts";
 import { CpuSlices } from "./cpu-slices.ts";
-import { type WorkerNeeds, type WorkerOptions, type WorkerSettings, workerSettings } from "./needs.ts";
+import { type WorkerDeps, type WorkerOptions, type WorkerSettings, workerSettings } from "./deps.ts";
 import { PlanLock } from "./plan-lock.ts";
 import { processEvaluation, type Shared } from "./process.ts";
 
@@ -32,7 +32,7 @@ export interface WorkerStats {
  * makes it again within seconds. A worker that stops says so, and takes what is on its way to it.
  */
 export class Worker {
-  readonly #needs: WorkerNeeds;
+  readonly #deps: WorkerDeps;
   readonly #settings: WorkerSettings;
   readonly #stopping: AbortController = new AbortController();
   readonly #idle: AbortController = new AbortController();
@@ -58,10 +58,10 @@ export class Worker {
   #failed = 0;
   #running: Promise<unknown> | undefined;
 
-  constructor(options: WorkerOptions, needs: WorkerNeeds) {
+  constructor(options: WorkerOptions, deps: WorkerDeps) {
     this.#settings = workerSettings(options);
-    this.#needs = needs;
-    this.#shared = { turns: new PlanLock(), slices: new CpuSlices(needs.clock, needs.givesWay) };
+    this.#deps = deps;
+    this.#shared = { turns: new PlanLock(), slices: new CpuSlices(deps.clock, deps.givesWay) };
   }
 
   stats(): WorkerStats {
@@ -79,7 +79,7 @@ export class Worker {
   }
 
   #leave(): void {
-    const { bus, clock } = this.#needs;
+    const { bus, clock } = this.#deps;
     this.#stopping.abort();
     const WorkerIDs = [...this.#waiting];
     if (WorkerIDs.length > 0) bus.publish(SUBJECTS.leave, BrokerLeave.encode({ WorkerIDs }).finish());
@@ -87,7 +87,7 @@ export class Worker {
   }
 
   async #run(): Promise<void> {
-    const { view, onApplied } = this.#needs;
+    const { view, onApplied } = this.#deps;
     this.#term = view.lease?.Term ?? 0;
     const unsubscribe = onApplied(({ changes }) => {
       if (changes.lease) this.#seeTerm(view.lease?.Term ?? 0);
@@ -117,14 +117,14 @@ export class Worker {
       const resting = this.#resting;
       try {
         // While this replica is behind, another worker is better asked than this one.
-        await this.#needs.waitFor(this.#toldIndex, resting);
+        await this.#deps.waitFor(this.#toldIndex, resting);
         const deliveries = await this.#dequeue(name, this.#asking);
         failures = 0;
         if (deliveries.length > 0) await this.#process(name, deliveries);
       } catch (error) {
         if (!resting.aborted) {
-          this.#needs.logger.debug({ err: error }, "no broker answers");
-          await new Alarm().wait(this.#needs.clock, backoffMs(BACKOFF, failures++, this.#needs.random), resting);
+          this.#deps.logger.debug({ err: error }, "no broker answers");
+          await new Alarm().wait(this.#deps.clock, backoffMs(BACKOFF, failures++, this.#deps.random), resting);
         }
         if (termOver.aborted) failures = 0;
       }
@@ -137,7 +137,7 @@ export class Worker {
     const request = BrokerDequeueRequest.encode(asked).finish();
     this.#waiting.add(name);
     try {
-      const answer = await this.#needs.bus.request(SUBJECTS.dequeue, request, waitMs + ANSWER_MS, signal);
+      const answer = await this.#deps.bus.request(SUBJECTS.dequeue, request, waitMs + ANSWER_MS, signal);
       const { Evaluation, Token, WaitIndex, More } = BrokerDequeueResponse.decode(answer);
       if (Evaluation === undefined) return [];
       const { ID: EvalID, Namespace, JobID } = Evaluation;
@@ -160,11 +160,11 @@ export class Worker {
   async #see(delivery: BrokerDelivery): Promise<void> {
     const { EvalID: evaluation, JobID: job, Token } = delivery;
     try {
-      await processEvaluation(this.#needs, this.#settings, delivery, this.#shared);
+      await processEvaluation(this.#deps, this.#settings, delivery, this.#shared);
       this.#processed += 1;
     } catch (error) {
       this.#failed += 1;
-      this.#needs.logger.warn({ err: error, evaluation, job }, "processing an evaluation failed");
+      this.#deps.logger.warn({ err: error, evaluation, job }, "processing an evaluation failed");
       await this.#giveBack(evaluation, Token);
     } finally {
       this.#evaluationsInHand -= 1;
@@ -176,7 +176,7 @@ export class Worker {
    * worker may be forgotten; if it does not, the broker takes back what falls silent.
    */
   async #giveBack(EvalID: string, Token: string): Promise<void> {
-    const { bus, logger } = this.#needs;
+    const { bus, logger } = this.#deps;
     const request = BrokerAckRequest.encode({ EvalID, Token, Done: false }).finish();
     await bus.request(SUBJECTS.ack, request, ACK_MS).catch((error) => {
       logger.debug({ err: error, evaluation: EvalID }, "giving back not answered");
@@ -187,12 +187,12 @@ export class Worker {
     const rounds = new Alarm();
     while (!this.#idle.signal.aborted) {
       for (const name of this.#inHand) this.#tell(name);
-      await rounds.wait(this.#needs.clock, this.#settings.touchEveryMs, this.#idle.signal);
+      await rounds.wait(this.#deps.clock, this.#settings.touchEveryMs, this.#idle.signal);
     }
   }
 
   #tell(WorkerID: string): void {
-    this.#needs.bus.publish(SUBJECTS.touch, BrokerTouch.encode({ WorkerID }).finish());
+    this.#deps.bus.publish(SUBJECTS.touch, BrokerTouch.encode({ WorkerID }).finish());
   }
 }
 

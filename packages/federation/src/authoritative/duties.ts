@@ -3,10 +3,10 @@ import type { Propose } from "@steppe/control";
 import { type Clock, type Logger, MINUTE, pause, type Random, SECOND } from "@steppe/model";
 import { AclNames, ChangeAcl } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { planReplication, type ReplicationParts, replicate } from "./replication.ts";
+import { planReplication, type ReplicationDeps, replicate } from "./replication.ts";
 import { keepsRevisions, withRevision } from "./revisions.ts";
 
-export interface AclDutyNeeds extends ReplicationParts {
+export interface AclDutyDeps extends ReplicationDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -26,20 +26,20 @@ const PAUSED =
   "ACL replication is paused: the authoritative region is missing writes that this region has. Its changes, " +
   "including token revocations, are not applied here; see `steppe acl replication status`";
 
-export async function runAclDuties(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { config, region } = needs;
+export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
+  const { config, region } = deps;
   // Also before access control is turned on here: its first server must not start without any rule.
   const replicates = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
   await Promise.all([
-    config.enabled && collectExpired(needs, signal),
-    config.enabled && !replicates && beginHistory(needs, signal),
-    replicates && followAuthoritative(needs, signal),
+    config.enabled && collectExpired(deps, signal),
+    config.enabled && !replicates && beginHistory(deps, signal),
+    replicates && followAuthoritative(deps, signal),
   ]);
 }
 
 /** Rules written before an upgrade get a revision without waiting for the next write. */
-async function beginHistory(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { region, view, clock, random, propose, logger } = needs;
+async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
+  const { region, view, clock, random, propose, logger } = deps;
   while ((await pause(clock, RETRY_MS, signal)) && view.acl.revisions.size === 0) {
     if (!keepsRevisions(view) || view.acl.tokens.size === 0) continue;
     const value = withRevision(ChangeAcl.create(), { ID: random.id(), Region: region }, view);
@@ -49,8 +49,8 @@ async function beginHistory(needs: AclDutyNeeds, signal: AbortSignal): Promise<v
   }
 }
 
-async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { config, region, view, clock, propose, logger } = needs;
+async function collectExpired(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
+  const { config, region, view, clock, propose, logger } = deps;
   while (await pause(clock, COLLECT_EVERY_MS, signal)) {
     const now = clock.wallNs();
     const isOwn = (isGlobal: boolean) => !isGlobal || config.authoritativeRegion === region;
@@ -77,8 +77,8 @@ async function collectExpired(needs: AclDutyNeeds, signal: AbortSignal): Promise
  * Follows the region where policies, roles, global tokens, namespaces and node pools are written. Where that one
  * cannot be reached, or has lost writes, this region goes on with what it has.
  */
-async function followAuthoritative(needs: AclDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { config, view, clock, propose, logger } = needs;
+async function followAuthoritative(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
+  const { config, view, clock, propose, logger } = deps;
   const region = config.authoritativeRegion;
   let index = 0;
   let isLogged = false;
@@ -89,7 +89,7 @@ async function followAuthoritative(needs: AclDutyNeeds, signal: AbortSignal): Pr
     index = 0;
     const { logVersion } = view;
     try {
-      const plan = await planReplication(needs, { signal, timeoutMs: CALL_TIMEOUT_MS }, wait);
+      const plan = await planReplication(deps, { signal, timeoutMs: CALL_TIMEOUT_MS }, wait);
       if (plan.losesWrites) {
         if (clock.monotonicMs() >= remindAtMs) {
           logger.error({ region }, PAUSED);

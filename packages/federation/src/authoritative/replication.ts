@@ -9,7 +9,7 @@ import { descendsFrom, keepsRevisions } from "./revisions.ts";
 
 type Kind = NonNullable<Command["Kind"]>;
 
-export interface ReplicationParts {
+export interface ReplicationDeps {
   readonly config: AclConfig;
   /** This server's region. */
   readonly region: string;
@@ -30,7 +30,7 @@ const TOKENS_MAX = 500;
 
 /** Fetches the authoritative region's shared objects, blocking as `wait` says. */
 export async function planReplication(
-  { config, region, view, route }: ReplicationParts,
+  { config, region, view, route }: ReplicationDeps,
   call: Call,
   wait: Partial<Pick<QueryOptions, "MinQueryIndex" | "MaxQueryTime">> = {},
 ): Promise<ReplicationPlan> {

@@ -18,7 +18,7 @@ export class Queued {
   }
 }
 
-export interface QueueParts {
+export interface QueueDeps {
   readonly view: StateView;
   readonly writer: Writer;
   readonly clock: Clock;
@@ -49,23 +49,23 @@ const TURN_POLL_MS = 50;
 
 /** Sends a write to its region, behind those queued before it. One with `WaitUntil` is queued if it cannot go now. */
 export async function sendOrQueue<Request extends WriteRequest, Response>(
-  parts: QueueParts,
+  deps: QueueDeps,
   write: QueueableWrite<Request, Response>,
 ): Promise<Response | Queued> {
   const { region, method, request, call } = write;
   const target = { Region: region, Method: method.name, Subject: write.subject };
   const send = async (sent: Request) => {
-    await deliverEarlierJobs(parts.view, target, parts.asServer);
+    await deliverEarlierJobs(deps.view, target, deps.asServer);
     return await write.send(sent);
   };
   if (request.Write?.WaitUntil === undefined) {
-    await awaitTurn(target, parts, call);
+    await awaitTurn(target, deps, call);
     return await send(request);
   }
 
   const { Namespace, Fingerprint } = request.Write;
-  const RequestID = request.Write.RequestID || parts.random.id();
-  const Expires = Math.min(request.Write.WaitUntil, parts.clock.wallNs() + DAY);
+  const RequestID = request.Write.RequestID || deps.random.id();
+  const Expires = Math.min(request.Write.WaitUntil, deps.clock.wallNs() + DAY);
   const enqueue = async (Status: "waiting" | "sent") => {
     const Owed: OwedWrite = {
       Queued: QueuedWrite.create({ ...target, Namespace, Status, Expires }),
@@ -74,23 +74,23 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
       AccessorID: await write.checkCaller(),
       Request: method.requestType.encode({ ...request, Write: undefined }).finish(),
     };
-    const { QueuedWriteID } = await parts.writer.write(undefined, call, { $case: "QueueWrite", value: { Owed } });
+    const { QueuedWriteID } = await deps.writer.write(undefined, call, { $case: "QueueWrite", value: { Owed } });
     return new Queued(QueuedWriteID);
   };
   // Another server may have queued the write before this one.
-  await parts.catchUp(call.timeoutMs);
-  if (pendingWrites(parts.view, region).length > 0 && parts.queuesFor(region)) return await enqueue("waiting");
+  await deps.catchUp(call.timeoutMs);
+  if (pendingWrites(deps.view, region).length > 0 && deps.queuesFor(region)) return await enqueue("waiting");
   try {
     return await send({ ...request, Write: { ...request.Write, RequestID, WaitUntil: Expires } });
   } catch (error) {
     const mayBeDone = error instanceof SteppeError && error.code === "outcome-unknown";
-    if (!(mayBeDone || isUnreachable(error)) || !parts.queuesFor(region)) throw error;
+    if (!(mayBeDone || isUnreachable(error)) || !deps.queuesFor(region)) throw error;
     return await (mayBeDone ? enqueue("sent").catch(() => Promise.reject(error)) : enqueue("waiting"));
   }
 }
 
 /** Waits until no queued write can arrive after this one and undo it. */
-async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueParts, call: Call): Promise<void> {
+async function awaitTurn(target: WriteTarget, { view, clock, isReachable }: QueueDeps, call: Call): Promise<void> {
   const untilMs = clock.monotonicMs() + Math.min(call.timeoutMs, TURN_TIMEOUT_MS);
   while (pendingWritesOn(view, target).length > 0) {
     if (!isReachable(target.Region)) throw noPathToRegion();

@@ -9,7 +9,7 @@ import type { Voter } from "./voter.ts";
 
 const VOTE_TIMEOUT_MS = 2_000;
 
-export interface QuorumNeeds {
+export interface QuorumDeps {
   readonly region: string;
   readonly voter: Pick<Voter, "cast">;
   readonly route: RouteTo;
@@ -36,10 +36,10 @@ interface Question {
 }
 
 export class Quorum {
-  readonly #needs: QuorumNeeds;
+  readonly #deps: QuorumDeps;
 
-  constructor(needs: QuorumNeeds) {
-    this.#needs = needs;
+  constructor(deps: QuorumDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -67,14 +67,14 @@ export class Quorum {
   }
 
   #byMajority(ballot: Ballot): Question {
-    const { rules } = this.#needs;
+    const { rules } = this.#deps;
     const needed = rules.majorityOf(ballot.Voters.length);
     return { ballot, needed, counts: rules.counts, needsOwn: false, Founded: true };
   }
 
   /** Resolves as soon as the ballot is granted. This region votes last, and only if that grants it. */
   #ask({ ballot, needed, counts, needsOwn, Founded, Confirms = [] }: Question): Promise<Tally> {
-    const { region } = this.#needs;
+    const { region } = this.#deps;
     const request = VoteRequest.create({ Ballot: ballot, Founded, Confirms });
     const { promise, resolve } = Promise.withResolvers<Tally>();
     const votes = new Map<string, Vote>();
@@ -100,7 +100,7 @@ export class Quorum {
 
   /** An error is a rejection without a vote. */
   async #send(name: string, request: VoteRequest): Promise<VoteResponse> {
-    const { region, voter, route } = this.#needs;
+    const { region, voter, route } = this.#deps;
     const call: Call = { signal: new AbortController().signal, timeoutMs: VOTE_TIMEOUT_MS };
     try {
       return await (name === region ? voter.cast(request, call) : route(name).federation.vote(request, call));

@@ -4,7 +4,7 @@ import { countReachable, createStepClock } from "@steppe/runtime/internal";
 import { State } from "@steppe/state";
 import { expect, test } from "vitest";
 import { LEASE_RULES as rules } from "./rules.ts";
-import { type SingletonNeeds, Singletons } from "./singletons.ts";
+import { type SingletonDeps, Singletons } from "./singletons.ts";
 
 test("a server forgets the leases that are no longer renewed, and remembers those that are", async () => {
   const clock = createStepClock();
@@ -13,7 +13,7 @@ test("a server forgets the leases that are no longer renewed, and remembers thos
     clock,
     rules,
     onApplied: () => () => {},
-  } as unknown as SingletonNeeds);
+  } as unknown as SingletonDeps);
   let wasLive: boolean | undefined;
   singletons.quorum.renew = async (_, isLive) => {
     wasLive = isLive;

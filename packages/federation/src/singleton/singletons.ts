@@ -15,11 +15,11 @@ import type { RouteTo } from "../context.ts";
 import { Quorum, type Tally } from "./quorum.ts";
 import { isLost, singletonReportOf, withPause } from "./report.ts";
 import type { LeaseRules } from "./rules.ts";
-import { Voter, type VoterNeeds } from "./voter.ts";
+import { Voter, type VoterDeps } from "./voter.ts";
 
 const ADMISSION_TIMEOUT_MS = 2_000;
 
-export interface SingletonNeeds extends VoterNeeds {
+export interface SingletonDeps extends VoterDeps {
   readonly region: string;
   readonly route: RouteTo;
   readonly nodes: NodeLiveness;
@@ -35,7 +35,7 @@ export class Singletons {
   readonly rules: LeaseRules;
   readonly voter: Voter;
   readonly quorum: Quorum;
-  readonly #needs: SingletonNeeds;
+  readonly #deps: SingletonDeps;
   /** The last of each job, which its other allocations share for half an interval. */
   readonly #renewals = new Map<JobKey, Renewal>();
   /** The last of each job that was granted. */
@@ -43,24 +43,24 @@ export class Singletons {
   /** By allocation: since when its node has been asking for its first grant, in monotonic milliseconds. */
   readonly #ungrantedSince = new Map<string, number>();
 
-  constructor(needs: SingletonNeeds) {
-    this.#needs = needs;
-    this.rules = needs.rules;
-    this.voter = new Voter(needs);
-    this.quorum = new Quorum({ ...needs, voter: this.voter });
+  constructor(deps: SingletonDeps) {
+    this.#deps = deps;
+    this.rules = deps.rules;
+    this.voter = new Voter(deps);
+    this.quorum = new Quorum({ ...deps, voter: this.voter });
   }
 
   report(key: JobKey): SingletonReport {
-    return singletonReportOf(key, this.#needs, this.voter.expiresInMs(key) === 0);
+    return singletonReportOf(key, this.#deps, this.voter.expiresInMs(key) === 0);
   }
 
   /** The caller has checked who the node is. */
   async renewFor({ Node, AllocID, Epoch }: NodeLeaseRequest): Promise<NodeLeaseResponse> {
-    const { state, clock } = this.#needs;
+    const { state, clock } = this.#deps;
     const receivedMs = clock.monotonicMs();
     const isCurrent = (it: SingletonLease | undefined) => it !== undefined && [0, it.Ballot?.Epoch].includes(Epoch);
     if (!isCurrent(leaseAdmitting(state, AllocID))) {
-      await this.#needs.catchUp(ADMISSION_TIMEOUT_MS);
+      await this.#deps.catchUp(ADMISSION_TIMEOUT_MS);
       const problem = Epoch === 0 ? await this.#admit(AllocID, Node?.NodeID) : undefined;
       if (problem !== undefined) return denied("waiting", problem);
     }
@@ -86,18 +86,18 @@ export class Singletons {
    * only if the lease was granted within its TTL. The region's own vote cannot tell: a stalled log applies it late.
    */
   async renew(ballot: Ballot): Promise<Tally> {
-    const sentMs = this.#needs.clock.monotonicMs();
+    const sentMs = this.#deps.clock.monotonicMs();
     const last = this.#grants.get(ballot.Key);
     const isLive =
       last !== undefined && sameLease(last.ballot, ballot) && sentMs - last.sentMs < ballot.TTL / MILLISECOND;
-    const tally = await this.quorum.renew(withPause(this.#needs.state, ballot), isLive);
+    const tally = await this.quorum.renew(withPause(this.#deps.state, ballot), isLive);
     if (tally.isGranted) remember(this.#grants, { ballot, sentMs });
     return tally;
   }
 
   /** A node that can send but not receive would keep a lease alive for tasks that it never starts. */
   #ungrantedForMs(allocId: string, epoch: number): number {
-    const { state, clock } = this.#needs;
+    const { state, clock } = this.#deps;
     const since = this.#ungrantedSince;
     for (const id of since.keys()) if (leaseAdmitting(state, id) === undefined) since.delete(id);
     if (epoch > 0) since.delete(allocId);
@@ -107,7 +107,7 @@ export class Singletons {
 
   /** Resolves with why the allocation may not start. */
   async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
-    const { state, propose } = this.#needs;
+    const { state, propose } = this.#deps;
     const allocation = state.allocations.get(AllocID);
     if (allocation === undefined || allocation.NodeID !== nodeId) return "the allocation is not known";
     if (leaseAdmitting(state, AllocID) !== undefined) return undefined;
@@ -116,7 +116,7 @@ export class Singletons {
   }
 
   #renewal(ballot: Ballot): Renewal {
-    const sentMs = this.#needs.clock.monotonicMs();
+    const sentMs = this.#deps.clock.monotonicMs();
     const last = this.#renewals.get(ballot.Key);
     const sharedForMs = singletonTimingOf(ballot.TTL).renewEveryMs / 2;
     if (last && sameLease(last.ballot, ballot) && sentMs - last.sentMs < sharedForMs) return last;

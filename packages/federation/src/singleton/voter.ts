@@ -13,7 +13,7 @@ import type { Ballot, VoteRequest, VoteResponse } from "@steppe/proto";
 import { type JobKey, SINGLETON_LOG_VERSION, type StateView, sameLease } from "@steppe/state";
 import type { LeaseRules } from "./rules.ts";
 
-export interface VoterNeeds {
+export interface VoterDeps {
   readonly state: StateView;
   readonly propose: Propose;
   readonly onApplied: OnApplied;
@@ -26,7 +26,7 @@ export interface VoterNeeds {
 const CATCH_UP_TIMEOUT_MS = 2_000;
 
 export class Voter {
-  readonly #needs: VoterNeeds;
+  readonly #deps: VoterDeps;
   readonly #startedMs: number;
   readonly #startedNs: number;
   readonly #changedAtMs = new Map<JobKey, number>();
@@ -34,9 +34,9 @@ export class Voter {
   #replayEnd = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
 
-  constructor(needs: VoterNeeds) {
-    const { state, clock, onApplied } = needs;
-    this.#needs = needs;
+  constructor(deps: VoterDeps) {
+    const { state, clock, onApplied } = deps;
+    this.#deps = deps;
     this.#startedMs = clock.monotonicMs();
     this.#startedNs = clock.wallNs();
     onApplied(({ changes }) => {
@@ -50,8 +50,8 @@ export class Voter {
     if (this.#isCatchingUp || Number.isFinite(this.#replayEnd)) return;
     this.#isCatchingUp = true;
     try {
-      await this.#needs.catchUp(CATCH_UP_TIMEOUT_MS);
-      this.#replayEnd = this.#needs.state.index;
+      await this.#deps.catchUp(CATCH_UP_TIMEOUT_MS);
+      this.#replayEnd = this.#deps.state.index;
     } catch {
       // The next vote tries again.
     }
@@ -60,7 +60,7 @@ export class Voter {
 
   /** 0 if there is no vote, or it has expired. */
   expiresInMs(key: JobKey): number {
-    const { state, clock, rules } = this.#needs;
+    const { state, clock, rules } = this.#deps;
     const ballot = state.votes.get(key)?.Ballot;
     const unchangedMs = clock.monotonicMs() - (this.#changedAtMs.get(key) ?? this.#startedMs);
     return ballot === undefined ? 0 : Math.max(0, rules.expiresAfterMs(ballot.TTL) - unchangedMs);
@@ -71,7 +71,7 @@ export class Voter {
    * tells when a majority last agreed. A lapsed lease is never renewed: a wiped voter would accept its old epoch.
    */
   hasLapsed(ballot: Ballot): boolean {
-    const { state, clock } = this.#needs;
+    const { state, clock } = this.#deps;
     const vote = state.votes.get(ballot.Key);
     if (vote === undefined || !sameLease(vote.Ballot, ballot) || vote.Ballot?.Released) return true;
     // Only the wall clock knows for how long the whole region was down.
@@ -81,7 +81,7 @@ export class Voter {
   }
 
   async cast({ Ballot, Founded, Confirms }: Omit<VoteRequest, "Write">, { timeoutMs }: Call): Promise<VoteResponse> {
-    const { state, propose, clock, rules } = this.#needs;
+    const { state, propose, clock, rules } = this.#deps;
     if (Ballot === undefined) throw new SteppeError("invalid", "Ballot must be specified");
     if (state.logVersion < SINGLETON_LOG_VERSION) throw new SteppeError("refused", "its log version is not raised yet");
     const before = state.votes.get(Ballot.Key);

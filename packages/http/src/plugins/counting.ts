@@ -4,7 +4,7 @@ import type { AppContext } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";
 
 /** Counts the requests that wait for their replies, and reports how long each took. */
-export function counting(app: FastifyInstance, { needs }: AppContext): void {
+export function counting(app: FastifyInstance, { deps }: AppContext): void {
   app.addHook("preValidation", ({ api }, reply, done) => {
     if (api.match !== undefined && !isUpgrade(reply)) api.startWaiting();
     done();
@@ -13,7 +13,7 @@ export function counting(app: FastifyInstance, { needs }: AppContext): void {
   app.addHook("onSend", ({ api, method }, reply, body, done) => {
     afterBody(body, () => {
       const ms = api.stopWaiting();
-      if (ms !== undefined) needs.served?.(api.match?.prefix ?? "", method, reply.statusCode, ms);
+      if (ms !== undefined) deps.served?.(api.match?.prefix ?? "", method, reply.statusCode, ms);
     });
     done();
   });

@@ -9,7 +9,7 @@ import { isUpgrade } from "./websockets.ts";
 const DISCARDING_MS = 10_000;
 
 /** Answers an expected failure with its message, and any other with `internal error` and a line in the log. */
-export function errors(app: FastifyInstance, { needs: { logger } }: AppContext): void {
+export function errors(app: FastifyInstance, { deps: { logger } }: AppContext): void {
   app.setErrorHandler(async (error, { method, url }, reply) => {
     const expected = error instanceof SteppeError ? refusal(error, reply) : clientError(error);
     if (reply.raw.destroyed) logger.debug({ err: error, method, url }, "client went away");
@@ -35,7 +35,7 @@ function refusal({ code, message }: SteppeError, reply: FastifyReply): HttpReply
   if (code === "outcome-unknown") return { ...text, headers: { "Steppe-Outcome": "unknown" } };
   if (code !== "too-large" || api.isBodyRead) return text;
   const headers = { Connection: "close", "Content-Length": String(Buffer.byteLength(message)) };
-  return { ...text, headers, body: whileDiscarding(message, raw, api.needs.clock) };
+  return { ...text, headers, body: whileDiscarding(message, raw, api.deps.clock) };
 }
 
 /**

@@ -1,6 +1,6 @@
 import Fastify from "fastify";
 import { expect, test } from "vitest";
-import type { HttpNeeds } from "../needs.ts";
+import type { HttpDeps } from "../deps.ts";
 import { completeOptions } from "../options.ts";
 import { replies } from "../reply/send.ts";
 import type { AppContext } from "../request.ts";
@@ -11,7 +11,7 @@ import { routing } from "./routing.ts";
 function appWith(...routes: string[]) {
   const app = Fastify();
   const context: AppContext = {
-    needs: {} as HttpNeeds,
+    deps: {} as HttpDeps,
     options: completeOptions({}),
     held: new Set(),
     isClosing: false,

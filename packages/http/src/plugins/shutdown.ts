@@ -5,7 +5,7 @@ import type { AppContext } from "../request.ts";
 
 /** On close, blocking queries are answered at once, and other requests have the grace time to finish. */
 export function shutdown(app: FastifyInstance, context: AppContext): void {
-  const { needs, held } = context;
+  const { deps, held } = context;
   let stopTimer: (() => void) | undefined;
   app.addHook("onSend", ({ api }, reply, body, done) => {
     if (context.isClosing) reply.header("connection", "close");
@@ -19,7 +19,7 @@ export function shutdown(app: FastifyInstance, context: AppContext): void {
   app.addHook("preClose", async () => {
     context.isClosing = true;
     for (const request of held) request.end();
-    stopTimer = timer(needs.clock, context.options.closeGraceMs, () => app.server.closeAllConnections());
+    stopTimer = timer(deps.clock, context.options.closeGraceMs, () => app.server.closeAllConnections());
   });
   app.addHook("onClose", async () => stopTimer?.());
 }

@@ -1,7 +1,7 @@
 // What /v1/metrics tells, as JSON and in Prometheus' text format.
 
 import type { Sampled } from "@steppe/server";
-import type { GaugeTable, MetricsSnapshot } from "../needs.ts";
+import type { GaugeTable, MetricsSnapshot } from "../deps.ts";
 
 /** How many rows of a table are written in one piece. */
 const JSON_ROWS = 64;

@@ -18,8 +18,8 @@ declare module "fastify" {
 /** Rows of a list that is written in one piece. */
 const SHORT_LIST = 256;
 
-export function replies(app: FastifyInstance, { needs }: AppContext): void {
-  const lists = new ListTexts(needs.clock);
+export function replies(app: FastifyInstance, { deps }: AppContext): void {
+  const lists = new ListTexts(deps.clock);
   app.decorateReply("payload");
   app.decorateReply("answer", function (answer) {
     return send(this, answer, lists);

@@ -16,7 +16,7 @@ export function requires(scope: "agent" | "node" | "operator", capability: strin
 
 /** What the caller may do; undefined where access control is off. */
 export async function callerAccess(request: RouteRequest): Promise<CallerAccess | undefined> {
-  return await request.needs.access?.(authToken(request.headers), request);
+  return await request.deps.access?.(authToken(request.headers), request);
 }
 
 export function guarded({ access, ...route }: AgentRoute): Route {

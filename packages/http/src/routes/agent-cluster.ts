@@ -2,7 +2,7 @@
 
 import { type HttpReply, parseBool } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
-import type { ClientControls, ServerControls } from "../needs.ts";
+import type { ClientControls, ServerControls } from "../deps.ts";
 import { EMPTY, json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 import { refusing } from "./without-backing.ts";
@@ -15,10 +15,10 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
     summary: "Join other servers",
     params: { address: "Gossip or gRPC address of a server, as `host:port`. May be repeated." },
     async access(request) {
-      if (!request.needs.controls.joinsWithoutToken?.()) await requires("agent", "write")(request);
+      if (!request.deps.controls.joinsWithoutToken?.()) await requires("agent", "write")(request);
     },
     async handle(request) {
-      const { join } = request.needs.controls;
+      const { join } = request.deps.controls;
       if (join === undefined) throw new SteppeError("unserved", "Invalid method");
       const addresses = request.all("address");
       if (addresses.length === 0) throw new SteppeError("invalid", "missing address to join");
@@ -74,19 +74,19 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
 
 /** Gossip has keys in Nomad. There is none here, and so no key. */
 async function keys(request: RouteRequest): Promise<HttpReply> {
-  await request.needs.learnMembers(request);
-  return json({ Messages: {}, Keys: {}, NumNodes: request.needs.members().length });
+  await request.deps.learnMembers(request);
+  return json({ Messages: {}, Keys: {}, NumNodes: request.deps.members().length });
 }
 
 /** An agent that is not what is asked for says so as Nomad does. */
 function serverOf(request: RouteRequest): ServerControls {
-  const server = request.needs.controls.server();
+  const server = request.deps.controls.server();
   if (server === undefined) throw new SteppeError("unserved", "Invalid method");
   return server;
 }
 
 function clientOf(request: RouteRequest): ClientControls {
-  const client = request.needs.controls.client();
+  const client = request.deps.controls.client();
   if (client === undefined) throw new SteppeError("unserved", "Invalid method");
   return client;
 }

@@ -2,7 +2,7 @@
 import { SteppeError } from "@steppe/model";
 import { AutopilotConfiguration, type LogReplica, Member } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
-import type { AgentControls, LogLine, ServerControls } from "../needs.ts";
+import type { AgentControls, LogLine, ServerControls } from "../deps.ts";
 import { createWorld } from "../testing/world.ts";
 
 const server = (fields: Partial<ServerControls> = {}): Partial<AgentControls> => ({

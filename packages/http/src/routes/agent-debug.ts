@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { type HttpReply, parseBool, readOptions, textReply } from "@steppe/api";
 import { own, SteppeError } from "@steppe/model";
 import { type AgentArguments, answerOfAgent } from "../agent-answers.ts";
-import type { LogLevel } from "../needs.ts";
+import type { LogLevel } from "../deps.ts";
 import { dataOf, whole } from "../reply/pieces.ts";
 import { EMPTY, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
@@ -39,7 +39,7 @@ export const agentDebugRoutes: readonly AgentRoute[] = [
     summary: "Reload this agent's configuration",
     access: requires("agent", "write"),
     async handle(request) {
-      await request.needs.controls.reload();
+      await request.deps.controls.reload();
       return EMPTY;
     },
   },
@@ -123,24 +123,24 @@ interface AgentCall {
 
 /** The answer of the agent that `node_id`, `server_id` and `region` mean. */
 function askAgent(request: RouteRequest, { method, args }: AgentCall): AsyncIterable<Uint8Array> {
-  const { params, needs } = request;
+  const { params, deps } = request;
   const { node_id: node = "", server_id: server = "" } = params;
   if (node !== "" && server !== "") {
     throw new SteppeError("invalid", "Cannot target node and server simultaneously");
   }
   const Query = readOptions(request);
-  const isNear = Query.Region === "" || Query.Region === needs.region;
+  const isNear = Query.Region === "" || Query.Region === deps.region;
   if (isNear && isOwn(request, node, server)) {
-    return answerOfAgent(needs.controls, method, args, request.signal);
+    return answerOfAgent(deps.controls, method, args, request.signal);
   }
-  const { services } = needs;
+  const { services } = deps;
   const message = { Query, Method: method, Arguments: JSON.stringify(args), Local: false };
   if (node === "") return dataOf(services.serverCalls.open({ ...message, Server: server }, request));
   return dataOf(services.clientCalls.open({ ...message, CallID: randomUUID(), NodeID: node, AllocID: "" }, request));
 }
 
-function isOwn({ needs }: RouteRequest, node: string, server: string): boolean {
-  const { controls, name } = needs;
+function isOwn({ deps }: RouteRequest, node: string, server: string): boolean {
+  const { controls, name } = deps;
   if (node !== "") return node === controls.client()?.nodeId;
   return server === "" || server === name || server === controls.server()?.id;
 }

@@ -1,6 +1,6 @@
 import { type HttpReply, requiredBody } from "@steppe/api";
 import { formatTime, SteppeError } from "@steppe/model";
-import type { ServerControls } from "../needs.ts";
+import type { ServerControls } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
@@ -55,7 +55,7 @@ function configuration(server: ServerControls): HttpReply {
 }
 
 function serverOf(request: RouteRequest): ServerControls {
-  const server = request.needs.controls.server();
+  const server = request.deps.controls.server();
   if (server === undefined) throw new SteppeError("invalid", "only servers have schedulers");
   return server;
 }

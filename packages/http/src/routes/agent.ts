@@ -1,6 +1,6 @@
 import { type HttpReply, textReply } from "@steppe/api";
 import type { Member } from "@steppe/proto";
-import type { AgentHealth } from "../needs.ts";
+import type { AgentHealth } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
@@ -9,20 +9,20 @@ export const agentRoutes: readonly AgentRoute[] = [
     route: "GET /v1/agent/self",
     summary: "Read this agent's configuration, membership and statistics",
     access: requires("agent", "read"),
-    handle: ({ needs }) => json(needs.agent.self()),
+    handle: ({ deps }) => json(deps.agent.self()),
   },
   {
     route: "GET /v1/agent/members",
     summary: "List the servers of all regions",
     access: requires("node", "read"),
     async handle(request) {
-      const { needs } = request;
-      await needs.learnMembers(request);
+      const { deps } = request;
+      await deps.learnMembers(request);
       return json({
-        ServerName: needs.name,
-        ServerRegion: needs.region,
-        ServerDC: needs.datacenter,
-        Members: needs.members().map(memberOf),
+        ServerName: deps.name,
+        ServerRegion: deps.region,
+        ServerDC: deps.datacenter,
+        Members: deps.members().map(memberOf),
       });
     },
   },
@@ -57,7 +57,7 @@ function memberOf(member: Member): object {
 /** 200 when every part asked for is well, else 500, with the same body. */
 function health(request: RouteRequest): HttpReply {
   const { type } = request.params;
-  const { server, client } = request.needs.agent.health();
+  const { server, client } = request.deps.agent.health();
   const shown: AgentHealth = {
     ...(client !== undefined && type !== "server" ? { client } : {}),
     ...(server !== undefined && type !== "client" ? { server } : {}),

@@ -14,17 +14,17 @@ export const autopilotHealthRoute: AgentRoute = {
 
 /** 429 when a server or a replica is unhealthy, with the same body. */
 async function health(request: RouteRequest): Promise<HttpReply> {
-  const { needs } = request;
+  const { deps } = request;
   const Query = { ...readOptions(request), AllowStale: true };
-  const { operator, status } = needs.services;
+  const { operator, status } = deps.services;
   const leader = (await status.leader(StatusRequest.create({ Region: Query.Region }), request)).Address;
   const [log, { Config }] = await Promise.all([
     operator.log({ Query, CheckHealth: true }, request),
     operator.getAutopilotConfiguration({ Query }, request),
   ]);
   const config = Config ?? AutopilotConfiguration.create();
-  await needs.learnMembers(request);
-  const members = needs.members().filter((it) => it.Region === (Query.Region || needs.region));
+  await deps.learnMembers(request);
+  const members = deps.members().filter((it) => it.Region === (Query.Region || deps.region));
   const tested =
     log.Servers.length > 0 ? log.Servers : members.filter(({ Status }) => Status !== "left").map(byHeartbeat);
   const Servers = tested.map((it) => serverBody(it, members, leader));

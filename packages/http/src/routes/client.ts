@@ -133,7 +133,7 @@ export const clientRoutes: readonly AgentRoute[] = [
 function nodeOf(request: RouteRequest, body?: Fields): string {
   const asked =
     request.params.node_id || (body === undefined ? "" : stringField("NodeMetaApplyRequest", body, "NodeID"));
-  const node = asked || request.needs.nodeId();
+  const node = asked || request.deps.nodeId();
   if (node === "") throw new SteppeError("invalid", "No local Node and node_id not provided");
   return node;
 }
@@ -192,5 +192,5 @@ function open(
   const Query = readOptions(request, { message: "QueryOptions", fields: body });
   const names = { CallID: randomUUID(), NodeID: node, AllocID: alloc };
   const message = { Query, ...names, Method: method, Arguments: JSON.stringify(args), Local: false };
-  return dataOf(request.needs.services.clientCalls.open(message, request));
+  return dataOf(request.deps.services.clientCalls.open(message, request));
 }

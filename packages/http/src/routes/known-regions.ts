@@ -9,8 +9,8 @@ export const regionRoutes: readonly AgentRoute[] = [
     summary: "List the regions that have a live server",
     access: "public",
     async handle(request) {
-      await request.needs.learnMembers(request);
-      return json(request.needs.regions().toSorted());
+      await request.deps.learnMembers(request);
+      return json(request.deps.regions().toSorted());
     },
   },
   // The regions that `region=*` asks.
@@ -19,10 +19,10 @@ export const regionRoutes: readonly AgentRoute[] = [
     summary: "List all known regions and whether each is reachable",
     access: "public",
     async handle(request) {
-      const { needs } = request;
-      await needs.learnMembers(request);
-      const reachable = needs.regions();
-      const regions = knownRegions(needs.members()).map((Name) => ({ Name, Reachable: reachable.includes(Name) }));
+      const { deps } = request;
+      await deps.learnMembers(request);
+      const reachable = deps.regions();
+      const regions = knownRegions(deps.members()).map((Name) => ({ Name, Reachable: reachable.includes(Name) }));
       return json(regions);
     },
   },
@@ -30,13 +30,13 @@ export const regionRoutes: readonly AgentRoute[] = [
     route: "DELETE /v1/operator/region/{id}",
     summary: "Remove a region that has no live server",
     access: requires("operator", "write"),
-    handle({ needs, id: name }) {
-      const removeRegion = needs.controls.server()?.removeRegion;
+    handle({ deps, id: name }) {
+      const removeRegion = deps.controls.server()?.removeRegion;
       if (removeRegion === undefined) throw new SteppeError("unserved", "only a running server can remove a region");
-      const known = knownRegions(needs.members());
+      const known = knownRegions(deps.members());
       if (!known.includes(name))
         throw new SteppeError("not-found", `region "${name}" not found${didYouMean(name, known)}`);
-      if (needs.regions().includes(name)) {
+      if (deps.regions().includes(name)) {
         throw new SteppeError("invalid", `region "${name}" has a live server; stop its servers before removing it`);
       }
       removeRegion(name);

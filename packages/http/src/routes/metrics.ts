@@ -1,7 +1,7 @@
 import { type HttpReply, missingHeader, targetOf } from "@steppe/api";
 import { knownRegions, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
-import type { Gauge, MetricsSnapshot } from "../needs.ts";
+import type { Gauge, MetricsSnapshot } from "../deps.ts";
 import { metricsJson, prometheusText } from "../reply/metrics.ts";
 import { dataOf, whole } from "../reply/pieces.ts";
 import type { RouteRequest } from "../route.ts";
@@ -17,7 +17,7 @@ export const metricsRoute: AgentRoute = {
   params: { format: "Set to `prometheus` for the Prometheus text format." },
   access: "public",
   handle: async (request) =>
-    request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.needs.agent.metrics()),
+    request.params.region === "*" ? metricsOfAll(request) : formatted(request, await request.deps.agent.metrics()),
 };
 
 function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpReply {
@@ -29,10 +29,10 @@ function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpRep
 
 /** Each figure has its region as a label. One that is missing is told as a figure too, for those who see no headers. */
 async function metricsOfAll(request: RouteRequest): Promise<HttpReply> {
-  const { needs } = request;
-  await needs.learnMembers(request);
-  const known = knownRegions(needs.members());
-  const regions = [...new Set([needs.region, ...known])].sort();
+  const { deps } = request;
+  await deps.learnMembers(request);
+  const known = knownRegions(deps.members());
+  const regions = [...new Set([deps.region, ...known])].sort();
   const asked = await Promise.allSettled(regions.map((region) => metricsOf(request, region)));
   const found = asked.map((result) => {
     if (result.status === "fulfilled") return result.value;
@@ -58,7 +58,7 @@ async function metricsOfAll(request: RouteRequest): Promise<HttpReply> {
 async function metricsOf(request: RouteRequest, region: string): Promise<MetricsSnapshot> {
   const Query = QueryOptions.create({ ...targetOf(request), Region: region });
   const message = { Query, Server: "leader", Method: "agent.metrics", Arguments: "", Local: false };
-  const answer = await whole(dataOf(request.needs.services.serverCalls.open(message, request)));
+  const answer = await whole(dataOf(request.deps.services.serverCalls.open(message, request)));
   const { Gauges, Table, Counters, Samples, ...rest } = JSON.parse(answer.toString()) as MetricsSnapshot;
   const placed = <T extends { readonly Labels: Gauge["Labels"] }>(it: T): T => ({
     ...it,

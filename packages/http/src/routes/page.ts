@@ -74,8 +74,8 @@ function answer(request: RouteRequest, page: PageOptions, files: ReadonlyMap<str
 }
 
 /** What the page cannot learn from the API: that asks for a token, and knows nothing of who shows it. */
-function aboutAgent({ needs }: RouteRequest, { controls, label }: PageOptions): object {
-  return { Region: needs.region, Version: needs.controls.version, Controls: controls ?? null, Label: label ?? null };
+function aboutAgent({ deps }: RouteRequest, { controls, label }: PageOptions): object {
+  return { Region: deps.region, Version: deps.controls.version, Controls: controls ?? null, Label: label ?? null };
 }
 
 /** Other tools print Nomad's addresses, such as `/ui/jobs/web`: the page has the same ones behind a `#`. */

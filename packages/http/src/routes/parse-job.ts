@@ -35,10 +35,10 @@ function* piecesOf(bytes: Uint8Array): Generator<string, void> {
   }
 }
 
-async function parsed({ needs }: RouteRequest, request: JobsParseRequest): Promise<Uint8Array> {
+async function parsed({ deps }: RouteRequest, request: JobsParseRequest): Promise<Uint8Array> {
   const { JobHCL: text, Variables: variables, Canonicalize: canonicalize } = request;
   try {
-    return await needs.parseJob({ text, variables, canonicalize });
+    return await deps.parseJob({ text, variables, canonicalize });
   } catch (error) {
     if (!(error instanceof SteppeError)) throw error;
     throw new SteppeError("invalid", `Failed to parse job: ${error.message}`, { cause: error });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type HttpReply, readOptions } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import type { QueryOptions } from "@steppe/proto";
-import type { RegionServices, Restored, SnapshotService } from "../needs.ts";
+import type { RegionServices, Restored, SnapshotService } from "../deps.ts";
 import { dataOf } from "../reply/pieces.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, callerAccess } from "./access.ts";
@@ -73,21 +73,21 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
 }
 
 /** Undefined where another region, or on an agent that is no server another server, is to be asked. */
-function own({ needs, params }: RouteRequest): SnapshotService | undefined {
+function own({ deps, params }: RouteRequest): SnapshotService | undefined {
   const { region = "" } = params;
-  return region === "" || region === needs.region ? needs.snapshots?.() : undefined;
+  return region === "" || region === deps.region ? deps.snapshots?.() : undefined;
 }
 
 function saveElsewhere(request: RouteRequest, Query: QueryOptions): AsyncIterable<Uint8Array> {
   const message = { Query, Server: "", Method: "snapshot.save", Arguments: "{}", Local: false };
-  return dataOf(request.needs.services.serverCalls.open(message, request));
+  return dataOf(request.deps.services.serverCalls.open(message, request));
 }
 
 /** Sends the body piece by piece to one server of the region: the one that took the first piece. */
 async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
   // Each piece is held until the server has room for it, and the last one until the state is replaced.
   const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
-  const { serverCalls } = request.needs.services;
+  const { serverCalls } = request.deps.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];
   for await (const Data of joined(request.bodyPieces())) {
     taken = await send(serverCalls, { ...taken, Query, Offset, Data, End: false }, request);

@@ -5,7 +5,7 @@ import { parseBool, targetOf, textReply } from "@steppe/api";
 import { type Call, SteppeError } from "@steppe/model";
 import { type ClientInputRequest, QueryOptions } from "@steppe/proto";
 import type { WebSocket } from "ws";
-import type { RegionServices } from "../needs.ts";
+import type { RegionServices } from "../deps.ts";
 import type { Route, RouteRequest } from "../route.ts";
 import { TerminalInput } from "./terminal-input.ts";
 
@@ -39,7 +39,7 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
   socket.on("error", () => leaving.abort());
   const { signal } = leaving;
   const call: Call = { signal, timeoutMs: asking.timeoutMs };
-  const input = new TerminalInput(socket, asking.needs.clock, signal);
+  const input = new TerminalInput(socket, asking.deps.clock, signal);
   try {
     const token = parseBool(asking.params.ws_handshake ?? "") === true ? tokenOf(await input.handshake()) : "";
     await pass(socket, input, asked, asking, token, call);
@@ -48,7 +48,7 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     // A send fails as soon as the client has begun to close, which is before the signal aborts.
     if (signal.aborted || socket.readyState !== socket.OPEN) return;
     const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
-    if (!(error instanceof SteppeError)) asking.needs.logger.warn({ err: error }, "exec failed");
+    if (!(error instanceof SteppeError)) asking.deps.logger.warn({ err: error }, "exec failed");
     // The protocol allows 123 bytes of reason.
     const reason = Buffer.from(error instanceof Error ? error.message : String(error)).subarray(0, 120);
     socket.close(CLOSE_BASE + status, reason);
@@ -67,7 +67,7 @@ async function pass(
 ): Promise<void> {
   const target = targetOf(asking);
   const Query = { ...QueryOptions.create(), ...target, AuthToken: token || target.AuthToken };
-  const { clientCalls } = asking.needs.services;
+  const { clientCalls } = asking.deps.services;
   const { AllocID, Method, Arguments } = await asked(asking, Query, call);
   const CallID = randomUUID();
   const names = { CallID, NodeID: "", AllocID };
@@ -82,7 +82,7 @@ async function pass(
   // The node says when it has begun: input that comes before would find nobody.
   const first = await frames.next();
   passInput(input, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
-    if (!call.signal.aborted) asking.needs.logger.warn({ err: error }, "failed to forward exec input");
+    if (!call.signal.aborted) asking.deps.logger.warn({ err: error }, "failed to forward exec input");
     socket.terminate();
   });
   for (let next = first; next.done !== true; next = await frames.next()) {

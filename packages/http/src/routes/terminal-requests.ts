@@ -41,7 +41,7 @@ function exec({ id: AllocID, params }: RouteRequest): NodeRequest {
   return { AllocID, Method: "alloc.exec", Arguments };
 }
 
-async function action({ id: job, params, needs }: RouteRequest, Query: QueryOptions, call: Call): Promise<NodeRequest> {
+async function action({ id: job, params, deps }: RouteRequest, Query: QueryOptions, call: Call): Promise<NodeRequest> {
   const { action: name = "", task = "", group = "" } = params;
   if (name === "") throw new SteppeError("invalid", "action name is required");
   if (task === "") throw new SteppeError("invalid", "task name is required");
@@ -51,7 +51,7 @@ async function action({ id: job, params, needs }: RouteRequest, Query: QueryOpti
   }
   // Any will do where nobody says which.
   const request = { ...JobAllocationsRequest.create(), Query, JobID: job };
-  const { Allocations } = await needs.services.jobs.allocations(request, call);
+  const { Allocations } = await deps.services.jobs.allocations(request, call);
   const running = Allocations.find(
     (it) => (group === "" || it.TaskGroup === group) && own(it.TaskStates, task)?.State === "running",
   );

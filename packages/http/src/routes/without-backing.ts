@@ -55,6 +55,6 @@ function enterprise(route: string): AgentRoute {
 async function nothing(request: RouteRequest): Promise<HttpReply> {
   // Asks the region, so that an unknown one is told and the headers are true.
   const Query = { ...readOptions(request), Filter: "" };
-  const { Meta } = await request.needs.services.namespaces.list({ Query }, request);
+  const { Meta } = await request.deps.services.namespaces.list({ Query }, request);
   return { headers: Meta === undefined ? {} : metaHeaders({ ...Meta, NextToken: "" }), body: "[]" };
 }

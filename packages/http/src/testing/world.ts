@@ -5,8 +5,8 @@ import { mapRegionServices } from "@steppe/regions";
 import { type RecordingLogger, recordingLogger } from "@steppe/runtime/internal";
 import type { FastifyInstance } from "fastify";
 import { buildApp } from "../build-app.ts";
+import type { HttpDeps, RegionServices } from "../deps.ts";
 import { NO_AGENT } from "../internal.ts";
-import type { HttpNeeds, RegionServices } from "../needs.ts";
 import type { HttpOptions } from "../options.ts";
 
 type Answers = { [name in keyof RegionServices]?: Partial<RegionServices[name]> };
@@ -27,10 +27,10 @@ export interface WorldOptions extends HttpOptions {
   /** Regions that exist beside the own one, `us`. */
   readonly others?: readonly string[];
   readonly members?: readonly Member[];
-  readonly agent?: Partial<HttpNeeds["agent"]>;
+  readonly agent?: Partial<HttpDeps["agent"]>;
   /** Job files are read so; none is expected when not given. */
-  readonly parseJob?: HttpNeeds["parseJob"];
-  readonly controls?: Partial<HttpNeeds["controls"]>;
+  readonly parseJob?: HttpDeps["parseJob"];
+  readonly controls?: Partial<HttpDeps["controls"]>;
 }
 
 /** An app in region `us` over services that record what they are asked. */
@@ -51,7 +51,7 @@ export function createWorld({
     if (region !== "" && !others.includes(region)) throw new SteppeError("no-path-to-region", "No path to region");
     return recording(region, answers, calls);
   });
-  const needs: HttpNeeds = {
+  const deps: HttpDeps = {
     region: "us",
     name: "server-1.us",
     datacenter: "dc1",
@@ -69,7 +69,7 @@ export function createWorld({
     served: (path, method, status) => served.push(`${method} ${path} ${status}`),
     waiting,
   };
-  return { app: buildApp(needs, options), calls, logged: logger.lines, served, waiting };
+  return { app: buildApp(deps, options), calls, logged: logger.lines, served, waiting };
 }
 
 function noJobFile(): never {
@@ -77,7 +77,7 @@ function noJobFile(): never {
 }
 
 /** Of a process that is neither server nor client. */
-export const NO_CONTROLS: HttpNeeds["controls"] = {
+export const NO_CONTROLS: HttpDeps["controls"] = {
   debug: true,
   commandLine: "",
   version: "0.0.0",

@@ -18,7 +18,7 @@ import { AppendError, LogGapError, type RegionLog } from "../log.ts";
 import { noQuorum } from "../proposer/proposals.ts";
 import { createSignalGate } from "../waiting.ts";
 import { judge, type ObservedLog, type Report } from "./decide.ts";
-import { type PollNeeds, pollOthers } from "./others.ts";
+import { type PollDeps, pollOthers } from "./others.ts";
 
 /** How long entries must be missing before the log counts as lost. A newly elected leader may still be catching up. */
 export const LOSS_GRACE_MS = 5000;
@@ -32,7 +32,7 @@ const STALLED_MS = 500;
 /** How long a server that missed a poll counts as absent: until the next poll would have ended. */
 const ABSENT_MS = 1200;
 
-export interface FenceNeeds extends PollNeeds {
+export interface FenceDeps extends PollDeps {
   readonly log: Pick<RegionLog, "identity" | "span" | "markAt" | "onBreak" | "silenceMs">;
   readonly logger: Logger;
   /** Resolves with this server's position once no journal write is in flight. */
@@ -40,7 +40,7 @@ export interface FenceNeeds extends PollNeeds {
 }
 
 export class Fence {
-  readonly #needs: FenceNeeds;
+  readonly #deps: FenceDeps;
   readonly #down = createSignalGate();
   readonly #stopListening: () => void;
   /** Number of lost connections and leader changes so far. */
@@ -53,9 +53,9 @@ export class Fence {
   #stopWatching: (() => void) | undefined;
   #absent: { readonly names: readonly string[]; readonly untilMs: number } = { names: [], untilMs: 0 };
 
-  constructor(needs: FenceNeeds) {
-    this.#needs = needs;
-    this.#stopListening = needs.log.onBreak((why) => this.#raise(why));
+  constructor(deps: FenceDeps) {
+    this.#deps = deps;
+    this.#stopListening = deps.log.onBreak((why) => this.#raise(why));
   }
 
   get isUp(): boolean {
@@ -67,7 +67,7 @@ export class Fence {
    * at the next break, or rejects with `LogGapError` if the log is lost.
    */
   async pass(signal: AbortSignal): Promise<AbortSignal> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const startedMs = clock.monotonicMs();
     let breaks: number;
     do {
@@ -115,7 +115,7 @@ export class Fence {
 
   #watchForStall(): () => void {
     let polling: AbortController | undefined;
-    const stopTimer = timer(this.#needs.clock, STALLED_MS, () => {
+    const stopTimer = timer(this.#deps.clock, STALLED_MS, () => {
       polling = new AbortController();
       // Polling rejects when it is cancelled or the bus is closed.
       this.#pollAhead(polling.signal).catch(() => undefined);
@@ -132,10 +132,10 @@ export class Fence {
   }
 
   async #pollAhead(signal: AbortSignal): Promise<void> {
-    const { clock, log, others } = this.#needs;
+    const { clock, log, others } = this.#deps;
     while (!signal.aborted && !this.#closed) {
       const wasInTouch = log.silenceMs() === 0;
-      const heard = await pollOthers(this.#needs, signal);
+      const heard = await pollOthers(this.#deps, signal);
       // A server that is still selecting its log responds only on the bus, so a poll without the bus proves nothing.
       const asked = wasInTouch && log.silenceMs() === 0 ? others.known().names : [];
       const names = asked.filter((name) => !heard.some((it) => it.name === name));
@@ -153,7 +153,7 @@ export class Fence {
 
   /** Waits up to `ms` for the fence to come down. Also true after `close`, so that the log raises its own error. */
   async #isDownWithin(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const { clock } = this.#needs;
+    const { clock } = this.#deps;
     const late = new AbortController();
     const stopTimer = timer(clock, ms, () => late.abort());
     const stop = signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]);
@@ -165,11 +165,11 @@ export class Fence {
 
   /** Resolves once the log matches all reported positions, or at the next break. Rejects if the log is lost. */
   async #compare(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const breaks = this.#breaks;
-    const own = await this.#needs.own();
+    const own = await this.#deps.own();
     const absent = clock.monotonicMs() < this.#absent.untilMs ? this.#absent.names : [];
-    let others = await pollOthers(this.#needs, signal, absent);
+    let others = await pollOthers(this.#deps, signal, absent);
     let suspectedSince: number | undefined;
     while (breaks === this.#breaks) {
       try {
@@ -179,7 +179,7 @@ export class Fence {
         suspectedSince ??= now;
         if (now - suspectedSince >= LOSS_GRACE_MS) throw gap;
         logger.debug({ why: gap.message }, "the log does not hold what its servers do, so far");
-        const heard = await pollOthers(this.#needs, signal);
+        const heard = await pollOthers(this.#deps, signal);
         // Keep the earlier reports of silent servers: a server that finds the log lost is silent while it restarts.
         others = [...heard, ...others.filter(({ name }) => !heard.some((it) => it.name === name))];
       } catch (error) {
@@ -194,7 +194,7 @@ export class Fence {
   }
 
   async #findGap(reports: readonly Report[], signal: AbortSignal): Promise<LogGapError | undefined> {
-    const span = await this.#needs.log.span(signal);
+    const span = await this.#deps.log.span(signal);
     for (const report of reports) {
       const { position } = report;
       const isOwn = report === reports[0];
@@ -206,7 +206,7 @@ export class Fence {
   }
 
   async #observe(span: { first: number; last: number }, index: number, signal: AbortSignal): Promise<ObservedLog> {
-    const { log } = this.#needs;
+    const { log } = this.#deps;
     const { first, last } = span;
     const has = index > log.identity.base && first <= index && index <= last;
     return { identity: log.identity, first, last, mark: has ? await log.markAt(index, signal) : undefined };

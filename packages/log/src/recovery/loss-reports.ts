@@ -7,7 +7,7 @@ import type { Report } from "./decide.ts";
 import { decodeReport } from "./others.ts";
 import { REPORTS } from "./select-log.ts";
 
-export interface WatchReportsNeeds {
+export interface WatchReportsDeps {
   /** This server's name. */
   readonly name: string;
   readonly bus: RegionBus;
@@ -21,15 +21,15 @@ export interface WatchReportsNeeds {
  * noticing. Calls `onLost` after confirming a report against the log or the local journal.
  */
 export function watchLossReports(
-  needs: WatchReportsNeeds,
+  deps: WatchReportsDeps,
   onLost: (error: LogGapError) => void,
   signal: AbortSignal,
 ): void {
-  const { name, bus, logger } = needs;
+  const { name, bus, logger } = deps;
   const hear = async (payload: Uint8Array) => {
     const report = decodeReport(payload);
     if (report.name === name) return;
-    const why = await contradiction(report, needs);
+    const why = await contradiction(report, deps);
     if (why === undefined || signal.aborted) return;
     onLost(new LogGapError(`${report.name} has entry ${report.position.last}, ${why}`, report));
   };
@@ -40,7 +40,7 @@ export function watchLossReports(
   );
 }
 
-async function contradiction({ position }: Report, { log, journal }: WatchReportsNeeds): Promise<string | undefined> {
+async function contradiction({ position }: Report, { log, journal }: WatchReportsDeps): Promise<string | undefined> {
   const { identity, last, mark } = position;
   if (identity === undefined || journal.identity === undefined || !sameLog(identity, journal.identity))
     return undefined;

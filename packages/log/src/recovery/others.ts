@@ -38,7 +38,7 @@ export const NO_OTHERS: OtherServers = {
   held: (name) => Promise.reject(new Error(`cannot reach ${name}`)),
 };
 
-export interface PollNeeds {
+export interface PollDeps {
   /** This server's name. */
   readonly name: string;
   /** How many servers the region has, this one included; undefined when it was not configured. */
@@ -70,11 +70,11 @@ const POLL_COMPLETE = new Error("heard");
 
 /** Collects the reports that arrive in time, without waiting for `absent` servers. Rejects when the signal aborts. */
 export async function pollOthers(
-  needs: PollNeeds,
+  deps: PollDeps,
   signal: AbortSignal,
   absent: readonly string[] = [],
 ): Promise<Report[]> {
-  const { name, quorum, bus, clock, others } = needs;
+  const { name, quorum, bus, clock, others } = deps;
   const reports = new Map<string, Report>();
   const unreached = new Set<string>();
   const startedMs = clock.monotonicMs();

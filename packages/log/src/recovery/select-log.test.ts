@@ -7,7 +7,7 @@ import { createLocalBus } from "../bus/local-bus.ts";
 import { INDEX_GAP, type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import type { FoundLog, RegionLogs } from "../jetstream/region-logs.ts";
 import type { Position, Report } from "./decide.ts";
-import { type SelectedLog, type SelectLogNeeds, selectLog } from "./select-log.ts";
+import { type SelectedLog, type SelectLogDeps, selectLog } from "./select-log.ts";
 
 const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };
 const logger = silentLogger;
@@ -47,9 +47,9 @@ function world(last: number) {
   const logs = new Logs(last);
   const stopping = new AbortController();
   onTestFinished(() => stopping.abort());
-  const server = (name: string, position: Position, more: Partial<SelectLogNeeds> = {}) => {
+  const server = (name: string, position: Position, more: Partial<SelectLogDeps> = {}) => {
     const it = { name, said: [] as string[], settled: undefined as SelectedLog | undefined, saved: false };
-    const needs: SelectLogNeeds = {
+    const deps: SelectLogDeps = {
       name,
       quorum: 3,
       logs,
@@ -66,7 +66,7 @@ function world(last: number) {
       waiting: (text) => it.said.push(text),
       ...more,
     };
-    selectLog(needs, stopping.signal).then(
+    selectLog(deps, stopping.signal).then(
       (settled) => {
         it.settled = settled;
       },

@@ -43,7 +43,7 @@ import { decodeReport, encodeReport } from "./others.ts";
 
 export const REPORTS = "log.reports";
 
-export interface SelectLogNeeds {
+export interface SelectLogDeps {
   /** This server's name, unique in the region. */
   readonly name: string;
   readonly quorum: number | undefined;
@@ -83,17 +83,17 @@ const REPORT_MS = 5 * ROUND_MS;
 const LEADERLESS_MS = 10_000;
 
 /** Resolves with the log to follow; until then nothing may be served. Rejects when the signal aborts. */
-export async function selectLog(needs: SelectLogNeeds, signal: AbortSignal): Promise<SelectedLog> {
+export async function selectLog(deps: SelectLogDeps, signal: AbortSignal): Promise<SelectedLog> {
   const done = new AbortController();
   try {
-    return await new LogSelection(needs, AbortSignal.any([signal, done.signal])).run(signal);
+    return await new LogSelection(deps, AbortSignal.any([signal, done.signal])).run(signal);
   } finally {
     done.abort();
   }
 }
 
 class LogSelection {
-  readonly #needs: SelectLogNeeds;
+  readonly #deps: SelectLogDeps;
   readonly #heard: Map<string, { readonly report: Report; readonly atMs: number }> = new Map();
   /** Each other server's last report. Never expires, because that server alone may hold acknowledged writes. */
   readonly #known: Map<string, Report> = new Map();
@@ -105,14 +105,14 @@ class LogSelection {
   #pauseMs = ROUND_MIN_MS;
   #rebuilt = false;
 
-  constructor(needs: SelectLogNeeds, signal: AbortSignal) {
-    this.#needs = needs;
-    if (needs.evidence !== undefined) this.#known.set(needs.evidence.name, needs.evidence);
-    needs.bus.subscribe(REPORTS, (payload) => this.#hear(payload), signal);
+  constructor(deps: SelectLogDeps, signal: AbortSignal) {
+    this.#deps = deps;
+    if (deps.evidence !== undefined) this.#known.set(deps.evidence.name, deps.evidence);
+    deps.bus.subscribe(REPORTS, (payload) => this.#hear(payload), signal);
   }
 
   async run(signal: AbortSignal): Promise<SelectedLog> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     for (;;) {
       signal.throwIfAborted();
       try {
@@ -131,15 +131,15 @@ class LogSelection {
   }
 
   async #round(): Promise<SelectedLog | undefined> {
-    const { logger } = this.#needs;
-    const own = this.#needs.position();
+    const { logger } = this.#deps;
+    const own = this.#deps.position();
     const found = await this.#list();
     const open = found.findLast(({ sealed }) => !sealed);
     const verdict = await this.#verdict(open, own);
     if (open !== undefined && (verdict.kind === "follow" || verdict.kind === "adopt")) {
       return { identity: open.identity, verdict, rebuilt: this.#rebuilt };
     }
-    const report: Report = { name: this.#needs.name, position: own };
+    const report: Report = { name: this.#deps.name, position: own };
     if (found.length === 0 && own.identity?.id === EMBEDDED_LOG.id) {
       await this.#rebuild(found, [report]);
       return await this.#round();
@@ -147,15 +147,15 @@ class LogSelection {
     if (this.#inGracePeriod(verdict)) return undefined;
     this.#publish(report);
     const others = this.#reports();
-    const asked = this.#isAsked || (await this.#needs.rebuildAsked());
+    const asked = this.#isAsked || (await this.#deps.rebuildAsked());
     this.#isAsked = false;
     const best = mostAdvanced([report, ...others]) ?? report;
-    const quorum = this.#needs.journalsNeeded?.(best.position) ?? this.#needs.quorum;
+    const quorum = this.#deps.journalsNeeded?.(best.position) ?? this.#deps.quorum;
     const move = nextMove(report, others, quorum, asked, [...this.#known.values()]);
     const why = verdict.kind === "lost" ? verdict.why : "the region has no log yet";
-    if (move.kind === "wait") this.#wait(textOf(why, move, this.#needs.name));
+    if (move.kind === "wait") this.#wait(textOf(why, move, this.#deps.name));
     else if (move.kind === "create") {
-      if (await this.#needs.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
+      if (await this.#deps.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
     } else {
       logger.warn({ why, last: own.last, servers: others.length + 1, asked }, "rebuilding the region's log");
       await this.#rebuild(found, [report, ...others, ...this.#known.values()], asked ? INDEX_GAP : 0);
@@ -164,7 +164,7 @@ class LogSelection {
   }
 
   async #list(): Promise<FoundLog[]> {
-    const { logs, clock, logger } = this.#needs;
+    const { logs, clock, logger } = this.#deps;
     const since = this.#leaderlessSince ?? clock.monotonicMs();
     this.#leaderlessSince = undefined;
     try {
@@ -173,7 +173,7 @@ class LogSelection {
       if (!(error instanceof LeaderlessLogError)) throw error;
       this.#leaderlessSince = since;
       if (clock.monotonicMs() - since < LEADERLESS_MS) throw error;
-      this.#isAsked ||= await this.#needs.rebuildAsked();
+      this.#isAsked ||= await this.#deps.rebuildAsked();
       if (!this.#isAsked) throw error;
       logger.warn({ why: error.message }, "deleting the region's log in order to rebuild it");
       await error.remove();
@@ -184,7 +184,7 @@ class LogSelection {
   /** True during the grace period before the log counts as lost. A region that never had a log does not wait. */
   #inGracePeriod(verdict: Verdict): boolean {
     if (verdict.kind === "new") return false;
-    const now = this.#needs.clock.monotonicMs();
+    const now = this.#deps.clock.monotonicMs();
     this.#suspectedSince ??= now;
     if (now - this.#suspectedSince >= LOSS_GRACE_MS) return false;
     this.#wait(verdict.kind === "lost" ? verdict.why : "");
@@ -205,15 +205,15 @@ class LogSelection {
   async #observe(log: FoundLog, { identity, last }: Position): Promise<ObservedLog> {
     const comparable = identity !== undefined && identity.epoch === log.identity.epoch;
     const has = comparable && last > log.identity.base && log.first <= last && last <= log.last;
-    return { ...log, mark: has ? await this.#needs.logs.markAt(log.identity, last) : undefined };
+    return { ...log, mark: has ? await this.#deps.logs.markAt(log.identity, last) : undefined };
   }
 
   /** `reports` must cover every server that has ever reported, so that no index is reused. */
   async #rebuild(found: readonly FoundLog[], reports: readonly Report[], skipped = 0): Promise<void> {
-    const { logs, random } = this.#needs;
+    const { logs, random } = this.#deps;
     const held = reports.map(({ position }) => position);
     const identities = [...found.map(({ identity }) => identity), ...held.flatMap(({ identity }) => identity ?? [])];
-    const snapshots = await Promise.all(identities.map((identity) => this.#needs.snapshotIndex(identity)));
+    const snapshots = await Promise.all(identities.map((identity) => this.#deps.snapshotIndex(identity)));
     const identity = {
       epoch: 1 + Math.max(...identities.map(({ epoch }) => epoch)),
       id: random.id().slice(0, 8),
@@ -221,35 +221,35 @@ class LogSelection {
     };
     // Seal first, so that the old logs can acknowledge no more writes.
     for (const log of found) if (!log.sealed) await logs.seal(log.identity);
-    await this.#needs.saveState(identity);
+    await this.#deps.saveState(identity);
     if (await logs.create(identity, skipped)) {
       this.#rebuilt = true;
-      this.#needs.logger.warn({ ...identity }, "rebuilt the region's log");
+      this.#deps.logger.warn({ ...identity }, "rebuilt the region's log");
     }
   }
 
   #hear(payload: Uint8Array): void {
     const report = decodeReport(payload);
-    if (report.name === this.#needs.name) return;
-    this.#heard.set(report.name, { report, atMs: this.#needs.clock.monotonicMs() });
+    if (report.name === this.#deps.name) return;
+    this.#heard.set(report.name, { report, atMs: this.#deps.clock.monotonicMs() });
     this.#known.set(report.name, report);
   }
 
   #reports(): Report[] {
-    const since = this.#needs.clock.monotonicMs() - REPORT_MS;
+    const since = this.#deps.clock.monotonicMs() - REPORT_MS;
     return [...this.#heard.values()].filter(({ atMs }) => atMs >= since).map(({ report }) => report);
   }
 
   #publish(report: Report): void {
-    this.#needs.bus.publish(REPORTS, encodeReport(report));
+    this.#deps.bus.publish(REPORTS, encodeReport(report));
   }
 
   #wait(text: string): void {
-    this.#needs.waiting(text);
+    this.#deps.waiting(text);
     if (text === this.#lastWarning) return;
     this.#lastWarning = text;
     this.#pauseMs = ROUND_MIN_MS;
-    this.#needs.logger.warn({}, `not serving: ${text}`);
+    this.#deps.logger.warn({}, `not serving: ${text}`);
   }
 }
 

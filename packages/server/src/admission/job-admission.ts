@@ -11,7 +11,7 @@ import { requireJobRights } from "./job-rights.ts";
 
 type Kind = NonNullable<Command["Kind"]>;
 
-export interface AdmissionParts {
+export interface AdmissionDeps {
   readonly config: ServerSettings;
   readonly view: StateView;
 }
@@ -22,10 +22,10 @@ const NO_VERSION = Number.MAX_SAFE_INTEGER;
 /** The writer of the services: it refuses what a registration by the same caller would refuse. */
 export function admittingWriter(
   writer: Writer,
-  parts: AdmissionParts,
+  deps: AdmissionDeps,
   catchUp: (timeoutMs: number) => Promise<void>,
 ): Writer {
-  const { view } = parts;
+  const { view } = deps;
   return {
     wallNs: () => writer.wallNs(),
     async write(options, call, kind) {
@@ -38,7 +38,7 @@ export function admittingWriter(
       const granted = kind.$case === "RevertJob" ? undefined : view.jobs.get(job.Namespace, job.ID)?.job;
       if (call.access !== undefined) requireJobRights(call.access, job, granted);
       // Marking a version runs nothing yet; the rollback meets the rules of its own time.
-      const problem = kind.$case === "SetJobStability" ? undefined : problemOf(job, parts);
+      const problem = kind.$case === "SetJobStability" ? undefined : problemOf(job, deps);
       if (problem === undefined) return await writer.write(options, call, kind);
       if (!("DeploymentID" in kind.value)) throw new SteppeError("refused", problem);
       const remedy = "mark that version as unstable to fail the deployment without a rollback";
@@ -48,11 +48,11 @@ export function admittingWriter(
 }
 
 /** The proposer of the leader's duties: a deployment fails without its rollback, and a periodic launch waits. */
-export function admittingProposer(propose: Propose, parts: AdmissionParts, logger: Logger): Propose {
+export function admittingProposer(propose: Propose, deps: AdmissionDeps, logger: Logger): Propose {
   const warned = new WeakSet<Job>();
   return (kind, options) => {
-    const job = jobMadeBy(kind, parts.view)?.();
-    const problem = job && problemOf(job, parts);
+    const job = jobMadeBy(kind, deps.view)?.();
+    const problem = job && problemOf(job, deps);
     if (job === undefined || problem === undefined) return propose(kind, options);
     if (kind.$case === "FailDeployment") {
       const StatusDescription = `${kind.value.StatusDescription} - not rolling back to job version ${job.Version}: ${problem}`;
@@ -66,7 +66,7 @@ export function admittingProposer(propose: Propose, parts: AdmissionParts, logge
   };
 }
 
-function problemOf(job: Job, { view, config: { server } }: AdmissionParts): string | undefined {
+function problemOf(job: Job, { view, config: { server } }: AdmissionDeps): string | undefined {
   const limits = { priorityMax: server.jobMaxPriority, countMax: server.jobMaxCount };
   return limitProblems(job, limits)[0] ?? placeProblem(view, job);
 }

@@ -12,7 +12,7 @@ const ROUND_MS = 500;
 /** Two of Raft's heartbeats. */
 const SILENT_MS = 2000;
 
-export interface AutopilotNeeds {
+export interface AutopilotDeps {
   readonly config: ServerSettings;
   readonly replica: Pick<Replica, "view" | "proposer">;
   readonly membership: Membership;
@@ -22,9 +22,9 @@ export interface AutopilotNeeds {
 }
 
 /** Runs for as long as this server leads. */
-export async function runAutopilot(needs: AutopilotNeeds, signal: AbortSignal): Promise<void> {
-  const { config, replica, logPeers, clock, logger } = needs;
-  const autopilot = logPeers && new Autopilot(needs, logPeers);
+export async function runAutopilot(deps: AutopilotDeps, signal: AbortSignal): Promise<void> {
+  const { config, replica, logPeers, clock, logger } = deps;
+  const autopilot = logPeers && new Autopilot(deps, logPeers);
   // As in Nomad, the configuration file gives only the first settings.
   const isUnset = () => config.autopilot !== undefined && replica.view.autopilotConfiguration.ModifyIndex === 0;
   while (!signal.aborted && (isUnset() || autopilot !== undefined)) {
@@ -42,19 +42,19 @@ export async function runAutopilot(needs: AutopilotNeeds, signal: AbortSignal): 
 }
 
 class Autopilot {
-  readonly #needs: AutopilotNeeds;
+  readonly #deps: AutopilotDeps;
   readonly #peers: LogPeers;
   #downSince: ReadonlyMap<string, number> = new Map();
   #straySince: ReadonlyMap<string, number> = new Map();
   #stable: { readonly members: string; readonly sinceMs: number } = { members: "", sinceMs: 0 };
 
-  constructor(needs: AutopilotNeeds, peers: LogPeers) {
-    this.#needs = needs;
+  constructor(deps: AutopilotDeps, peers: LogPeers) {
+    this.#deps = deps;
     this.#peers = peers;
   }
 
   async round(): Promise<void> {
-    const { config, replica, membership, clock, logger } = this.#needs;
+    const { config, replica, membership, clock, logger } = this.#deps;
     const groups = await this.#peers.groups();
     const members = groups[0]?.members ?? [];
     const live = this.#peers.live();

@@ -12,7 +12,7 @@ import { catchUp } from "../replica/read.ts";
 /** A server that needs longer to apply what the log holds is lagging. */
 const CATCH_UP_MS = 1500;
 
-export interface InspectorNeeds {
+export interface InspectorDeps {
   readonly replica: OpenedReplica["replica"];
   readonly membership: Membership;
   readonly keys: RegionKeys | undefined;
@@ -21,15 +21,15 @@ export interface InspectorNeeds {
 }
 
 export class RegionInspector {
-  readonly #needs: InspectorNeeds;
+  readonly #deps: InspectorDeps;
 
-  constructor(needs: InspectorNeeds) {
-    this.#needs = needs;
+  constructor(deps: InspectorDeps) {
+    this.#deps = deps;
   }
 
   /** Tests this server. Never rejects. */
   async ownHealth(): Promise<ServerHealth> {
-    const { replica, membership, keys, logPeers, clock } = this.#needs;
+    const { replica, membership, keys, logPeers, clock } = this.#deps;
     const [ofNode, ofReplica] = await Promise.all([
       logPeers?.problem(),
       catchUp(replica, false, CATCH_UP_MS, clock).catch((error: Error) => `cannot apply the log: ${error.message}`),
@@ -41,7 +41,7 @@ export class RegionInspector {
 
   /** Rejects while the log has no leader. Without `checksHealth`, no server is asked. */
   async inspect(checksHealth: boolean, signal: AbortSignal): Promise<Omit<LogResponse, "Index">> {
-    const { replica, membership, logPeers } = this.#needs;
+    const { replica, membership, logPeers } = this.#deps;
     const members = membership.ownRegion();
     const asked = checksHealth ? members.filter(({ Status }) => Status !== LEFT) : [];
     const [replicas, groups, tested] = await Promise.all([
@@ -64,7 +64,7 @@ export class RegionInspector {
   }
 
   async #healthOf(member: Member, signal: AbortSignal): Promise<ServerHealth> {
-    const { membership } = this.#needs;
+    const { membership } = this.#deps;
     const { Name, Status } = member;
     const failed = (Problem: string) =>
       ServerHealth.create({ Name, Problem, LastContact: Math.round(membership.silenceMs(Name) * MILLISECOND) });

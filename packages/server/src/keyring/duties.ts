@@ -8,7 +8,7 @@ import type { KeyringConfig } from "../settings.ts";
 import { type Keyring, type KeyringPeers, newRootKey, rewrapped } from "./keyring.ts";
 import type { WrappingKey, WrappingKeys } from "./wrapping-keys.ts";
 
-export interface KeyringDutyNeeds {
+export interface KeyringDutyDeps {
   readonly config: KeyringConfig;
   readonly view: StateView;
   readonly keyring: Keyring;
@@ -27,18 +27,18 @@ const SWEEP_EVERY_MS = 10_000;
 /** Of encrypted variables in one command, which has to fit beside others in an entry of the log. */
 const RESEAL_BYTES_MAX = 200_000;
 
-export async function keepKeys(needs: KeyringDutyNeeds, signal: AbortSignal): Promise<void> {
-  const { view, peers, clock, logger } = needs;
+export async function keepKeys(deps: KeyringDutyDeps, signal: AbortSignal): Promise<void> {
+  const { view, peers, clock, logger } = deps;
   let swept = { index: -1, ms: 0 };
   while (!signal.aborted) {
     try {
-      const current = peers.supportKeys() ? await chooseWrappingKey(needs) : undefined;
+      const current = peers.supportKeys() ? await chooseWrappingKey(deps) : undefined;
       if (current !== undefined) {
-        for await (const change of renewals(needs, current)) await write(needs, change, signal);
+        for await (const change of renewals(deps, current)) await write(deps, change, signal);
         const now = { index: view.indexes.changedAt("root-keys"), ms: clock.monotonicMs() };
         if (now.index !== swept.index || now.ms - swept.ms >= SWEEP_EVERY_MS) {
           swept = now;
-          for await (const change of sweep(needs)) await write(needs, change, signal);
+          for await (const change of sweep(deps)) await write(deps, change, signal);
         }
       }
     } catch (err) {
@@ -50,7 +50,7 @@ export async function keepKeys(needs: KeyringDutyNeeds, signal: AbortSignal): Pr
   }
 }
 
-async function write({ propose }: KeyringDutyNeeds, change: Partial<ChangeKeys>, signal: AbortSignal): Promise<void> {
+async function write({ propose }: KeyringDutyDeps, change: Partial<ChangeKeys>, signal: AbortSignal): Promise<void> {
   await propose({ $case: "Barrier", value: { Keys: ChangeKeys.create(change) } }, { signal });
 }
 
@@ -58,7 +58,7 @@ async function write({ propose }: KeyringDutyNeeds, change: Partial<ChangeKeys>,
  * The preferred key once the other servers have it, for all variables would be lost with its only holder; until then
  * the one in use. Undefined when there is neither, or the one in use is lost: only an operator may give that up.
  */
-async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyNeeds): Promise<WrappingKey | undefined> {
+async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Promise<WrappingKey | undefined> {
   const others = peers.names();
   const { active } = view.rootKeys;
   const inUse = active && wrapping.held(active.WrappedBy);
@@ -73,14 +73,14 @@ async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyNeeds): P
 }
 
 /** New root keys, and existing ones under the current wrapping key. */
-async function* renewals(needs: KeyringDutyNeeds, current: WrappingKey): AsyncGenerator<Partial<ChangeKeys>> {
-  const { view, wrapping, clock, random, logger } = needs;
+async function* renewals(deps: KeyringDutyDeps, current: WrappingKey): AsyncGenerator<Partial<ChangeKeys>> {
+  const { view, wrapping, clock, random, logger } = deps;
   const { active } = view.rootKeys;
   if (active === undefined) yield { Put: [await newRootKey(current, clock, random)] };
   else {
-    const next = rotation(needs, active, clock.wallNs());
-    if (next === "new") yield { Put: [await newRootKey(current, clock, random, publishTimeOf(needs, active))] };
-    else if (next !== undefined) yield isUsable(needs, next) ? { Put: [next] } : { Remove: [next.KeyID] };
+    const next = rotation(deps, active, clock.wallNs());
+    if (next === "new") yield { Put: [await newRootKey(current, clock, random, publishTimeOf(deps, active))] };
+    else if (next !== undefined) yield isUsable(deps, next) ? { Put: [next] } : { Remove: [next.KeyID] };
   }
   let count = 0;
   for (const key of view.rootKeys.byId.values()) {
@@ -92,35 +92,35 @@ async function* renewals(needs: KeyringDutyNeeds, current: WrappingKey): AsyncGe
   if (count > 0) logger.info({ count, key: current.name }, "root keys were rewrapped");
 }
 
-function isUsable({ wrapping }: KeyringDutyNeeds, { WrappedBy }: RootKey): boolean {
+function isUsable({ wrapping }: KeyringDutyDeps, { WrappedBy }: RootKey): boolean {
   return wrapping.held(WrappedBy) !== undefined;
 }
 
 /** Variables leave the keys that are being retired, and unused keys go. */
-async function* sweep(needs: KeyringDutyNeeds): AsyncGenerator<Partial<ChangeKeys>> {
-  const { view } = needs;
+async function* sweep(deps: KeyringDutyDeps): AsyncGenerator<Partial<ChangeKeys>> {
+  const { view } = deps;
   const rekeying = () => [...view.rootKeys.byId.values()].filter(({ State }) => State === "rekeying");
-  yield* resealing(needs, new Set(rekeying().flatMap((key) => (isUsable(needs, key) ? key.KeyID : []))));
+  yield* resealing(deps, new Set(rekeying().flatMap((key) => (isUsable(deps, key) ? key.KeyID : []))));
   const isLeft = rekeying().filter((key) => !encryptsVariables(view, key));
   if (isLeft.length > 0) yield { Put: isLeft.map((key) => ({ ...key, State: "inactive" })) };
-  const Remove = [...view.rootKeys.byId.values()].filter((key) => isGarbage(needs, key)).map(({ KeyID }) => KeyID);
+  const Remove = [...view.rootKeys.byId.values()].filter((key) => isGarbage(deps, key)).map(({ KeyID }) => KeyID);
   if (Remove.length > 0) yield { Remove };
 }
 
 /** The next key is shown for half of the active one's life before it is used: who checks identities keeps lists of keys. */
-function rotation({ config, view }: KeyringDutyNeeds, active: RootKey, now: number): RootKey | "new" | undefined {
+function rotation({ config, view }: KeyringDutyDeps, active: RootKey, now: number): RootKey | "new" | undefined {
   const next = [...view.rootKeys.byId.values()].find(({ State }) => State === "prepublished");
   if (next !== undefined) return next.PublishTime <= now ? { ...next, State: "active", PublishTime: 0 } : undefined;
   return now - active.CreateTime > (config.rotationMs * 1e6) / 2 ? "new" : undefined;
 }
 
-function publishTimeOf({ config }: KeyringDutyNeeds, active: RootKey): number {
+function publishTimeOf({ config }: KeyringDutyDeps, active: RootKey): number {
   return active.CreateTime + config.rotationMs * 1e6;
 }
 
 /** Variables of times before there were keys, and those whose key is to be left. */
 async function* resealing(
-  { view, keyring }: KeyringDutyNeeds,
+  { view, keyring }: KeyringDutyDeps,
   retired: ReadonlySet<string>,
 ): AsyncGenerator<Partial<ChangeKeys>> {
   let Reseal: ResealedVariable[] = [];
@@ -139,7 +139,7 @@ async function* resealing(
   if (Reseal.length > 0) yield { Reseal };
 }
 
-function isGarbage({ config, view, clock }: KeyringDutyNeeds, key: RootKey): boolean {
+function isGarbage({ config, view, clock }: KeyringDutyDeps, key: RootKey): boolean {
   return key.State === "inactive" && key.CreateTime <= clock.wallNs() - config.gcMs * 1e6 && !isInUse(view, key);
 }
 

@@ -8,7 +8,7 @@ import { errors, type JWTHeaderParameters, type JWTPayload, jwtVerify, SignJWT }
 import { extraClaims } from "./extra-claims.ts";
 import type { Keyring } from "./keyring.ts";
 
-export interface IdentityParts {
+export interface IdentityDeps {
   readonly region: string;
   /** `iss`; empty: none. */
   readonly issuer: string;
@@ -48,10 +48,10 @@ export interface Introduction {
 }
 
 export class Identities {
-  readonly #parts: IdentityParts;
+  readonly #deps: IdentityDeps;
 
-  constructor(parts: IdentityParts) {
-    this.#parts = parts;
+  constructor(deps: IdentityDeps) {
+    this.#deps = deps;
   }
 
   /** Rejects with `no-quorum` while the region has no keys. */
@@ -67,18 +67,18 @@ export class Identities {
       nomad_allocation_id: allocation.ID,
       nomad_task: taskName,
       // Vault's roles may be bound to these.
-      extra_claims: extraClaims(this.#parts.view, { allocation, task, identity }, this.#parts.vaultClaims),
+      extra_claims: extraClaims(this.#deps.view, { allocation, task, identity }, this.#deps.vaultClaims),
       ...(task.Vault?.Role && { vault_role: task.Vault.Role }),
       ...(task.Vault?.Namespace && { vault_namespace: task.Vault.Namespace }),
     };
-    const subject = [this.#parts.region, Namespace, jobId, TaskGroup, taskName, identity.Name];
+    const subject = [this.#deps.region, Namespace, jobId, TaskGroup, taskName, identity.Name];
     return { JWT: await this.#signed(claims, subject, identity.Audience, identity.TTL), TTL: identity.TTL };
   }
 
   /** Rejects with `no-quorum` while the region has no keys. */
   async introduce({ name, pool }: Introduction, ttl: number): Promise<string> {
     const claims = { nomad_node_pool: pool, nomad_node_name: name };
-    const subject = [INTRODUCTION, this.#parts.region, pool, name, DEFAULT.Name];
+    const subject = [INTRODUCTION, this.#deps.region, pool, name, DEFAULT.Name];
     return await this.#signed(claims, subject, DEFAULT.Audience, ttl);
   }
 
@@ -91,7 +91,7 @@ export class Identities {
   }
 
   async #signed(claims: JWTPayload, subject: readonly string[], audience: readonly string[], ttl: number) {
-    const { issuer, keyring, clock, random } = this.#parts;
+    const { issuer, keyring, clock, random } = this.#deps;
     const key = await keyring.active();
     if (key === undefined) throw new SteppeError("no-quorum", "the region's keyring is not initialized yet");
     const seconds = Math.floor(clock.wallNs() / 1e9);
@@ -114,7 +114,7 @@ export class Identities {
   }
 
   async #verified(token: string): Promise<JWTPayload> {
-    const currentDate = new Date(this.#parts.clock.wallNs() / 1e6);
+    const currentDate = new Date(this.#deps.clock.wallNs() / 1e6);
     const keyOf = (header: JWTHeaderParameters) => this.#publicKey(header.kid ?? "");
     try {
       return (await jwtVerify(token, keyOf, { algorithms: [ALGORITHM], currentDate })).payload;
@@ -125,7 +125,7 @@ export class Identities {
   }
 
   #publicKey(id: string): KeyObject {
-    const key = this.#parts.view.rootKeys.get(id);
+    const key = this.#deps.view.rootKeys.get(id);
     if (key === undefined) throw denied("the identity token was not signed by a key of this region");
     return createPublicKey({ key: Buffer.from(key.PublicKey), format: "der", type: "spki" });
   }

@@ -6,7 +6,7 @@ import { createClock, createRandom } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { type KeyringDutyNeeds, keepKeys } from "./duties.ts";
+import { type KeyringDutyDeps, keepKeys } from "./duties.ts";
 import { Keyring } from "./keyring.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
 
@@ -115,7 +115,7 @@ test("a wrapping key that another server lacks, is not used yet: its loss would 
   const peers = { names, supportKeys: () => true };
   const propose = async () => used.resolve([...(await ofB.read()).keys()]) as never;
   const keyring = new Keyring({ view, wrapping: a, peers, clock });
-  const config = { rotationMs: 1e9, gcMs: 1e9 } as KeyringDutyNeeds["config"];
+  const config = { rotationMs: 1e9, gcMs: 1e9 } as KeyringDutyDeps["config"];
   const random = createRandom();
   void a.run(signal);
   void keepKeys({ config, view, keyring, wrapping: a, clock, random, logger: silentLogger, propose, peers }, signal);

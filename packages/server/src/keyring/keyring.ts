@@ -25,7 +25,7 @@ export interface KeyringPeers {
   names(): { readonly all: readonly string[]; readonly alive: readonly string[] } | undefined;
 }
 
-export interface KeyringParts {
+export interface KeyringDeps {
   readonly view: StateView;
   readonly wrapping: WrappingKeys;
   readonly peers: KeyringPeers;
@@ -56,16 +56,16 @@ export interface RegionKeys {
 }
 
 export class Keyring {
-  readonly #parts: KeyringParts;
+  readonly #deps: KeyringDeps;
   readonly #open = new Map<string, OpenKey>();
 
-  constructor(parts: KeyringParts) {
-    this.#parts = parts;
+  constructor(deps: KeyringDeps) {
+    this.#deps = deps;
   }
 
   /** Waits for a new region's first key. Undefined while an old server prevents there being one. */
   async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
-    const { view, peers } = this.#parts;
+    const { view, peers } = this.#deps;
     const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
     await this.#waitFor("the region's keyring is not initialized yet", isDecided, signal);
     const { active } = view.rootKeys;
@@ -74,7 +74,7 @@ export class Keyring {
 
   /** Rejects with `refused` when the key is gone, or no server at hand can unwrap it. */
   async open(id: string): Promise<OpenKey> {
-    const key = this.#parts.view.rootKeys.get(id);
+    const key = this.#deps.view.rootKeys.get(id);
     if (key === undefined) throw new SteppeError("refused", `the root key ${id} was removed`);
     const opened = this.#open.get(id) ?? unwrap(key, await this.wrappingKeyOf(key));
     this.#open.set(id, opened);
@@ -83,14 +83,14 @@ export class Keyring {
 
   /** Rejects with `refused`, and the remedy, when no server at hand has it. */
   async wrappingKeyOf({ WrappedBy, State }: RootKey): Promise<WrappingKey> {
-    const found = await this.#parts.wrapping.find(WrappedBy);
+    const found = await this.#deps.wrapping.find(WrappedBy);
     if (found === undefined) throw new SteppeError("refused", explainMissing([WrappedBy], State === "active"));
     return found;
   }
 
   /** A wrapping key that all live servers have, to replace the lost one of this key. Rejects when that is not lost. */
   async replacementFor({ WrappedBy }: RootKey): Promise<WrappingKey> {
-    const { wrapping, peers } = this.#parts;
+    const { wrapping, peers } = this.#deps;
     if ((await wrapping.find(WrappedBy)) !== undefined) {
       throw new SteppeError(
         "refused",
@@ -106,7 +106,7 @@ export class Keyring {
   }
 
   async #waitFor(failure: string, isDone: () => boolean, signal?: AbortSignal): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const endMs = clock.monotonicMs() + WAIT_MS;
     while (!isDone()) {
       if (clock.monotonicMs() > endMs) throw new SteppeError("no-quorum", `${failure}; try again`);

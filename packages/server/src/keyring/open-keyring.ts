@@ -10,7 +10,7 @@ import { Keyring, type KeyringPeers, type RegionKeys } from "./keyring.ts";
 import { KeyringMonitor } from "./status.ts";
 import { WrappingKeys } from "./wrapping-keys.ts";
 
-export interface KeyringNeeds {
+export interface OpenKeyringDeps {
   readonly config: Pick<ServerSettings, "region" | "keyring"> & Partial<Pick<ServerSettings, "vaultIdentity">>;
   /** Name of this server. */
   readonly self: string;
@@ -40,16 +40,16 @@ export function keyringPeers(membership: Membership, { oldWorkers, replica }: Op
   };
 }
 
-export async function openKeyring(needs: KeyringNeeds): Promise<RegionKeys> {
-  const { config, peers } = needs;
-  const wrapping = new WrappingKeys({ ...needs, configured: config.keyring.wrappingKeys, isAlone: peers === NO_PEERS });
+export async function openKeyring(deps: OpenKeyringDeps): Promise<RegionKeys> {
+  const { config, peers } = deps;
+  const wrapping = new WrappingKeys({ ...deps, configured: config.keyring.wrappingKeys, isAlone: peers === NO_PEERS });
   await wrapping.load();
-  const keyring = new Keyring({ ...needs, wrapping });
+  const keyring = new Keyring({ ...deps, wrapping });
   const signing = {
     region: config.region,
     issuer: config.keyring.issuer,
     vaultClaims: config.vaultIdentity?.extraClaims,
   };
-  const identities = new Identities({ ...needs, ...signing, keyring });
-  return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor({ ...needs, wrapping }) };
+  const identities = new Identities({ ...deps, ...signing, keyring });
+  return { wrapping, keyring, identities, peers, monitor: new KeyringMonitor({ ...deps, wrapping }) };
 }

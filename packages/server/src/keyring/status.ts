@@ -4,7 +4,7 @@ import type { KeyringStatus, RootKey, UnreadableVariable } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import type { WrappingKeys } from "./wrapping-keys.ts";
 
-export interface MonitorParts {
+export interface MonitorDeps {
   readonly view: StateView;
   readonly wrapping: WrappingKeys;
   readonly clock: Clock;
@@ -14,16 +14,16 @@ export interface MonitorParts {
 const CHECK_EVERY_MS = 1_000;
 
 export class KeyringMonitor {
-  readonly #parts: MonitorParts;
+  readonly #deps: MonitorDeps;
   #last: { readonly inputs: string; readonly status: KeyringStatus } | undefined;
 
-  constructor(parts: MonitorParts) {
-    this.#parts = parts;
+  constructor(deps: MonitorDeps) {
+    this.#deps = deps;
   }
 
   /** Cheap enough for health checks: while all is well, only a change of keys has the variables looked through. */
   status(): KeyringStatus {
-    const { view, wrapping } = this.#parts;
+    const { view, wrapping } = this.#deps;
     const variables = this.#last?.status.Problem ? view.indexes.changedAt("variables") : 0;
     const inputs = [view.indexes.changedAt("root-keys"), lockedKeys(view, wrapping).length, variables].join();
     if (this.#last?.inputs !== inputs) this.#last = { inputs, status: statusOf(view, wrapping) };
@@ -33,12 +33,12 @@ export class KeyringMonitor {
   /** What would be wrong if this were the region's state; empty when nothing would. */
   async problemOf(state: StateView): Promise<string> {
     await this.#fetchKeys(state);
-    return statusOf(state, this.#parts.wrapping).Problem;
+    return statusOf(state, this.#deps.wrapping).Problem;
   }
 
   /** Logs each change, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { view, clock, logger } = this.#parts;
+    const { view, clock, logger } = this.#deps;
     let logged = "";
     const log = (): void => {
       const { Problem } = this.status();
@@ -55,7 +55,7 @@ export class KeyringMonitor {
   }
 
   async #fetchKeys(view: StateView): Promise<void> {
-    const { wrapping } = this.#parts;
+    const { wrapping } = this.#deps;
     await Promise.all(lockedKeys(view, wrapping).map(({ WrappedBy }) => wrapping.find(WrappedBy)));
   }
 }

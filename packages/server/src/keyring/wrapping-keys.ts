@@ -36,7 +36,7 @@ interface HeldKey extends WrappingKey {
   readonly source: string;
 }
 
-export interface WrappingKeyParts {
+export interface WrappingKeyDeps {
   /** Name of this server. */
   readonly self: string;
   readonly folder: KeyFolder;
@@ -57,7 +57,7 @@ const WAIT_MS = 5_000;
 const KEY_BYTES = 32;
 
 export class WrappingKeys {
-  readonly #parts: WrappingKeyParts;
+  readonly #deps: WrappingKeyDeps;
   readonly #known = new Map<string, HeldKey>();
   /** Keys that are asked for. Each promise resolves when the key has come, or was waited for long enough. */
   readonly #wanted = new Map<string, PromiseWithResolvers<void>>();
@@ -69,14 +69,14 @@ export class WrappingKeys {
   readonly #own = generateKeyPairSync("x25519");
   readonly #to = this.#own.publicKey.export({ format: "der", type: "spki" });
 
-  constructor(parts: WrappingKeyParts) {
-    this.#parts = parts;
-    for (const { key } of parts.configured) this.#known.set(nameOf(key), { name: nameOf(key), key, source: IN_CONFIG });
+  constructor(deps: WrappingKeyDeps) {
+    this.#deps = deps;
+    for (const { key } of deps.configured) this.#known.set(nameOf(key), { name: nameOf(key), key, source: IN_CONFIG });
   }
 
   /** Reads the key files. Call it before anything else; it is repeated while a key is missing. */
   async load(): Promise<void> {
-    const { folder, logger } = this.#parts;
+    const { folder, logger } = this.#deps;
     for (const [file, key] of await folder.read()) {
       const name = nameOf(key);
       if (name !== file) {
@@ -97,7 +97,7 @@ export class WrappingKeys {
 
   /** The one that root keys should be wrapped by. `last`: names the one in use. */
   async preferred(last = ""): Promise<WrappingKey> {
-    const configured = this.#parts.configured.findLast(({ active }) => active);
+    const configured = this.#deps.configured.findLast(({ active }) => active);
     if (configured !== undefined) return { name: nameOf(configured.key), key: configured.key };
     const inUse = this.#known.get(last);
     if (inUse !== undefined && inUse.source !== IN_CONFIG && this.isStored(last)) return inUse;
@@ -108,7 +108,7 @@ export class WrappingKeys {
   }
 
   async #keep(key: HeldKey): Promise<WrappingKey> {
-    if (key.source === ON_DISK) await this.#parts.folder.keep(key.name, key.key);
+    if (key.source === ON_DISK) await this.#deps.folder.keep(key.name, key.key);
     this.#add(key);
     this.#announce(key);
     return key;
@@ -128,7 +128,7 @@ export class WrappingKeys {
   }
 
   async #request(name: string): Promise<void> {
-    const { clock, isAlone } = this.#parts;
+    const { clock, isAlone } = this.#deps;
     const answered = Promise.withResolvers<void>();
     this.#wanted.set(name, answered);
     this.#send(WANTED, { Name: name, To: this.#to });
@@ -140,7 +140,7 @@ export class WrappingKeys {
 
   /** An operator may have put a key file back. */
   async #reload(): Promise<void> {
-    await this.load().catch((err: unknown) => this.#parts.logger.warn({ err }, "cannot read the key files"));
+    await this.load().catch((err: unknown) => this.#deps.logger.warn({ err }, "cannot read the key files"));
   }
 
   /** Whether all these servers have it, as far as they were heard. */
@@ -150,18 +150,18 @@ export class WrappingKeys {
 
   /** Whether that server would still have it after a restart. */
   isStoredBy(server: string, name: string): boolean {
-    const source = server === this.#parts.self ? this.#known.get(name)?.source : this.#holders.get(name)?.get(server);
+    const source = server === this.#deps.self ? this.#known.get(name)?.source : this.#holders.get(name)?.get(server);
     return source !== undefined && source !== IN_MEMORY;
   }
 
   /** Whether any server would. */
   isStored(name: string): boolean {
-    return [this.#parts.self, ...(this.#holders.get(name)?.keys() ?? [])].some((it) => this.isStoredBy(it, name));
+    return [this.#deps.self, ...(this.#holders.get(name)?.keys() ?? [])].some((it) => this.isStoredBy(it, name));
   }
 
   /** Gives others what they lack, and takes what is lacking here, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { bus, clock, logger } = this.#parts;
+    const { bus, clock, logger } = this.#deps;
     const on = (subject: string, take: (letter: WrappingKeyLetter) => Promise<void>) => {
       const failed = (err: unknown) =>
         void logger.warn({ err }, "cannot process a keyring message from another server");
@@ -184,11 +184,11 @@ export class WrappingKeys {
   }
 
   #announce({ name, source }: HeldKey): void {
-    this.#send(HELD, { Name: name, Holder: this.#parts.self, Source: source });
+    this.#send(HELD, { Name: name, Holder: this.#deps.self, Source: source });
   }
 
   #send(subject: string, letter: Partial<WrappingKeyLetter>): void {
-    const { bus, logger } = this.#parts;
+    const { bus, logger } = this.#deps;
     try {
       bus.publish(subject, WrappingKeyLetter.encode(WrappingKeyLetter.create(letter)).finish());
     } catch (err) {

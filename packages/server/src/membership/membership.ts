@@ -29,7 +29,7 @@ import type { ServerSettings } from "../settings.ts";
 import { membershipFile } from "./membership-file.ts";
 import { Namesakes } from "./namesakes.ts";
 
-export interface MembershipParts {
+export interface MembershipDeps {
   readonly config: ServerSettings;
   readonly channels: Channels;
   /** Ports that this process got. */
@@ -55,7 +55,7 @@ export class Membership implements OtherServers {
   readonly gossip: MemberGossip;
   readonly forward: Forward;
   readonly relay: Relay;
-  readonly #parts: MembershipParts;
+  readonly #deps: MembershipDeps;
   /** Since when this server hears the others of its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
   /** Writes the known regions and the departures to this server's disk, if they changed. */
@@ -68,25 +68,25 @@ export class Membership implements OtherServers {
   /** Whether this region's leader gets no response from that one, as when its servers have lost their log. */
   #isVotedUnreachable: (region: string) => boolean = () => false;
 
-  constructor(parts: MembershipParts) {
-    const { config, clock, random } = parts;
-    this.#parts = parts;
+  constructor(deps: MembershipDeps) {
+    const { config, clock, random } = deps;
+    this.#deps = deps;
     this.directory = createDirectory({
-      self: ownMember(config, random.id(), clock.wallNs(), parts.ports),
+      self: ownMember(config, random.id(), clock.wallNs(), deps.ports),
       relay: config.federation.relay,
       onRegionsChanged: () => this.#save(),
     });
-    this.#namesakes = new Namesakes(this.self, parts);
+    this.#namesakes = new Namesakes(this.self, deps);
     const departures = () => this.departures();
-    this.gossip = createMemberGossip({ ...parts, directory: this.directory, join: config.server.join, departures });
-    const forwarding = { ...parts, directory: this.directory, self: config, nearestFirst: this.gossip.nearestFirst };
+    this.gossip = createMemberGossip({ ...deps, directory: this.directory, join: config.server.join, departures });
+    const forwarding = { ...deps, directory: this.directory, self: config, nearestFirst: this.gossip.nearestFirst };
     this.forward = createForward(forwarding);
     this.relay = createRelay(forwarding, config.federation.relay);
   }
 
   /** Publishes which log this server follows, and loads the regions that it knew. Must end before it serves. */
   async open({ replica, local, settings }: OpenedReplica): Promise<void> {
-    const { config, clock } = this.#parts;
+    const { config, clock } = this.#deps;
     this.#isVotedUnreachable = (region) => replica.view.regions.get(region)?.Unreachable ?? false;
     const file = local && membershipFile(local.files, config.dataDir);
     const stored = await file?.read();
@@ -116,7 +116,7 @@ export class Membership implements OtherServers {
 
   /** Of all regions, as judged here. */
   all(): readonly Member[] {
-    return this.directory.members(this.#parts.clock.monotonicMs());
+    return this.directory.members(this.#deps.clock.monotonicMs());
   }
 
   /** This one first; with those that have left. */
@@ -140,7 +140,7 @@ export class Membership implements OtherServers {
   }
 
   async #depart(name: string, prune: boolean): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     this.directory.depart(name, prune, Math.floor(clock.wallNs() / 1e6), clock.monotonicMs());
     this.#announce();
     this.#save();
@@ -148,12 +148,12 @@ export class Membership implements OtherServers {
   }
 
   #recent(members: readonly Member[]): Member[] {
-    const sinceMs = this.#parts.clock.wallNs() / 1e6 - DEPARTURE_KEPT_MS;
+    const sinceMs = this.#deps.clock.wallNs() / 1e6 - DEPARTURE_KEPT_MS;
     return members.filter((it) => (departureOf(it) ?? sinceMs) > sinceMs);
   }
 
   silenceMs(name: string): number {
-    return this.directory.silenceMs(name, this.#parts.clock.monotonicMs());
+    return this.directory.silenceMs(name, this.#deps.clock.monotonicMs());
   }
 
   isDuplicate(name: string): boolean {
@@ -165,7 +165,7 @@ export class Membership implements OtherServers {
     const { Name, Address, GrpcPort, Region, Tags } = member;
     const call = { signal, timeoutMs: ASK_TIMEOUT_MS };
     if (Tags.health !== undefined)
-      return await askHealth(joinAddress(Address, GrpcPort), Region, this.#parts.channels, call);
+      return await askHealth(joinAddress(Address, GrpcPort), Region, this.#deps.channels, call);
     // Servers of earlier releases have no such test, and only their heartbeat speaks for them.
     return ServerHealth.create({ Name });
   }
@@ -184,7 +184,7 @@ export class Membership implements OtherServers {
 
   /** gRPC addresses of the region's live servers. */
   addresses(): string[] {
-    const servers = this.directory.servers(this.self.Region, this.#parts.clock.monotonicMs());
+    const servers = this.directory.servers(this.self.Region, this.#deps.clock.monotonicMs());
     return servers.filter((server) => server.alive).map((server) => server.address);
   }
 
@@ -201,7 +201,7 @@ export class Membership implements OtherServers {
    * it is included even while it is not heard there.
    */
   #possibleReaders(): Member[] {
-    const { config, clock } = this.#parts;
+    const { config, clock } = this.#deps;
     const others = this.#others();
     if (config.nats === undefined) return others;
     const [, ...heard] = this.directory.heardOf(clock.monotonicMs());
@@ -211,7 +211,7 @@ export class Membership implements OtherServers {
 
   /** Exchanges members with the servers of `server.join` now. Resolves when each has responded or failed. */
   async greetPeers(): Promise<void> {
-    await this.gossip.join(this.#parts.config.server.join);
+    await this.gossip.join(this.#deps.config.server.join);
   }
 
   /** Shows this server to the others, of its region over `bus`, and hears of them, until the signal aborts. */
@@ -221,7 +221,7 @@ export class Membership implements OtherServers {
   }
 
   known(): { names: readonly string[]; mayBeMore: boolean } {
-    const mayBeMore = this.#parts.clock.monotonicMs() - this.#heardSinceMs < KNOWN_AFTER_MS;
+    const mayBeMore = this.#deps.clock.monotonicMs() - this.#heardSinceMs < KNOWN_AFTER_MS;
     return { names: this.#others().map((it) => it.Name), mayBeMore };
   }
 
@@ -231,7 +231,7 @@ export class Membership implements OtherServers {
     if (member === undefined) throw new Error(`unknown server ${other}`);
     const asking = { name: this.self.Name, region: this.self.Region };
     const address = joinAddress(member.Address, member.GrpcPort);
-    return reportOf(await askHeld(address, asking, this.#parts.channels, { signal, timeoutMs: ASK_TIMEOUT_MS }));
+    return reportOf(await askHeld(address, asking, this.#deps.channels, { signal, timeoutMs: ASK_TIMEOUT_MS }));
   }
 
   /** The dead as well: one that stood still, or was cut off, may be about to come back. */
@@ -240,7 +240,7 @@ export class Membership implements OtherServers {
   }
 
   async #keepPresence(bus: RegionBus, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     this.#heardSinceMs = clock.monotonicMs();
     const take = (payload: Uint8Array) => {
       const { Members } = MemberList.decode(payload);
@@ -274,12 +274,12 @@ export class Membership implements OtherServers {
     this.#storing = this.#storing
       .then(this.#store)
       .catch((err: unknown) =>
-        this.#parts.logger.warn({ err }, "cannot store the known regions and departures; trying again"),
+        this.#deps.logger.warn({ err }, "cannot store the known regions and departures; trying again"),
       );
   }
 
   #reportRivals(): void {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     const rivals = this.directory.rivals(clock.monotonicMs());
     for (const rival of rivals.filter(({ ID }) => !this.#reportedRivals.has(ID))) {
       logger.warn({ address: joinAddress(rival.Address, rival.GrpcPort), log: rival.Tags.log }, describeRival(rival));

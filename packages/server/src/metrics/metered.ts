@@ -1,5 +1,5 @@
 // The places of a server that are measured, each as a wrapper, so that what is measured knows nothing of it.
-import type { Bus, Propose, WorkerNeeds } from "@steppe/control";
+import type { Bus, Propose, WorkerDeps } from "@steppe/control";
 import type { Applier, Proposer } from "@steppe/log";
 import type { Clock } from "@steppe/model";
 import type { Command } from "@steppe/proto";
@@ -51,7 +51,7 @@ export function meterPlans(applier: Applier<Changes>, meter: Meter): void {
   });
 }
 
-type Schedules = Required<Pick<WorkerNeeds, "schedule" | "scheduleLarge">>;
+type Schedules = Required<Pick<WorkerDeps, "schedule" | "scheduleLarge">>;
 
 export function meteredSchedules({ schedule, scheduleLarge }: Schedules, meter: Meter, clock: Clock): Schedules {
   const schedules = byLabel((type: string) => meter.timer(`nomad.nomad.worker.invoke_scheduler.${type}`));

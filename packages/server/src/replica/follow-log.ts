@@ -16,7 +16,7 @@ import type { State } from "@steppe/state";
 import type { Compact } from "../compaction/compactor.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
-import { type RegionConnection, type RegionNeeds, recordsOf, type UploadSnapshot } from "./open-region.ts";
+import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
 /** How a server with a disk of its own reaches its region's logs. */
@@ -34,11 +34,11 @@ export interface LogAccess {
 
 /** Compares what this server holds on its disk with the region's logs, and follows one once that is settled. */
 export async function selectAndFollowLog(
-  needs: RegionNeeds,
+  deps: RegionDeps,
   files: Files,
   connect: (store: LocalStore) => Promise<LogAccess>,
 ): Promise<RegionConnection> {
-  const { config, clock, logger, signal = new AbortController().signal, others = NO_OTHERS } = needs;
+  const { config, clock, logger, signal = new AbortController().signal, others = NO_OTHERS } = deps;
   const { region } = config;
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
   refuseOtherRegion(region, store.about?.region, await store.journal.read(store.journal.first));
@@ -65,10 +65,10 @@ export async function selectAndFollowLog(
         logs,
         bus,
         clock,
-        random: needs.random,
+        random: deps.random,
         logger,
         quorum,
-        journalsNeeded: (best) => needs.logPeers?.journalsNeeded(best),
+        journalsNeeded: (best) => deps.logPeers?.journalsNeeded(best),
         position: () => store.position(),
         saveState: async (identity) => {
           const state = await store.loadAll();
@@ -78,7 +78,7 @@ export async function selectAndFollowLog(
         snapshotIndex: (log) => logs.snapshots(log).newest(),
         rebuildAsked: () => takeRebuildRequest(files, config.dataDir),
         waiting: say,
-        evidence: needs.lost?.evidence,
+        evidence: deps.lost?.evidence,
       },
       signal,
     );
@@ -102,7 +102,7 @@ export async function selectAndFollowLog(
         source: { kind: "journal", folder: journal.folder },
         upload: upload?.(identity),
       },
-      replace: (state) => replaceLog(logs, state, needs.random),
+      replace: (state) => replaceLog(logs, state, deps.random),
       watchReports: (onLost) => watchLossReports({ name, bus, log, journal, logger }, onLost, closing.signal),
       logPosition: held,
       closeTransport: async () => {

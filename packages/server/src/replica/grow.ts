@@ -22,22 +22,22 @@ import { serverFolder } from "./operator-files.ts";
 /** New servers report twice a second. */
 const WINDOW_MS = 1000;
 
-export interface GrowNeeds {
+export interface GrowDeps {
   readonly config: ServerSettings;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /** Step 1. Resolves early when the signal aborts. */
-export async function untilNewServersWait(needs: GrowNeeds, nats: NatsConfig, signal: AbortSignal): Promise<void> {
-  const { name, region, server } = needs.config;
-  const connect = () => connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: needs.logger });
-  const connection = await retry(needs.clock, signal, connect, (err) => {
-    needs.logger.warn({ err }, "cannot connect to nats-server; trying again");
+export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, signal: AbortSignal): Promise<void> {
+  const { name, region, server } = deps.config;
+  const connect = () => connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: deps.logger });
+  const connection = await retry(deps.clock, signal, connect, (err) => {
+    deps.logger.warn({ err }, "cannot connect to nats-server; trying again");
     return WINDOW_MS;
   });
   if (connection === undefined) return;
-  const bus = createNatsBus(connection, region, needs);
+  const bus = createNatsBus(connection, region, deps);
   const isNew = new Map<string, boolean>();
   const hear = (payload: Uint8Array) => {
     const report = decodeReport(payload);
@@ -48,14 +48,14 @@ export async function untilNewServersWait(needs: GrowNeeds, nats: NatsConfig, si
   const areThere = () => isNew.size === (server.bootstrapExpect ?? 1) - 1 && [...isNew.values()].every(Boolean);
   while (!signal.aborted && !areThere()) {
     isNew.clear();
-    await pause(needs.clock, WINDOW_MS, signal);
+    await pause(deps.clock, WINDOW_MS, signal);
   }
   await bus.close();
   await connection.close();
 }
 
 /** Steps 2 and 3, while the server is closed. */
-export async function leaveEmbeddedLog({ config, logger }: GrowNeeds): Promise<void> {
+export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<void> {
   const files = createFiles();
   const folder = serverFolder(config.dataDir);
   const state = await loadEmbeddedLog(folder, logger);

@@ -15,23 +15,23 @@ import { sourceOf } from "../compaction/entry-source.ts";
 import type { NatsConfig, NatsTlsConfig, ServerSettings } from "../settings.ts";
 import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { selectAndFollowLog } from "./follow-log.ts";
-import { openDisk, type RegionConnection, type RegionNeeds, type UploadSnapshot } from "./open-region.ts";
+import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
 const RETRY_MS = 1000;
 
 /** Workers, and servers that keep no journal. */
-export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection> {
-  const { config, clock, logger } = needs;
+export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {
+  const { config, clock, logger } = deps;
   const { region } = config;
-  const connection = await connect(needs);
+  const connection = await connect(deps);
   if (config.server.enabled && (await hadLog(createFiles(), serverFolder(config.dataDir)))) {
-    await requireStream(connection, needs);
+    await requireStream(connection, deps);
   }
   // A worker waits for the servers to make the region's log, for as long as they take.
   const create = config.server.enabled;
   const wait = create ? {} : { openTimeoutMs: Number.POSITIVE_INFINITY };
-  const log = await openJetStreamLog({ ...logOptions(needs), connection, create, ...wait }).catch(async (error) => {
+  const log = await openJetStreamLog({ ...logOptions(deps), connection, create, ...wait }).catch(async (error) => {
     await connection.close();
     throw error;
   });
@@ -49,14 +49,14 @@ export async function openTrusted(needs: RegionNeeds): Promise<RegionConnection>
  * A failure with an outside NATS is taken for a wrong configuration. With the server's own it is temporary: that nats-server
  * restarts and reloads while the cluster forms, and each reload refuses the clients that are just logging in.
  */
-async function connect({ config, logger, logPeers }: RegionNeeds): Promise<NatsConnection> {
+async function connect({ config, logger, logPeers }: RegionDeps): Promise<NatsConnection> {
   const options = { ...natsOptions(natsOf(config)), name: `${config.name}.${config.region}`, logger };
   return await connectNats(options).catch((cause: Error) => {
     throw logPeers === undefined ? cause : new SteppeError("no-quorum", cause.message, { cause });
   });
 }
 
-function logOptions({ config, clock, logger, logPeers }: RegionNeeds): Omit<JetStreamLogOptions, "connection"> {
+function logOptions({ config, clock, logger, logPeers }: RegionDeps): Omit<JetStreamLogOptions, "connection"> {
   const holdsReadLeases = logPeers?.holdsReadLeases.bind(logPeers);
   return { region: config.region, replicas: natsOf(config).replicas, clock, logger, holdsReadLeases };
 }
@@ -69,17 +69,17 @@ function uploadTo(log: LogIdentity, config: ServerSettings): UploadSnapshot {
     upload({ ...to, ...snapshot, nats: { ...natsOptions(nats), name: `${name}.${region}.snapshot` } }, signal);
 }
 
-export async function openJournaled(needs: RegionNeeds): Promise<RegionConnection> {
-  const { config, clock, logger } = needs;
+export async function openJournaled(deps: RegionDeps): Promise<RegionConnection> {
+  const { config, clock, logger } = deps;
   const { region } = config;
   const nats = natsOf(config);
-  return await selectAndFollowLog(needs, createFiles(), async (store) => {
-    const connection = await connect(needs);
-    if (store.position().identity === undefined && (await hasFollowed(config))) await requireStream(connection, needs);
+  return await selectAndFollowLog(deps, createFiles(), async (store) => {
+    const connection = await connect(deps);
+    if (store.position().identity === undefined && (await hasFollowed(config))) await requireStream(connection, deps);
     return {
       logs: await openRegionLogs({ connection, region, replicas: nats.replicas, clock }),
       bus: createNatsBus(connection, region, { clock, logger }),
-      openLog: (identity) => openJetStreamLog({ ...logOptions(needs), connection, identity }),
+      openLog: (identity) => openJetStreamLog({ ...logOptions(deps), connection, identity }),
       kind: "jetstream",
       compact,
       upload: (identity) => uploadTo(identity, config),
@@ -100,7 +100,7 @@ async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
 /** Closes the connection when it throws. */
 async function requireStream(
   connection: NatsConnection,
-  { config, clock, logger, signal = new AbortController().signal }: RegionNeeds,
+  { config, clock, logger, signal = new AbortController().signal }: RegionDeps,
 ): Promise<void> {
   const logs = await openRegionLogs({ connection, region: config.region, replicas: natsOf(config).replicas, clock });
   try {

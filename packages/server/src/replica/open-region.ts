@@ -44,7 +44,7 @@ export interface RegionConnection {
   closeTransport(): Promise<void>;
 }
 
-export interface RegionNeeds {
+export interface RegionDeps {
   readonly config: ServerSettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -88,21 +88,21 @@ export type UploadSnapshot = (snapshot: {
   readonly signal: AbortSignal;
 }) => Promise<void>;
 
-export type OpenRegion = (needs: RegionNeeds) => Promise<RegionConnection>;
+export type OpenRegion = (deps: RegionDeps) => Promise<RegionConnection>;
 
 /**
  * Over NATS, or in this process where the configuration names no NATS. Waits for as long as the region's log must not
  * be followed.
  */
-export const openRegion: OpenRegion = async (needs) => {
-  const { config } = needs;
-  if (config.nats === undefined) return await openEmbedded(needs);
-  if (config.server.enabled) await makePrivateFolder(createFiles(), serverFolder(config.dataDir), needs.logger);
+export const openRegion: OpenRegion = async (deps) => {
+  const { config } = deps;
+  if (config.nats === undefined) return await openEmbedded(deps);
+  if (config.server.enabled) await makePrivateFolder(createFiles(), serverFolder(config.dataDir), deps.logger);
   // A process without NATS need not load what speaks to it.
   const { openJournaled, openTrusted } = await import("./open-nats-region.ts");
   return config.server.enabled && config.server.durability === "journal"
-    ? await openJournaled(needs)
-    : await openTrusted(needs);
+    ? await openJournaled(deps)
+    : await openTrusted(deps);
 };
 
 /** Of a server that keeps snapshots only. */
@@ -141,10 +141,10 @@ export class RegionOpener {
     this.launched = prepared.catch(() => undefined);
   }
 
-  readonly open: OpenRegion = (needs) => {
+  readonly open: OpenRegion = (deps) => {
     const begun = this.#begun;
     this.#begun = undefined;
-    return openRegion({ ...needs, begun });
+    return openRegion({ ...deps, begun });
   };
 
   /** Closes what was begun and not opened. */
@@ -165,7 +165,7 @@ async function prepareLog(config: ServerSettings, logger: Logger): Promise<Param
 
 const FIRST_LOG: LogIdentity = { epoch: 0, id: "", base: 0 };
 
-async function openEmbedded({ config, clock, logger, begun }: RegionNeeds): Promise<RegionConnection> {
+async function openEmbedded({ config, clock, logger, begun }: RegionDeps): Promise<RegionConnection> {
   const log = await (begun ?? prepareLog(config, logger).then(openEmbeddedLog));
   const source: EntrySource = { kind: "pieces", pieces: (from, to) => log.recordChunks(from, to) };
   const disk = await openDisk(FIRST_LOG, source, config, logger);

@@ -21,12 +21,12 @@ import {
   missingFromVariables,
 } from "../upgrade/incomplete-snapshots.ts";
 import { OldWorkers } from "../upgrade/old-workers.ts";
-import type { LocalDisk, OpenRegion, RegionConnection, RegionNeeds } from "./open-region.ts";
+import type { LocalDisk, OpenRegion, RegionConnection, RegionDeps } from "./open-region.ts";
 import { serverFolder } from "./operator-files.ts";
 import { logReplayProgress } from "./replay-progress.ts";
 import type { Replica } from "./replica.ts";
 
-export interface ReplicaNeeds {
+export interface ReplicaDeps {
   readonly config: ServerSettings;
   readonly openRegion: OpenRegion;
   /** How entries change the state: `apply` of `packages/state`. */
@@ -38,7 +38,7 @@ export interface ReplicaNeeds {
   /** Ends the wait for a log that can be followed. */
   readonly signal?: AbortSignal;
   readonly others?: OtherServers;
-  readonly logPeers?: RegionNeeds["logPeers"];
+  readonly logPeers?: RegionDeps["logPeers"];
   /** The newest version of the log's entries that all servers of the region read; default: this one's. */
   readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;
@@ -65,17 +65,17 @@ export interface OpenedReplica {
 }
 
 /** Opens the region's log, loads its newest snapshot and goes on from there. */
-export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
-  const { clock, random, logger, meter = NO_METER } = needs;
-  const applied = meteredApply(needs.apply, meter, clock);
-  const { log, bus, kind, local, replace, watchReports, logPosition, closeTransport } = await needs.openRegion(needs);
+export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
+  const { clock, random, logger, meter = NO_METER } = deps;
+  const applied = meteredApply(deps.apply, meter, clock);
+  const { log, bus, kind, local, replace, watchReports, logPosition, closeTransport } = await deps.openRegion(deps);
   const disconnect = async () => {
     await bus.close();
     await log.close();
     await closeTransport();
   };
   const isAccepted = async () =>
-    local !== undefined && (await acceptsIncomplete(local.files, serverFolder(needs.config.dataDir)));
+    local !== undefined && (await acceptsIncomplete(local.files, serverFolder(deps.config.dataDir)));
   const state = await (local?.store?.loadSnapshot() ?? loadState(log, isAccepted, logger)).catch(async (error) => {
     await disconnect();
     throw error;
@@ -93,22 +93,22 @@ export async function openReplica(needs: ReplicaNeeds): Promise<OpenedReplica> {
   });
   const watches = new Watches(clock);
   meterPlans(applier, meter);
-  applier.onFatal((error) => needs.onFatal(error));
-  watchReports?.((error) => needs.onFatal(error));
+  applier.onFatal((error) => deps.onFatal(error));
+  watchReports?.((error) => deps.onFatal(error));
   const given = createProposer({
     log,
     applier,
     clock: stampClock(clock, replicaTime(state, applier, clock)),
     random,
     logger,
-    maySplit: () => (needs.logVersion?.() ?? LOG_VERSION) >= 2,
+    maySplit: () => (deps.logVersion?.() ?? LOG_VERSION) >= 2,
   });
   const proposer = meteredProposer(given, meter, clock);
   // Behind the proposer: who wrote is answered before who waits.
   applier.onDurable(({ changes }) => watches.publish(changes));
   const freshness = createFreshness(log, proposer);
   const journalEnd = local?.store?.journal.last ?? 0;
-  logReplayProgress(applier, journalEnd, needs);
+  logReplayProgress(applier, journalEnd, deps);
   applier.start();
   const close = async () => {
     await proposer.close();

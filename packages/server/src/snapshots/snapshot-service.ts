@@ -26,7 +26,7 @@ export interface SnapshotService {
   close(): Promise<void>;
 }
 
-export interface DoorNeeds {
+export interface DoorDeps {
   readonly region: string;
   readonly snapshots: SnapshotKeeper;
   readonly local: LocalDisk | undefined;
@@ -43,7 +43,7 @@ export function createSnapshotService({
   replace,
   keys,
   onReplaced,
-}: DoorNeeds): SnapshotService {
+}: DoorDeps): SnapshotService {
   const replacements = new Set<Promise<number>>();
   let isClosed = false;
   return {

@@ -9,7 +9,7 @@ import type { Restored } from "./snapshot-service.ts";
 
 const IDLE_MAX_MS = 60_000;
 
-export interface UploadParts {
+export interface UploadDeps {
   readonly clock: Clock;
   id(): string;
   /** Resolves with the index of the state when it was replaced. */
@@ -17,11 +17,11 @@ export interface UploadParts {
 }
 
 export class SnapshotUploads {
-  readonly #parts: UploadParts;
+  readonly #deps: UploadDeps;
   readonly #open: Map<string, Upload> = new Map();
 
-  constructor(parts: UploadParts) {
-    this.#parts = parts;
+  constructor(deps: UploadDeps) {
+    this.#deps = deps;
   }
 
   /** Rejects as `restore` does, and with `refused` for a piece that does not go on where the last one ended. */
@@ -38,8 +38,8 @@ export class SnapshotUploads {
   }
 
   #begin(): [string, Upload] {
-    const id = this.#parts.id();
-    const upload = new Upload(this.#parts);
+    const id = this.#deps.id();
+    const upload = new Upload(this.#deps);
     this.#open.set(id, upload);
     const forget = () => void this.#open.delete(id);
     upload.restored.then(forget, forget);
@@ -57,7 +57,7 @@ class Upload {
   #wake: () => void = () => undefined;
   #taken: () => void = () => undefined;
 
-  constructor({ clock, restore }: UploadParts) {
+  constructor({ clock, restore }: UploadDeps) {
     this.#clock = clock;
     this.restored = restore(this.#pieces());
     // Told to whoever sends the next piece.

@@ -17,7 +17,7 @@ const CATCH_UP_MS = 10_000;
 /** How often it is looked whether one is due. */
 const PERIOD_MS = 5000;
 
-export interface SnapshotNeeds {
+export interface SnapshotDeps {
   readonly config: ServerSettings;
   readonly replica: Pick<Replica, "state" | "log" | "applier" | "freshness" | "proposer">;
   /** Undefined where there is no disk to make them on; then they are made in one go. */
@@ -38,10 +38,10 @@ export interface SnapshotKeeper {
   take(): Promise<number>;
 }
 
-export function keepSnapshots(needs: SnapshotNeeds): SnapshotKeeper {
-  const { local, replica } = needs;
-  const maker = local && new SnapshotMaker(needs, local);
-  return new Keeper(needs, {
+export function keepSnapshots(deps: SnapshotDeps): SnapshotKeeper {
+  const { local, replica } = deps;
+  const maker = local && new SnapshotMaker(deps, local);
+  return new Keeper(deps, {
     newest: async () => maker?.newest() ?? { index: (await replica.log.firstIndex()) - 1, bytes: 0 },
     make: async (urgent, signal) => maker?.make(urgent, signal) ?? { index: await takeSnapshot(replica), bytes: 0 },
   });
@@ -61,7 +61,7 @@ interface Making {
 
 /** Decides when; one at a time. */
 class Keeper implements SnapshotKeeper {
-  readonly #needs: SnapshotNeeds;
+  readonly #deps: SnapshotDeps;
   readonly #making: Making;
   #last: Snapshot = { index: 0, bytes: 0 };
   /** Applied since. */
@@ -73,17 +73,17 @@ class Keeper implements SnapshotKeeper {
   /** One that is being made is given up. */
   readonly #stop = new AbortController();
 
-  constructor(needs: SnapshotNeeds, making: Making) {
-    this.#needs = needs;
+  constructor(deps: SnapshotDeps, making: Making) {
+    this.#deps = deps;
     this.#making = making;
-    this.#atMs = needs.clock.monotonicMs();
-    needs.replica.applier.onApplied(({ bytes }) => {
+    this.#atMs = deps.clock.monotonicMs();
+    deps.replica.applier.onApplied(({ bytes }) => {
       this.#bytes += bytes;
     });
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     signal.addEventListener("abort", () => this.#stop.abort(signal.reason), { once: true });
     let known = false;
     while (!signal.aborted) {
@@ -101,7 +101,7 @@ class Keeper implements SnapshotKeeper {
   }
 
   async take(): Promise<number> {
-    const { replica, clock, logger } = this.#needs;
+    const { replica, clock, logger } = this.#deps;
     try {
       await catchUp(replica, false, CATCH_UP_MS, clock);
     } catch (err) {
@@ -125,7 +125,7 @@ class Keeper implements SnapshotKeeper {
   }
 
   async #make(urgent: boolean): Promise<number> {
-    const { clock, logger } = this.#needs;
+    const { clock, logger } = this.#deps;
     const startedMs = clock.monotonicMs();
     this.#bytes = 0;
     this.#bytesBefore = 0;
@@ -142,11 +142,11 @@ class Keeper implements SnapshotKeeper {
 
   /** Behind the last one. */
   #entries(): number {
-    return this.#needs.replica.state.index - this.#last.index;
+    return this.#deps.replica.state.index - this.#last.index;
   }
 
   #isDue(): boolean {
-    const { local, clock, leads } = this.#needs;
+    const { local, clock, leads } = this.#deps;
     if (local?.store === undefined && !leads()) return false;
     const entries = this.#entries();
     const ageMs = clock.monotonicMs() - this.#atMs;
@@ -156,19 +156,19 @@ class Keeper implements SnapshotKeeper {
   }
 
   #limits(): SnapshotLimits {
-    return behind(this.#last.bytes, this.#needs.config.server);
+    return behind(this.#last.bytes, this.#deps.config.server);
   }
 }
 
 /** Makes them on the server's disk, in a process of their own, each out of the one before. */
 class SnapshotMaker {
-  readonly #needs: SnapshotNeeds;
+  readonly #deps: SnapshotDeps;
   readonly #local: LocalDisk;
   #about: SnapshotMeta | undefined;
   #looked = false;
 
-  constructor(needs: SnapshotNeeds, local: LocalDisk) {
-    this.#needs = needs;
+  constructor(deps: SnapshotDeps, local: LocalDisk) {
+    this.#deps = deps;
     this.#local = local;
   }
 
@@ -186,7 +186,7 @@ class SnapshotMaker {
     this.#about = newest !== undefined && isOf(newest, identity) ? newest : undefined;
     // Without a journal, the log may have been cut since by another server.
     const index = this.#about?.index ?? 0;
-    if (store === undefined && index + 1 < (await this.#needs.replica.log.firstIndex())) await this.#downloadFromLog();
+    if (store === undefined && index + 1 < (await this.#deps.replica.log.firstIndex())) await this.#downloadFromLog();
     this.#looked = true;
   }
 
@@ -199,7 +199,7 @@ class SnapshotMaker {
   }
 
   async make(urgent: boolean, signal: AbortSignal): Promise<Snapshot> {
-    const { region } = this.#needs.config;
+    const { region } = this.#deps.config;
     const { folder, snapshots, store, identity, compact, source } = this.#local;
     // Its process reads the entries from the journal.
     let about = await this.#onceDurable((state) => aboutOf(state, region, identity));
@@ -220,20 +220,20 @@ class SnapshotMaker {
     }
     this.#about = about;
     await (store === undefined ? snapshots.keepOnly(about.index) : store.adopted(about));
-    if (this.#needs.leads()) await this.#uploadToLog(about.index, urgent, signal);
+    if (this.#deps.leads()) await this.#uploadToLog(about.index, urgent, signal);
     return await this.newest();
   }
 
   /** Looks at the state at a moment when all of it is in the journal. */
   async #onceDurable<T>(look: (state: State) => T): Promise<T> {
-    const { state, applier } = this.#needs.replica;
+    const { state, applier } = this.#deps.replica;
     while (applier.durableIndex < state.index) await applier.waitFor(state.index);
     return look(state);
   }
 
   /** Pauses the server, but otherwise no snapshot would succeed again, and the journal would fill the disk. */
   async #saveFromMemory(damage: string): Promise<SnapshotMeta> {
-    const { config, logger } = this.#needs;
+    const { config, logger } = this.#deps;
     logger.error({ damage }, "this server's snapshot or journal is damaged; saving a snapshot from memory");
     const { about, records } = await this.#onceDurable((state) => ({
       about: aboutOf(state, config.region, this.#local.identity),
@@ -244,7 +244,7 @@ class SnapshotMaker {
   }
 
   async #downloadFromLog(): Promise<void> {
-    const { replica, config, logger } = this.#needs;
+    const { replica, config, logger } = this.#deps;
     const { files, identity, snapshots } = this.#local;
     const isAccepted = () => acceptsIncomplete(files, serverFolder(config.dataDir));
     const found = await loadCompleteSnapshot(replica.log, isAccepted, logger);
@@ -256,7 +256,7 @@ class SnapshotMaker {
   }
 
   async #uploadToLog(index: number, urgent: boolean, signal: AbortSignal): Promise<void> {
-    const { log } = this.#needs.replica;
+    const { log } = this.#deps.replica;
     const { folder, snapshots, upload } = this.#local;
     await (upload?.({ folder, index, urgent, signal }) ?? log.saveSnapshot(index, () => snapshots.records(index)));
     if (index > TAIL_ENTRIES) await log.truncate(index - TAIL_ENTRIES);

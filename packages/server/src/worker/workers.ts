@@ -15,7 +15,7 @@ export interface WorkerSettings {
   readonly types: readonly string[];
 }
 
-export interface WorkerParts {
+export interface WorkersDeps {
   /** Unique in the region. */
   readonly name: string;
   readonly replica: Replica;
@@ -47,12 +47,12 @@ const RETRY_MS = 500;
  * Starts workers on one replica once it has caught up with the log: before that, other workers are
  * better asked. A process gains nothing by more than one, since a pass is synchronous.
  */
-export function startWorkers(settings: WorkerSettings, parts: WorkerParts): Workers {
-  return new Pool(settings, parts);
+export function startWorkers(settings: WorkerSettings, deps: WorkersDeps): Workers {
+  return new Pool(settings, deps);
 }
 
 class Pool implements Workers {
-  readonly #parts: WorkerParts;
+  readonly #deps: WorkersDeps;
   #settings: WorkerSettings;
   #running: Workers["running"] = [];
   #stopping = new AbortController();
@@ -62,9 +62,9 @@ class Pool implements Workers {
   /** No worker has the name of one before it: what is told of the old one is not taken for the new. */
   #made = 0;
 
-  constructor(settings: WorkerSettings, parts: WorkerParts) {
+  constructor(settings: WorkerSettings, deps: WorkersDeps) {
     this.#settings = settings;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#start();
   }
 
@@ -97,12 +97,12 @@ class Pool implements Workers {
   #start(): void {
     const { count, types } = this.#settings;
     this.#stopping = new AbortController();
-    const startedNs = this.#parts.clock.wallNs();
+    const startedNs = this.#deps.clock.wallNs();
     this.#running = Array.from({ length: count }, () => {
-      const name = `${this.#parts.name}/${this.#made++}`;
-      return { name, startedNs, worker: createWorker(name, types, this.#parts) };
+      const name = `${this.#deps.name}/${this.#made++}`;
+      return { name, startedNs, worker: createWorker(name, types, this.#deps) };
     });
-    this.#started = count === 0 ? Promise.resolve() : startWhenCaughtUp(this.all, this.#parts, this.#stopping.signal);
+    this.#started = count === 0 ? Promise.resolve() : startWhenCaughtUp(this.all, this.#deps, this.#stopping.signal);
   }
 
   async #end(): Promise<void> {
@@ -112,14 +112,14 @@ class Pool implements Workers {
   }
 }
 
-async function startWhenCaughtUp(workers: readonly Worker[], parts: WorkerParts, signal: AbortSignal): Promise<void> {
-  const { freshness, applier } = parts.replica;
+async function startWhenCaughtUp(workers: readonly Worker[], deps: WorkersDeps, signal: AbortSignal): Promise<void> {
+  const { freshness, applier } = deps.replica;
   const start = async () => {
     await applier.waitFor(await freshness.lastIndex(signal), signal);
     for (const worker of workers) worker.start();
   };
-  await retry(parts.clock, signal, start, (err) => {
-    parts.logger.warn({ err }, "workers are waiting for the log to become reachable");
+  await retry(deps.clock, signal, start, (err) => {
+    deps.logger.warn({ err }, "workers are waiting for the log to become reachable");
     return RETRY_MS;
   });
 }
@@ -127,7 +127,7 @@ async function startWhenCaughtUp(workers: readonly Worker[], parts: WorkerParts,
 function createWorker(
   name: string,
   types: readonly string[],
-  { replica, bus, clock, random, logger, meter = NO_METER, waiting }: WorkerParts,
+  { replica, bus, clock, random, logger, meter = NO_METER, waiting }: WorkersDeps,
 ): Worker {
   const { view, applier, log } = replica;
   const cache = new VerdictCache();

@@ -1,5 +1,5 @@
 // Broken rules for a singleton's lease, at the voters and at the nodes.
-import type { AllocationLeaseParts } from "@steppe/client";
+import type { AllocationLeaseDeps } from "@steppe/client";
 import { LEASE_RULES, type LeaseRules } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
 
@@ -10,7 +10,7 @@ export const grantByMinority: LeaseRules = { ...LEASE_RULES, majorityOf: (voters
 
 export const countUnconfirmed: LeaseRules = { ...LEASE_RULES, counts: () => true };
 
-export function countFromResponse(real: AllocationLeaseParts): AllocationLeaseParts {
+export function countFromResponse(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return {
     ...real,
     async renew(...request) {
@@ -22,7 +22,7 @@ export function countFromResponse(real: AllocationLeaseParts): AllocationLeasePa
 }
 
 /** Its tasks get their kill signal, and then their whole `kill_timeout`. */
-export function ignoreDeadline(real: AllocationLeaseParts): AllocationLeaseParts {
+export function ignoreDeadline(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return {
     ...real,
     granted: (grant) => real.granted({ ...grant, killAtMs: grant.killAtMs + 1e9 }),

@@ -6,7 +6,7 @@ import {
   devConfig,
   type Server,
   ServerKeeper,
-  type StartNeeds,
+  type StartDeps,
   startServer,
 } from "@steppe/agent";
 import { simulateNodes } from "@steppe/client";
@@ -32,7 +32,7 @@ import { writeSecrets } from "../workload/secrets.ts";
 import { busAs, TooOldError } from "./old-version.ts";
 import type { Region, World } from "./world.ts";
 
-type RegionNeeds = Parameters<typeof selectAndFollowLog>[0];
+type RegionDeps = Parameters<typeof selectAndFollowLog>[0];
 
 export type MachineKind = "server" | "worker" | "node";
 
@@ -228,12 +228,12 @@ export class ServerMachine extends Machine {
       this.#held = { epoch: this.follows, index };
       if (view !== undefined) region.kept(life, view, index);
     };
-    const open = async (needs: RegionNeeds) => {
+    const open = async (deps: RegionDeps) => {
       const isJournaled = config.server.durability === "journal";
-      const ends = await (isJournaled ? journaled(this, life, needs) : trusted(this, life));
+      const ends = await (isJournaled ? journaled(this, life, deps) : trusted(this, life));
       return { ...ends, log: keptLog(ends.log, kept) };
     };
-    const start = async ({ signal, lost, onFatal }: StartNeeds) => {
+    const start = async ({ signal, lost, onFatal }: StartDeps) => {
       const server = await startServer({
         config,
         clock,
@@ -348,12 +348,12 @@ async function trusted(machine: Machine, life: Life): Promise<RegionConnection> 
 }
 
 /** Of a server that keeps a journal. */
-async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds): Promise<RegionConnection> {
+async function journaled(machine: ServerMachine, life: Life, deps: RegionDeps): Promise<RegionConnection> {
   const { region, world } = machine;
   const { parts, network } = world;
   const files = parts.files(machine.disk.files(life), life);
   const requests = () => new LogRequests(life, region.logs, network);
-  return await selectAndFollowLog(needs, files, async () => ({
+  return await selectAndFollowLog(deps, files, async () => ({
     logs: openLogsEnd(requests()),
     bus: parts.bus(busAs(machine.logVersion, region.bus.connect(life)), life),
     openLog: async (identity) => {
@@ -363,7 +363,7 @@ async function journaled(machine: ServerMachine, life: Life, needs: RegionNeeds)
     kind: "simulated",
     compact: compactHere(
       files,
-      new SnapshotFolder(files, `${serverFolder(needs.config.dataDir)}/snapshots`, life.logger),
+      new SnapshotFolder(files, `${serverFolder(deps.config.dataDir)}/snapshots`, life.logger),
     ),
     close: async () => undefined,
   }));

@@ -1,4 +1,4 @@
-import type { AllocationLeaseParts } from "@steppe/client";
+import type { AllocationLeaseDeps } from "@steppe/client";
 import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import type { RegionBus, RegionLog } from "@steppe/log";
 import type { Clock, Files } from "@steppe/model";
@@ -24,7 +24,7 @@ export interface Parts {
   /** What a server serves over gRPC. */
   serve(real: Implementations, life: Life): Implementations;
   /** What a node gives to an allocation's lease. */
-  allocationLease(real: AllocationLeaseParts): AllocationLeaseParts;
+  allocationLease(real: AllocationLeaseDeps): AllocationLeaseDeps;
 }
 
 export const REAL_PARTS: Parts = {

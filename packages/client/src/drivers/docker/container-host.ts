@@ -7,7 +7,7 @@ import { withFreePorts } from "./moved-ports.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { PortRelays } from "./port-relays.ts";
 
-interface HostParts {
+interface HostDeps {
   readonly options: DockerOptions;
   readonly nodeId: string;
   readonly nodeAddress?: string;
@@ -29,20 +29,20 @@ export class ContainerHost {
   /** Only for an agent in a container. */
   readonly relays: PortRelays | undefined;
   readonly #engine: Engine;
-  readonly #parts: HostParts;
+  readonly #deps: HostDeps;
   #agent: AgentContainer | undefined;
 
-  constructor(engine: Engine, parts: HostParts) {
+  constructor(engine: Engine, deps: HostDeps) {
     this.#engine = engine;
-    this.#parts = parts;
-    this.relays = parts.options.publishAddress === undefined ? undefined : new PortRelays(engine, parts.logger);
+    this.#deps = deps;
+    this.relays = deps.options.publishAddress === undefined ? undefined : new PortRelays(engine, deps.logger);
   }
 
   /** Undefined for an agent on the engine's host. */
   async agentContainer(): Promise<AgentContainer | undefined> {
-    const { publishAddress } = this.#parts.options;
+    const { publishAddress } = this.#deps.options;
     if (publishAddress === undefined) return undefined;
-    this.#agent ??= await inspectAgentContainer(this.#engine, publishAddress, this.#parts.nodeAddress);
+    this.#agent ??= await inspectAgentContainer(this.#engine, publishAddress, this.#deps.nodeAddress);
     return this.#agent;
   }
 
@@ -63,7 +63,7 @@ export class ContainerHost {
 
   /** Resolves with the container's ID. */
   async create(name: string, request: object, moved: MovedPorts): Promise<string> {
-    const { stateDir, nodeId, options } = this.#parts;
+    const { stateDir, nodeId, options } = this.#deps;
     if (stateDir !== undefined) recordEngine(stateDir, nodeId, options);
     const agent = await this.agentContainer();
     const body = agent === undefined ? request : asSibling(request, agent, moved);
@@ -75,7 +75,7 @@ export class ContainerHost {
   /** Connects a recovered container to the node's advertised network, which may be newer than it. Never rejects. */
   async adopt(container: string): Promise<void> {
     await this.#joinAdvertisedNetwork(container).catch((err: unknown) =>
-      this.#parts.logger.warn({ err, container }, "cannot connect the container to the node's network"),
+      this.#deps.logger.warn({ err, container }, "cannot connect the container to the node's network"),
     );
   }
 

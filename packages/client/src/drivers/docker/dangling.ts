@@ -12,7 +12,7 @@ interface Listed {
   readonly Created: number;
 }
 
-export interface DanglingParts {
+export interface DanglingDeps {
   readonly engine: Engine;
   readonly options: DockerOptions["gc"]["dangling"];
   readonly nodeId: string;
@@ -23,19 +23,19 @@ export interface DanglingParts {
 }
 
 /** Sweeps periodically until the signal aborts. Ignores the containers of other agents on the same engine. */
-export async function removeDangling(parts: DanglingParts, signal: AbortSignal): Promise<void> {
-  const { options, clock, logger } = parts;
+export async function removeDangling(deps: DanglingDeps, signal: AbortSignal): Promise<void> {
+  const { options, clock, logger } = deps;
   while (options.enabled) {
     try {
       await clock.after(options.periodMs, signal);
     } catch {
       return;
     }
-    await sweep(parts).catch((error) => logger.debug({ err: error }, "failed to check for dangling containers"));
+    await sweep(deps).catch((error) => logger.debug({ err: error }, "failed to check for dangling containers"));
   }
 }
 
-async function sweep({ engine, options, nodeId, isKnown, clock, logger }: DanglingParts): Promise<void> {
+async function sweep({ engine, options, nodeId, isKnown, clock, logger }: DanglingDeps): Promise<void> {
   const filters = JSON.stringify({ label: [`${LABELS.node}=${nodeId}`] });
   const listed = await engine.get<readonly Listed[]>("/containers/json", { query: { all: true, filters } });
   for (const { Id, Names, Labels, Created } of listed) {

@@ -36,7 +36,7 @@ import { withPinnedSources } from "./pinned-sources.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 import { type ContainerTask, TASK_OPTIONS } from "./task-options.ts";
 
-export interface DockerParts {
+export interface DockerDeps {
   readonly options: DockerOptions;
   readonly nodeId: string;
   /** An agent in a container uses this address to find which of its networks is the advertised one. */
@@ -60,7 +60,7 @@ export class DockerDriver implements Driver {
   readonly name = "docker";
   readonly filesystem = "image";
   readonly networks: DockerNetworks;
-  readonly #parts: DockerParts;
+  readonly #deps: DockerDeps;
   readonly engine: Engine;
   readonly #host: ContainerHost;
   readonly #images: Images;
@@ -68,12 +68,12 @@ export class DockerDriver implements Driver {
   readonly #allocations = new Map<string, number>();
   readonly #removals = new Set<Promise<void>>();
 
-  constructor(parts: DockerParts) {
-    const { options, clock, logger } = parts;
-    this.#parts = parts;
+  constructor(deps: DockerDeps) {
+    const { options, clock, logger } = deps;
+    this.#deps = deps;
     this.engine = new Engine(options.endpoint, options.tls);
-    this.#host = new ContainerHost(this.engine, parts);
-    this.#images = new Images(this.engine, options, clock, logger, parts.stateDir);
+    this.#host = new ContainerHost(this.engine, deps);
+    this.#images = new Images(this.engine, options, clock, logger, deps.stateDir);
     this.networks = new DockerNetworks(this.engine, options, this.#host, this.#images);
   }
 
@@ -90,13 +90,13 @@ export class DockerDriver implements Driver {
     this.#images.use(image, user);
     try {
       prepareOwnDirectories(context);
-      const { options, machine, logger } = this.#parts;
+      const { options, machine, logger } = this.#deps;
       const mounts = [...nameMounts(context, task), ...context.mounts];
       const body = containerOf({ ...context, mounts }, task, { options, ...machine });
       // Podman gets the image ID, because it would resolve a short name differently here than it did for the pull.
       const wanted: object = task.podman ? { ...body, Image: image } : body;
-      const parts = { volumesEnabled: options.volumes.enabled, logger };
-      const container = await withPinnedSources(context, wanted, parts, (pinned) =>
+      const deps = { volumesEnabled: options.volumes.enabled, logger };
+      const container = await withPinnedSources(context, wanted, deps, (pinned) =>
         this.#host.withFreePorts(async (moved) => {
           const created = await this.#create(context, task, pinned, moved);
           await this.#launch(context, created, this.#output(context, created, task.tty ?? false));
@@ -133,7 +133,7 @@ export class DockerDriver implements Driver {
 
   /** False if containers could outlive the watchdog: on a remote engine, or as siblings of the agent's container. */
   async canFence(): Promise<boolean> {
-    const { publishAddress, isInLocalCluster } = this.#parts.options;
+    const { publishAddress, isInLocalCluster } = this.#deps.options;
     if (!this.engine.isLocal) return false;
     if (publishAddress !== undefined) return isInLocalCluster;
     const own = ownContainerId();
@@ -169,13 +169,13 @@ export class DockerDriver implements Driver {
       report({ ...fingerprint, attributes: { ...fingerprint.attributes, ...moved } });
       if (relays !== undefined) relays.onMoved = () => reportWithPorts(fingerprint);
     };
-    void watchEngine(this.engine, this.#parts.options, this.#parts.clock, reportWithPorts, signal);
+    void watchEngine(this.engine, this.#deps.options, this.#deps.clock, reportWithPorts, signal);
     this.removeDangling(signal);
   }
 
   /** Removes dangling containers periodically, until the signal aborts. */
   removeDangling(signal: AbortSignal): void {
-    const { options, nodeId, clock, logger } = this.#parts;
+    const { options, nodeId, clock, logger } = this.#deps;
     const isKnown = (allocId: string) => this.#allocations.has(allocId) || this.networks.holds(allocId);
     const dangling = { engine: this.engine, options: options.gc.dangling, nodeId, isKnown, clock, logger };
     void removeDangling(dangling, signal);
@@ -192,7 +192,7 @@ export class DockerDriver implements Driver {
 
   async #create(context: TaskContext, task: ContainerTask, body: object, moved: MovedPorts): Promise<string> {
     const name = containerName(context);
-    const attempts = task.container_exists_attempts ?? this.#parts.options.containerExistsAttempts;
+    const attempts = task.container_exists_attempts ?? this.#deps.options.containerExistsAttempts;
     for (let attempt = 0; ; attempt += 1) {
       try {
         return await this.#host.create(name, body, moved);
@@ -207,7 +207,7 @@ export class DockerDriver implements Driver {
 
   /** Undefined where logs are not collected. */
   #output(context: TaskContext, container: string, tty: boolean): ContainerOutput | undefined {
-    const { options, clock, logger } = this.#parts;
+    const { options, clock, logger } = this.#deps;
     if (!options.collectLogs || context.logs.disabled) return undefined;
     return new ContainerOutput({ engine: this.engine, container, tty, clock, logger }, context);
   }
@@ -238,12 +238,12 @@ export class DockerDriver implements Driver {
       await this.engine.delete(`/containers/${container}`, { query: { force: true, v: true } });
     } catch (error) {
       if (error instanceof EngineError && error.status === 404) return;
-      this.#parts.logger.warn({ err: error, container }, "failed to remove the container");
+      this.#deps.logger.warn({ err: error, container }, "failed to remove the container");
     }
   }
 
   #handle(context: TaskContext, state: HandleState): TaskHandle {
-    const { options } = this.#parts;
+    const { options } = this.#deps;
     const [container, image, tty] = [String(state.container), String(state.image), state.tty === "yes"];
     const count = (change: number) => {
       const tasks = (this.#allocations.get(context.allocId) ?? 0) + change;
@@ -300,13 +300,13 @@ export class DockerDriver implements Driver {
           return { exitCode: 137, signal: 0, message: "Docker container was removed outside of Steppe" };
         }
       }
-      await pause(this.#parts.clock, RETRY_MS, detached);
+      await pause(this.#deps.clock, RETRY_MS, detached);
     }
   }
 
   /** Retries until the engine accepts the request. An empty `signal` selects the image's stop signal. */
   async #stop(container: string, signal: string, timeoutMs: number, exited: Promise<ExitResult>): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger } = this.#deps;
     const done = new AbortController();
     void exited.then(() => done.abort());
     if (signal !== "") {

@@ -14,7 +14,7 @@ import { ownDirectories, pinOwnDirectory } from "../own-directories.ts";
 import type { CreateRequest } from "./agent-container.ts";
 import { pinSource } from "./volumes.ts";
 
-export interface PinParts {
+export interface PinDeps {
   /** If true, jobs may mount any host path anyway, so only the task's standard directories are pinned. */
   readonly volumesEnabled: boolean;
   readonly logger: Logger;
@@ -24,11 +24,11 @@ export interface PinParts {
 export async function withPinnedSources(
   context: TaskContext,
   request: CreateRequest,
-  parts: PinParts,
+  deps: PinDeps,
   start: (request: CreateRequest) => Promise<string>,
 ): Promise<string> {
   if (!context.hasSiblings) return start(request);
-  const stage = new SourceStage(context, parts);
+  const stage = new SourceStage(context, deps);
   if (!(await stage.open())) return start(request);
   try {
     const Binds: string[] = [];
@@ -43,20 +43,20 @@ export async function withPinnedSources(
     return await start({ ...request, HostConfig: { ...request.HostConfig, Binds, Mounts } });
   } finally {
     // The container may already be running, so a failed cleanup must not fail the start.
-    await stage.close().catch((err: unknown) => parts.logger.warn({ err }, "failed to unmount a container's sources"));
+    await stage.close().catch((err: unknown) => deps.logger.warn({ err }, "failed to unmount a container's sources"));
   }
 }
 
 /** A tmpfs with a bind mount for each source. After an agent crash, it is cleaned up like a task's secrets tmpfs. */
 class SourceStage {
   readonly #context: TaskContext;
-  readonly #parts: PinParts;
+  readonly #deps: PinDeps;
   readonly #dir: string;
   readonly #sources: string[] = [];
 
-  constructor(context: TaskContext, parts: PinParts) {
+  constructor(context: TaskContext, deps: PinDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#dir = join(context.supervisorDir, `${context.taskName}.mounts`);
   }
 
@@ -73,7 +73,7 @@ class SourceStage {
     } catch (error) {
       await this.#unmount();
       const fields = { alloc: this.#context.allocId, task: this.#context.taskName, reason: (error as Error).message };
-      this.#parts.logger.warn(fields, "cannot protect the container's mounts from the other tasks of its allocation");
+      this.#deps.logger.warn(fields, "cannot protect the container's mounts from the other tasks of its allocation");
       return false;
     }
   }
@@ -82,7 +82,7 @@ class SourceStage {
   async add(path: string, create: boolean): Promise<string> {
     const context = this.#context;
     const isOwn = ownDirectories(context).includes(path);
-    if (!isOwn && (this.#parts.volumesEnabled || !isInside(dirname(context.taskDir), path))) return path;
+    if (!isOwn && (this.#deps.volumesEnabled || !isInside(dirname(context.taskDir), path))) return path;
     using source = isOwn ? pinOwnDirectory(context, path) : pinSource(context, path, { create });
     const staged = join(this.#dir, String(this.#sources.length));
     if (source.info.isDirectory()) mkdirSync(staged);

@@ -52,14 +52,14 @@ const COMMAND_DEPTH = 3;
 export class ExecDriver implements Driver {
   readonly name: string = "exec";
   readonly filesystem: Filesystem = "chroot";
-  readonly #parts: ProcessContext;
+  readonly #deps: ProcessContext;
   readonly #plugin: Options<typeof ISOLATED_PLUGIN>;
   readonly #checkUser: ReturnType<typeof userCheck>;
   /** The PID of each running task's supervising shell, by task directory. */
   readonly #supervisors = new Map<string, number>();
 
-  constructor(parts: ProcessContext, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
-    this.#parts = parts;
+  constructor(deps: ProcessContext, plugin: Options<typeof ISOLATED_PLUGIN> = {}) {
+    this.#deps = deps;
     this.#plugin = plugin;
     this.#checkUser = userCheck(plugin);
     for (const name of ["default_pid_mode", "default_ipc_mode"] as const) isPrivate(name, plugin[name]);
@@ -100,13 +100,13 @@ export class ExecDriver implements Driver {
       ...command,
     ]);
     const placed = { depth: COMMAND_DEPTH, cgroupProcs: groups.procsFile };
-    const handle = await startProcess(this.#parts, { ...context, env: PRIVILEGED_ENV }, line, placed);
-    return withCgroups(groups, this.#remember(context, handle), this.#parts.clock);
+    const handle = await startProcess(this.#deps, { ...context, env: PRIVILEGED_ENV }, line, placed);
+    return withCgroups(groups, this.#remember(context, handle), this.#deps.clock);
   }
 
   async recover(context: TaskContext, state: HandleState): Promise<TaskHandle | undefined> {
-    const handle = recoverProcess(this.#parts, context, { ...state, depth: COMMAND_DEPTH });
-    return handle && withCgroups(taskCgroups(context), this.#remember(context, handle), this.#parts.clock);
+    const handle = recoverProcess(this.#deps, context, { ...state, depth: COMMAND_DEPTH });
+    return handle && withCgroups(taskCgroups(context), this.#remember(context, handle), this.#deps.clock);
   }
 
   canFence(): boolean {

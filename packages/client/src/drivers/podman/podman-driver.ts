@@ -1,6 +1,6 @@
 // Runs a task as a container of Podman. Its service speaks the Docker Engine API, so the `docker` driver does the work.
 import { type Clock, pause, quote } from "@steppe/model";
-import { DockerDriver, type DockerParts } from "../docker/docker-driver.ts";
+import { type DockerDeps, DockerDriver } from "../docker/docker-driver.ts";
 import type { Engine } from "../docker/engine.ts";
 import { compileDockerOptions } from "../docker/plugin-options.ts";
 import {
@@ -51,9 +51,9 @@ export class PodmanDriver implements Driver {
   readonly #clock: Clock;
   readonly #sockets: readonly Socket[];
 
-  constructor(parts: Omit<DockerParts, "options" | "stateDir">, plugin: Plugin, hostEnv: Variables) {
+  constructor(deps: Omit<DockerDeps, "options" | "stateDir">, plugin: Plugin, hostEnv: Variables) {
     this.#plugin = plugin;
-    this.#clock = parts.clock;
+    this.#clock = deps.clock;
     const { auth, extra_labels, disable_log_collection } = plugin;
     // Nomad's Podman driver restricts nothing but volumes, and does not garbage-collect images.
     const options = {
@@ -67,7 +67,7 @@ export class PodmanDriver implements Driver {
     };
     this.#sockets = (plugin.socket ?? [plugin]).map((socket) => {
       const endpoint = socket.socket_path || defaultSocket(hostEnv);
-      const driver = new DockerDriver({ ...parts, options: compileDockerOptions({ ...options, endpoint }) });
+      const driver = new DockerDriver({ ...deps, options: compileDockerOptions({ ...options, endpoint }) });
       return { name: ("name" in socket && socket.name) || "default", driver, attributes: undefined };
     });
   }

@@ -6,7 +6,7 @@ import type { Sampled } from "@steppe/server";
 export type { RegionServices } from "@steppe/model";
 
 /** What the HTTP API asks of the process it runs in. */
-export interface HttpNeeds extends HttpAgent {
+export interface HttpDeps extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
   readonly datacenter: string;

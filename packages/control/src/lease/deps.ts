@@ -2,7 +2,7 @@ import type { Clock, Logger, Random } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import type { OnApplied, Propose } from "../region-log.ts";
 
-export interface LeaseNeeds {
+export interface LeaseDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

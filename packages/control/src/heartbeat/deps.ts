@@ -1,12 +1,14 @@
 import type { Clock, Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
+import type { Bus } from "../bus.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
 
-export interface DeploymentNeeds {
+export interface HeartbeatDeps {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs">;
-  /** Writes PromoteDeployment, FailDeployment and AdvanceDeployments, and nothing else. */
+  readonly bus: Pick<Bus, "subscribe">;
+  readonly view: Pick<StateView, "nodes">;
+  /** Writes UpdateNodeStatus, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }

@@ -4,7 +4,7 @@ import type { StateView } from "@steppe/state";
 import type { Bus } from "../bus.ts";
 import type { OnApplied, Propose, WaitFor } from "../region-log.ts";
 
-export interface WorkerNeeds {
+export interface WorkerDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -1,14 +1,14 @@
 import type { Clock, Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
-import type { Bus } from "../bus.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
+import type { CronTicks } from "./cron.ts";
 
-export interface HeartbeatNeeds {
+export interface PeriodicDeps {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly bus: Pick<Bus, "subscribe">;
-  readonly view: Pick<StateView, "nodes">;
-  /** Writes UpdateNodeStatus, and nothing else. */
+  readonly view: Pick<StateView, "jobs" | "logVersion">;
+  /** Writes LaunchPeriodic, and nothing else. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
+  readonly ticks: CronTicks;
 }

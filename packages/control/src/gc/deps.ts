@@ -2,7 +2,7 @@ import type { Clock, Logger } from "@steppe/model";
 import type { Propose } from "../region-log.ts";
 import type { GcView } from "./decide.ts";
 
-export interface GcNeeds {
+export interface GcDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: GcView;

@@ -3,7 +3,7 @@ import type { StateView } from "@steppe/state";
 import type { Bus } from "../bus.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
 
-export interface BrokerNeeds {
+export interface BrokerDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
