@@ -1,7 +1,6 @@
 // The node agent's configuration. `compileConfig` fills in the defaults.
 import { join } from "node:path";
 import { SteppeError } from "@steppe/model";
-import type { DiskLimits } from "./full-disk.ts";
 import type { ApiPlace } from "./json-api.ts";
 
 export interface ClientConfig {
@@ -108,6 +107,13 @@ export interface HostNetwork {
   readonly interface: string;
   /** As in "22,80,8500-8600". */
   readonly reservedPorts: string;
+}
+
+export interface DiskLimits {
+  readonly everyMs: number;
+  /** The limits, as percentages of the disk's space and of its inodes. */
+  readonly usedMax: number;
+  readonly inodesMax: number;
 }
 
 export interface ReservedConfig {

@@ -1,4 +1,3 @@
-export { type AgentDeps, type AgentStats, createAgent, type NodeAgent } from "./agent.ts";
 export {
   type ClientConfig,
   type ConsulConfig,
@@ -8,9 +7,10 @@ export {
   type VaultConfig,
 } from "./config.ts";
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
+export { AllocationLease, type AllocationLeaseDeps, type LeaseGrant } from "./fence/allocation-lease.ts";
 export { excerpt, readBody } from "./http-reply.ts";
 export { requestOutside } from "./http-request.ts";
-export { AllocationLease, type AllocationLeaseDeps, type LeaseGrant } from "./runner/allocation-lease.ts";
+export { type AgentDeps, type AgentStats, createAgent, type NodeAgent } from "./node/agent.ts";
 export type { Connect, NodeAgentServer } from "./server-api.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";
 export { renderAddressTemplate } from "./template/functions/sockaddr.ts";

@@ -1,8 +1,11 @@
 // For tests of this and other packages.
 
+export { clientStatus } from "./alloc/client-status.ts";
+export { decideHealth, healthRules } from "./alloc/health.ts";
+export { decideChanges, unseenEnd } from "./allocations/assignments.ts";
+export { JobCache } from "./allocations/job-cache.ts";
 export { fetchArtifact } from "./artifacts/fetch-artifact.ts";
 export { fetchInChildProcess } from "./artifacts/run-fetch.ts";
-export { decideChanges, unseenEnd } from "./assignments.ts";
 export { probeNetwork } from "./checks/probe.ts";
 export { ConsulApi } from "./consul/consul-api.ts";
 export { ConsulRegistry } from "./consul/registry.ts";
@@ -12,13 +15,10 @@ export { compileDockerOptions } from "./drivers/docker/plugin-options.ts";
 export { pullImage } from "./drivers/docker/pull.ts";
 export type { ExecProcess, TaskContext, TaskHandle } from "./drivers/driver.ts";
 export { watchNeighbours } from "./fingerprint/neighbours.ts";
-export { JobCache } from "./job-cache.ts";
-export { NodeSession } from "./node-session.ts";
-export { clientStatus } from "./runner/client-status.ts";
-export { decideHealth, healthRules } from "./runner/health.ts";
+export { NodeSession } from "./node/session.ts";
+export { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./node/status-outbox.ts";
 export { ServerPool } from "./server-pool.ts";
 export { simulatedNode } from "./simulated/node.ts";
-export { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
 export type { RunningTask } from "./task/prestart.ts";
 export { decideRestart, restartRules } from "./task/restart.ts";
 export { Answers } from "./template/answers.ts";

@@ -4,8 +4,9 @@
 // from the allocation as the servers last sent it.
 import { type Clock, type Logger, packReports, type Random, type Report, SteppeError } from "@steppe/model";
 import type { AssignedAllocation, NodeAllocations } from "@steppe/proto";
-import { JobCache } from "./job-cache.ts";
-import { NodeSession } from "./node-session.ts";
+import { JobCache } from "./allocations/job-cache.ts";
+import { NodeSession } from "./node/session.ts";
+import { type Deliver, type OutboxLimits, StatusOutbox } from "./node/status-outbox.ts";
 import type { Connect } from "./server-api.ts";
 import { ServerPool } from "./server-pool.ts";
 import {
@@ -18,7 +19,6 @@ import {
 import { simulatedNode } from "./simulated/node.ts";
 import { ReportCache } from "./simulated/report-cache.ts";
 import { TimerWheel } from "./simulated/timer-wheel.ts";
-import { type Deliver, type OutboxLimits, StatusOutbox } from "./status-outbox.ts";
 
 export interface SimulateOptions {
   readonly connect: Connect;

@@ -117,7 +117,7 @@ export function recoverProcess(
 
 /**
  * Rebases `record` on `supervisorDir`. Earlier releases kept the record in the allocation directory (see
- * runner/former-supervisor.ts).
+ * alloc/former-supervisor.ts).
  */
 function relocated({ supervisorDir }: TaskContext, state: HandleState): HandleState {
   return state.record === undefined ? state : { ...state, record: join(supervisorDir, basename(String(state.record))) };

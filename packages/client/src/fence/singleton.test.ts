@@ -7,8 +7,8 @@ import { type AssignedAllocation, type Job, type Task, Template } from "@steppe/
 import { createRandom } from "@steppe/runtime";
 import { eventually } from "@steppe/runtime/internal";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { createAgent, type NodeAgent } from "../agent.ts";
-import { AllocationStore } from "../runner/allocation-store.ts";
+import { AllocationStore } from "../alloc/store.ts";
+import { createAgent, type NodeAgent } from "../node/agent.ts";
 import { assignedTo, jobOf, silent } from "../testing/fixtures.ts";
 import { createRegionData } from "../testing/region-data.ts";
 import { createServerDouble, type ServerDouble } from "../testing/server-double.ts";

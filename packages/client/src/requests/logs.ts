@@ -1,8 +1,8 @@
 // Streams a task's stdout or stderr across its rotated log files.
 import { closeSync } from "node:fs";
 import { type Clock, pause } from "@steppe/model";
+import type { LogSource } from "../alloc/task-requests.ts";
 import { type LogName, logNumbers, pinLog } from "../drivers/output/log-files.ts";
-import type { LogSource } from "../runner/task-requests.ts";
 import { readChunks, type StreamOptions } from "./files.ts";
 import { type Frame, FrameWriter } from "./frames.ts";
 

@@ -1,7 +1,7 @@
 // The node API's methods, keyed by the names under which servers forward users' requests.
 import { type Clock, fromJson, own, quote, SteppeError } from "@steppe/model";
 import type { HostVolume, NodeCall } from "@steppe/proto";
-import type { AllocRunner } from "../runner/alloc-runner.ts";
+import type { AllocRunner } from "../alloc/runner.ts";
 import type { VolumeAction } from "../volumes/dynamic-volumes.ts";
 import { packDisk } from "../volumes/previous-disk.ts";
 import { argumentsOf, flagOf, numberOf, textOf, textsOf } from "./arguments.ts";

@@ -1,8 +1,8 @@
 // Decides what a simulated node reports about an allocation. Pure.
 import { setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, TaskGroup, type TaskState } from "@steppe/proto";
-import { clientStatus, isTerminal } from "../runner/client-status.ts";
-import { healthRules } from "../runner/health.ts";
+import { clientStatus, isTerminal } from "../alloc/client-status.ts";
+import { healthRules } from "../alloc/health.ts";
 import { becomesHealthy, type Phase, playThrough } from "./playthrough.ts";
 
 /** A status report without its timestamps. */

@@ -1,8 +1,8 @@
 // Simulates one allocation's lifecycle in virtual time, using the node agent's own rules. Pure.
 import { parseDuration } from "@steppe/model";
 import { type Task, type TaskGroup, TaskState } from "@steppe/proto";
-import { decideHealth, type HealthRules, isLasting } from "../runner/health.ts";
-import { nextStep } from "../runner/lifecycle.ts";
+import { decideHealth, type HealthRules, isLasting } from "../alloc/health.ts";
+import { nextStep } from "../alloc/lifecycle.ts";
 import { decideRestart, restartRules } from "../task/restart.ts";
 
 /** A span in which no task starts or ends. The last one lasts for ever. */

@@ -12,10 +12,10 @@ import {
   WaitConfig,
 } from "@steppe/proto";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { AllocRunner } from "../alloc/runner.ts";
+import { AllocationStore } from "../alloc/store.ts";
 import type { Driver } from "../drivers/driver.ts";
 import { createMockDriver } from "../drivers/mock-driver.ts";
-import { AllocRunner } from "../runner/alloc-runner.ts";
-import { AllocationStore } from "../runner/allocation-store.ts";
 import { assignedTo, jobOf, noLeases, seededRandom, silent } from "../testing/fixtures.ts";
 import { createRegionData, type RegionData } from "../testing/region-data.ts";
 import { createStepClock, type StepClock, settle } from "../testing/step-clock.ts";

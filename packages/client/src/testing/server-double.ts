@@ -14,7 +14,7 @@ import {
   NodeRegisterResponse,
   type NodeUpdateAllocationsRequest,
 } from "@steppe/proto";
-import { isTerminal } from "../runner/client-status.ts";
+import { isTerminal } from "../alloc/client-status.ts";
 import type { Connect, NodeAgentServer } from "../server-api.ts";
 
 const TTL_NS = 10e9;

@@ -1,8 +1,8 @@
 // A node agent that a test can kill or stop, with a server double of its own. See singleton-node.ts.
 import type { Job } from "@steppe/proto";
 import { createClock, createRandom } from "@steppe/runtime";
-import { createAgent } from "../agent.ts";
 import type { ClientConfig } from "../config.ts";
+import { createAgent } from "../node/agent.ts";
 import { assignedTo, silent } from "./fixtures.ts";
 import { createRegionData } from "./region-data.ts";
 import { createServerDouble } from "./server-double.ts";
