@@ -69,7 +69,7 @@ const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
 /** Its predicate may start a cluster. */
 const MAY_AWAIT = "packages/checkers/src/shrink.ts";
-const PURE_FILES = ["decide.ts", "queue.ts", "route.ts"];
+const PURE_FILES = ["decide.ts", "queue.ts", "route.ts", "state-machine.ts"];
 
 /** Each with what to use in its place. */
 const IMPURE: readonly (readonly [pattern: RegExp, instead: string])[] = [

@@ -135,4 +135,4 @@ export { idProblems, limitProblems, validateJob, validating } from "./validate/j
 export { DEFAULT_LIMITS, type ValidationLimits } from "./validate/limits.ts";
 export { jobWarnings } from "./validate/warnings.ts";
 export { type Constraints, isAtLeast, parseConstraints, satisfies, type VersionKind } from "./version.ts";
-export { pause, timer, within } from "./waiting.ts";
+export { orAborted, pause, timer, untilAborted, within } from "./waiting.ts";

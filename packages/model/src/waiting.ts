@@ -31,3 +31,24 @@ export function within<T>(
   const stop = timer(clock, ms, () => deadline.abort(late()));
   return work(deadline.signal).finally(stop);
 }
+
+/** Waits for `value`, or rejects with `errorOf(signal.reason)` if the signal aborts first. Does not cancel the work. */
+export function orAborted<T>(
+  value: Promise<T>,
+  signal: AbortSignal,
+  errorOf: (reason: unknown) => unknown = (reason) => reason,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = () => reject(errorOf(signal.reason));
+    if (signal.aborted) stop();
+    signal.addEventListener("abort", stop, { once: true });
+    value.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
+  });
+}
+
+/** Like `orAborted`, but an abort resolves with undefined. */
+export function untilAborted<T>(value: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  return orAborted(value, signal, () => STOPPED).catch((error) =>
+    error === STOPPED ? undefined : Promise.reject(error),
+  );
+}

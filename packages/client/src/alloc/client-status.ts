@@ -1,5 +1,6 @@
 // Derives an allocation's client status from its task states. Pure.
 import type { TaskState } from "@steppe/proto";
+import { killWaves, type TaskStanding } from "./lifecycle.ts";
 
 export type ClientStatus = "pending" | "running" | "complete" | "failed";
 
@@ -15,6 +16,16 @@ export function clientStatus(states: readonly TaskState[]): StatusAndReason {
   if (has((task) => task.State === "running")) return { status: "running", description: "Tasks are running" };
   if (has((task) => task.State === "pending")) return { status: "pending", description: "No tasks have started" };
   return { status: "complete", description: "All tasks have completed" };
+}
+
+/**
+ * A terminal status frees the allocation's ports and lets its replacement start, so a failed task does not count while
+ * other tasks are being stopped. A singleton also waits for its poststop tasks, because the status releases its lease.
+ */
+export function allocationStatus(tasks: readonly TaskStanding[], isSingleton: boolean): StatusAndReason {
+  const states = tasks.map(({ state }) => state);
+  const alive = isSingleton || killWaves(tasks).length > 0 ? states.filter(({ State }) => State !== "dead") : [];
+  return clientStatus(alive.length > 0 ? alive : states);
 }
 
 /** Whether any task has an event. If not, the allocation is still waiting for the allocation that it replaces. */

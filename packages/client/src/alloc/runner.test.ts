@@ -280,7 +280,7 @@ test("checks: failing at first, the allocation is healthy once they have passed 
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }], {}, { Update: update }));
   await clock.advance(20_000);
   expect(healthy()).toBeUndefined();
-  expect(Object.values(runner.checks())).toMatchObject([
+  expect(Object.values(runner.hooks.services.checks.results())).toMatchObject([
     { Status: "failure", Output: "nomad: refused", Mode: "healthiness", Group: "example.web[0]", Task: "main" },
   ]);
   answer = passes;
@@ -289,7 +289,9 @@ test("checks: failing at first, the allocation is healthy once they have passed 
   expect(healthy()).toBeUndefined();
   await clock.advance(1);
   expect(healthy()).toBe(true);
-  expect(Object.values(runner.checks())).toMatchObject([{ Status: "success", StatusCode: 200, Check: "up" }]);
+  expect(Object.values(runner.hooks.services.checks.results())).toMatchObject([
+    { Status: "success", StatusCode: 200, Check: "up" },
+  ]);
 });
 
 test("checks: ask the host, or the allocation itself where they say so", async () => {
@@ -351,10 +353,12 @@ test("checks: of a task that is stopped, are asked no more and wait to run", asy
   answer = passes;
   const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }]));
   await clock.advance(1000);
-  expect(Object.values(runner.checks())).toMatchObject([{ Status: "success" }]);
+  expect(Object.values(runner.hooks.services.checks.results())).toMatchObject([{ Status: "success" }]);
   void runner.stop();
   await clock.advance(10_000);
-  expect(Object.values(runner.checks())).toMatchObject([{ Status: "pending", Output: "nomad: waiting to run" }]);
+  expect(Object.values(runner.hooks.services.checks.results())).toMatchObject([
+    { Status: "pending", Output: "nomad: waiting to run" },
+  ]);
 });
 
 const WEB_FAILS = { Services: ["main/web/8080"], Unhealthy: true };
@@ -390,7 +394,7 @@ test("checks: an update in place keeps a passing service in, and one that drops 
   const runner = await run(jobWith(http()));
   reported = [];
   runner.update(runner.assigned, jobWith(http({ Path: "/other" })));
-  expect(runner.failingChecks).toBeUndefined();
+  expect(runner.hooks.services.failingChecks).toBeUndefined();
   await clock.advance(0);
   expect(failingWhileRunning()).toEqual([undefined]);
 
@@ -411,7 +415,9 @@ test.each([
   reported = [];
   const [stored] = new AllocationStore(dir, silent).readAll(silent);
   if (stored === undefined) throw new Error("nothing was stored");
-  await runnerOf(job).resume(stored.snapshot);
+  const restored = runnerOf(job);
+  restored.restore(stored.snapshot);
+  await restored.recover();
   await clock.advance(0);
   expect(failingWhileRunning()).toEqual([expectedChecks, expectedChecks]);
 });

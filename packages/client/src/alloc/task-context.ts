@@ -19,7 +19,7 @@ export interface TaskPlace {
   readonly dir: AllocationDir;
   readonly drivers: ReadonlyMap<string, Driver>;
   /** The epoch of a singleton's lease, once it is granted. */
-  readonly epoch?: number | undefined;
+  epoch(): number | undefined;
 }
 
 const LOG_FILES = 10;
@@ -42,7 +42,7 @@ export function environmentOf(task: Task, place: TaskPlace, additions: Additions
     templateEnv: additions.templateEnv,
     secrets: additions.secrets,
     network: additions.network,
-    epoch: place.epoch,
+    epoch: place.epoch(),
   });
 }
 
@@ -105,4 +105,13 @@ export function resourcesOf(task: Task, { group, assigned, node }: TaskPlace): T
     memoryMb: task.Resources?.MemoryMB ?? 0,
     memoryMaxMb: task.Resources?.MemoryMaxMB ?? 0,
   };
+}
+
+export function buildTaskDir(task: Task, place: TaskPlace): void {
+  const { group, drivers, dir } = place;
+  const user = interpolate(task.User, environmentOf(task, place).variables);
+  const filesystem = drivers.get(task.Driver)?.filesystem ?? "host";
+  // The allocation's directory stays private, unless a task that runs on the host as another user has to traverse it.
+  const isOpen = group.Tasks.some(({ Driver, User }) => User !== "" && drivers.get(Driver)?.filesystem === "host");
+  dir.build(task.Name, { filesystem, user, isOpen });
 }

@@ -1,27 +1,16 @@
-// The node agent: one node, its allocations, and the servers.
-//
-// Owned here: which allocations there are. Their lives are the runners'; what is told to the servers
-// is the outbox's; the connection is the session's.
+// Wires the node agent, and starts and stops its parts in order. `session.ts` keeps the connection to the servers,
+// `status-outbox.ts` delivers the status reports, and `../allocations` runs the allocations.
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Clock, coreSpeed, type Logger, pause, type Random } from "@steppe/model";
-import {
-  AllocationUpdate,
-  type AssignedAllocation,
-  type Job,
-  type Node,
-  type NodeAllocations,
-  type NodeIdentity,
-} from "@steppe/proto";
-import { hasBegun, isTerminal } from "../alloc/client-status.ts";
-import { interruptedEnd } from "../alloc/hooks/interrupted.ts";
-import { AllocRunner, type AllocRunnerDeps } from "../alloc/runner.ts";
-import { AllocationStore, type StoredAllocation } from "../alloc/store.ts";
-import { type Changes, decideChanges, type LocalAllocation, unseenEnd } from "../allocations/assignments.ts";
-import { diskUse, keepDiskFree } from "../allocations/full-disk.ts";
-import { JobCache } from "../allocations/job-cache.ts";
-import { Removals } from "../allocations/removals.ts";
-import { surplusOf } from "../allocations/retention.ts";
+import { type Clock, coreSpeed, type Logger, type Random } from "@steppe/model";
+import type { AllocationUpdate, Node, NodeIdentity } from "@steppe/proto";
+import type { AllocRunnerDeps } from "../alloc/runner.ts";
+import { AllocationStore } from "../alloc/store.ts";
+import { stopWhenDisconnected } from "../allocations/disconnect.ts";
+import { GarbageCollector } from "../allocations/gc.ts";
+import { Reconciler } from "../allocations/reconcile.ts";
+import { restoreAllocations, restoreLeases } from "../allocations/restore.ts";
+import { type AllocationsDeps, Runners } from "../allocations/runners.ts";
 import { probeNetwork } from "../checks/probe.ts";
 import { type ClientConfig, type CompiledConfig, compileConfig } from "../config.ts";
 import { ConsulApi } from "../consul/consul-api.ts";
@@ -32,7 +21,7 @@ import { uptimeMs } from "../fence/uptime.ts";
 import { fingerprintCni } from "../fingerprint/cni.ts";
 import { watchDrivers } from "../fingerprint/driver-watch.ts";
 import { nodeCredentials } from "../fingerprint/identity.ts";
-import { readMachine } from "../fingerprint/machine.ts";
+import { type Machine, readMachine } from "../fingerprint/machine.ts";
 import { watchNeighbours } from "../fingerprint/neighbours.ts";
 import { buildNode } from "../fingerprint/node.ts";
 import { CniNetworks } from "../networks/cni-networks.ts";
@@ -54,14 +43,14 @@ import { AGENT_OUTBOX, oneByOne, StatusOutbox } from "./status-outbox.ts";
 export interface AgentDeps {
   readonly config: ClientConfig;
   readonly connect: Connect;
-  /** Of its region. */
+  /** Reads from the servers of the node's region. */
   readonly reads: RegionReads;
-  /** Answers what is asked of the process. */
+  /** Handles the requests that concern the agent's process, not the node. */
   readonly answer?: NodeAccess["agent"];
-  /** The HTTP API, for tasks. */
+  /** Serves the HTTP API on a task's socket. */
   readonly serveTask?: ServeTask;
   readonly clock: Clock;
-  /** In place of the machine's, for leases where time is stepped. */
+  /** Replaces the machine's uptime as the clock of leases, in tests. */
   readonly uptimeMs?: () => number;
   readonly random: Random;
   readonly logger: Logger;
@@ -70,44 +59,36 @@ export interface AgentDeps {
 export interface AgentStats {
   readonly server: string;
   readonly heartbeats: number;
-  /** Since a server last answered, and how long that may be. */
+  /** The time since a server last responded. */
   readonly silentMs: number;
   readonly heartbeatTtlMs: number;
-  /** Not terminal. */
+  /** The number of allocations that are not terminal. */
   readonly running: number;
   readonly terminal: number;
-  /** Updates the servers have not acknowledged. */
+  /** The number of status reports that the servers have not acknowledged. */
   readonly unacknowledged: number;
 }
 
 export interface NodeAgent {
   readonly nodeId: string;
-  /** As it registers. */
+  /** The node as it is registered with the servers. */
   readonly node: Node;
-  /** Takes up what an earlier life left, then registers. Resolves once registered; keeps trying until then. */
+  /** Restores the stored allocations, and registers the node. Retries until the registration succeeds. */
   start(): Promise<void>;
-  /** `drain`: ends the tasks first. Otherwise they run on, unless the configuration says they are killed. */
+  /** Leaves the tasks running, unless `drain` or the configuration says to stop them. */
   stop(options?: { readonly drain?: boolean }): Promise<void>;
   stats(): AgentStats;
-  /** `ofTasks`: also what each task uses. */
+  /** With `ofTasks`, the gauges include each task's resource usage. */
   gauges(ofTasks: boolean): Promise<NodeGauge[]>;
-  /** gRPC addresses of the servers it may talk to. */
+  /** The gRPC addresses of the known servers. */
   servers(): readonly string[];
   setServers(addresses: readonly string[]): void;
 }
 
-/** Allocations whose files were collected and that are still known to have ended here. */
-const COLLECTED_MAX = 10_000;
-const CUT_OFF_CHECK_MS = 1_000;
-/**
- * Tasks that died with the machine may have been replaced elsewhere, so they wait for the servers' list. A node that
- * reaches no server starts them after this long.
- */
-const CONFIRMATION_MS = 15_000;
-/** How long a stopping agent tries to tell the servers the last it knows. */
+/** How long a stopping agent tries to deliver its remaining status reports. */
 const FINAL_FLUSH_MS = 3_000;
 
-/** Where an operator puts it for a new node; as with Nomad. */
+/** The file in which an operator puts a new node's introduction token, as with Nomad. */
 const INTRODUCTION = "intro_token.jwt";
 
 function introductionIn(stateDir: string): string {
@@ -123,37 +104,32 @@ class Agent implements NodeAgent {
   readonly node: Node;
   readonly #deps: AgentDeps;
   readonly #config: CompiledConfig;
-  /** Of all interfaces, whichever the node advertises. */
+  /** The addresses of all interfaces, not only the advertised one. */
   readonly #addresses: readonly string[];
   readonly #pool: ServerPool;
   readonly #outbox: StatusOutbox<AllocationUpdate>;
   readonly #store: AllocationStore;
-  readonly #jobs = new JobCache();
-  readonly #runners = new Map<string, AllocRunner>();
-  readonly #runnerDeps: AllocRunnerDeps;
-  /** Ended here and no longer kept: a server that lags behind may list one as running, and it must not start again. */
-  readonly #collected = new Set<string>();
+  readonly #runnerDeps: Omit<AllocRunnerDeps, "report">;
+  readonly #runners: Runners;
+  readonly #allocations: AllocationsDeps;
+  readonly #gc: GarbageCollector;
   #session: NodeSession | undefined;
   readonly #requests: RequestServer;
-  /** What users set of the node's metadata while it runs; null takes away what the configuration gives. */
   readonly #dynamicMeta: NodeMetadata;
   readonly #volumes: DynamicVolumes;
   readonly #hostMeter: HostMeter;
   readonly #closing = new AbortController();
-  readonly #removals: Removals;
-  #stopped = false;
 
   constructor(deps: AgentDeps) {
     const { clock, random, logger } = deps;
     this.#deps = deps;
-    // The disk is measured where allocations live, so that place comes first.
+    // The fingerprint measures the disk of the allocations' directory, so the directory must exist.
     mkdirSync(deps.config.allocDir || deps.config.dataDir, { recursive: true });
     const machine = readMachine(deps.config.allocDir || deps.config.dataDir, deps.config.networkInterface);
     this.#addresses = [machine.network, ...machine.addresses].map(({ address }) => address);
     this.#config = compileConfig(deps.config, machine.hostname);
     mkdirSync(this.#config.allocDir, { recursive: true });
     this.#store = new AllocationStore(this.#config.stateDir, logger);
-    this.#removals = new Removals(this.#store, logger);
     this.node = buildNode(machine, this.#config, nodeCredentials(this.#config.stateDir, random));
     this.#pool = new ServerPool(this.#config.servers, deps.connect, clock, random);
     this.#dynamicMeta = new NodeMetadata(this.#config.stateDir, this.node.Meta);
@@ -169,10 +145,17 @@ class Agent implements NodeAgent {
       logger,
     });
     this.#outbox = new StatusOutbox(this.#pool, [identityOf(this.node)], oneByOne, AGENT_OUTBOX, clock, random, logger);
+    this.#runnerDeps = this.#createRunnerDeps(machine);
+    this.#runners = new Runners(this.#runnerDeps, this.#outbox, (runner) => this.#gc.onEnded(runner));
+    this.#allocations = { runners: this.#runners, outbox: this.#outbox, clock, logger, signal: this.#closing.signal };
+    this.#gc = new GarbageCollector(this.#config, this.#store, this.#allocations);
+  }
+
+  #createRunnerDeps(machine: Machine): Omit<AllocRunnerDeps, "report"> {
+    const { clock, random, logger, reads, serveTask, uptimeMs: uptime = uptimeMs } = this.#deps;
     const { cni, consul, vault } = this.#config;
     const own = hostNetworks();
-    const uptime = deps.uptimeMs ?? uptimeMs;
-    this.#runnerDeps = {
+    return {
       node: this.node,
       consul: consul && new ConsulRegistry(new ConsulApi(consul), this.node.ID, clock, logger),
       vault: vault && new VaultApi(vault),
@@ -198,8 +181,8 @@ class Agent implements NodeAgent {
       }),
       probe: probeNetwork,
       store: this.#store,
-      reads: deps.reads,
-      serveTask: deps.serveTask,
+      reads,
+      serveTask,
       sign: (AllocID, TaskName, IdentityName, signal) => {
         const request = { Node: identityOf(this.node), AllocID, TaskName, IdentityName };
         return this.#pool.call(signal, (server, late) => server.signIdentity(request, late));
@@ -208,18 +191,10 @@ class Agent implements NodeAgent {
         this.#pool.renewLease({ Node: identityOf(this.node), AllocID, Epoch }, server, signal),
       uptimeMs: uptime,
       startedMs: uptime(),
-      report: (update) => this.#report(update),
       clock,
       random,
       logger,
     };
-  }
-
-  #report(update: AllocationUpdate): void {
-    this.#outbox.add(update);
-    // A handover waits for this one, so it does not wait for company.
-    if (isTerminal(update.ClientStatus) && this.#runners.get(update.ID)?.assigned.Singleton)
-      void this.#outbox.flushed();
   }
 
   servers(): readonly string[] {
@@ -240,10 +215,7 @@ class Agent implements NodeAgent {
     const { drivers, networks, consul, vault } = this.#runnerDeps;
     const hasNetworks = networks.own !== undefined;
     const stored = this.#store.readAll(logger);
-    // Leases run out while drivers are probed and other tasks are recovered.
-    for (const { snapshot, job } of stored) {
-      if (snapshot.fence !== undefined) this.#newRunner(snapshot.assigned, job)?.resumeLease(snapshot);
-    }
+    restoreLeases(stored, this.#allocations);
     if (networks.cni !== undefined) await fingerprintCni(this.node, networks.cni);
     const { signal } = this.#closing;
     await Promise.all([
@@ -251,14 +223,14 @@ class Agent implements NodeAgent {
       watchDrivers(this.node, drivers.values(), hasNetworks, reregister, clock, signal),
       watchNeighbours(this.node, { consul: consul?.api, vault }, reregister, clock, signal),
     ]);
-    const seenIndex = await this.#restore(stored);
-    if (this.#runners.size > 0) void pause(clock, CONFIRMATION_MS, signal).then(() => this.#proceed());
+    const seenIndex = await restoreAllocations(stored, this.#addresses, this.#allocations);
+    const reconciler = new Reconciler(this.#gc, this.#allocations);
     consul?.start();
     this.#session = new NodeSession(
       {
         nodes: [this.node],
         pool: this.#pool,
-        received: (message, isAfterDataLoss) => this.#received(message, isAfterDataLoss),
+        received: (message, isAfterDataLoss) => reconciler.apply(message, isAfterDataLoss),
         introduction: async () => introductionIn(this.#config.stateDir),
         clock,
         random,
@@ -266,59 +238,31 @@ class Agent implements NodeAgent {
       },
       seenIndex,
     );
-    // Before it registers: an agent that restarts while it is cut off cannot.
-    void this.#stopWhenCutOff(this.#session);
+    // This must not wait for the registration, which never succeeds on a node that restarts while disconnected.
+    void stopWhenDisconnected(this.#session, this.#allocations);
     await this.#session.start();
-    void this.#collectPeriodically();
+    void this.#gc.run();
     void this.#requests.run();
-    const { allocDir, diskLimits } = this.#config;
-    void keepDiskFree(
-      diskLimits,
-      () => diskUse(allocDir),
-      () => this.#removeOldest(),
-      clock,
-      signal,
-    );
-  }
-
-  /** Some groups would rather not run than run beside the replacement that the servers place meanwhile. */
-  async #stopWhenCutOff(session: NodeSession): Promise<void> {
-    const { clock, logger } = this.#deps;
-    while (!this.#stopped) {
-      await pause(clock, CUT_OFF_CHECK_MS, this.#closing.signal);
-      const { silentMs, isHeartbeatOverdue } = session;
-      // A connected node is silent too, from one heartbeat to the next.
-      if (!isHeartbeatOverdue) continue;
-      for (const runner of this.#stopped ? [] : this.#runners.values()) {
-        if (runner.terminal || silentMs < runner.stopAfterMs) continue;
-        logger.warn(
-          { alloc: runner.id, silentMs },
-          "servers unreachable for longer than disconnect.stop_on_client_after; stopping the allocation",
-        );
-        runner.stop().catch((error) => this.#lost(runner, error));
-      }
-    }
   }
 
   async stop({ drain = false } = {}): Promise<void> {
-    if (this.#stopped) return;
-    this.#stopped = true;
+    if (this.#closing.signal.aborted) return;
     this.#closing.abort();
-    const runners = [...this.#runners.values()].filter((runner) => !runner.terminal);
+    const runners = this.#runners.live;
     this.#requests.close();
     await this.#session?.close();
     if (drain || this.#config.killTasksOnStop) await Promise.all(runners.map((runner) => runner.stop()));
-    for (const runner of this.#runners.values()) runner.detach();
+    for (const runner of this.#runners.all) runner.detach();
     await this.#flushOutbox();
     await this.#runnerDeps.consul?.close();
     await Promise.all([...this.#runnerDeps.drivers.values()].map((driver) => driver.close?.()));
     this.#outbox.close();
-    await this.#removals.finished();
+    await this.#gc.finished();
     this.#store.close();
   }
 
   stats(): AgentStats {
-    const all = [...this.#runners.values()];
+    const all = this.#runners.all;
     const terminal = all.filter((runner) => runner.terminal).length;
     return {
       server: this.#pool.current,
@@ -332,8 +276,8 @@ class Agent implements NodeAgent {
   }
 
   async gauges(ofTasks: boolean): Promise<NodeGauge[]> {
-    const runners = [...this.#runners.values()];
-    const running = ofTasks ? runners.filter(({ terminal }) => !terminal) : [];
+    const runners = this.#runners.all;
+    const running = ofTasks ? this.#runners.live : [];
     const [host, ...tasks] = await Promise.all([this.#hostMeter.read(), ...running.map(taskGauges)]);
     const SchedulingEligibility = this.#session?.ineligible.includes(this.node.ID) ? "ineligible" : "eligible";
     return [...nodeGauges({ ...this.node, Status: "ready", SchedulingEligibility }, host, runners), ...tasks.flat()];
@@ -346,136 +290,6 @@ class Agent implements NodeAgent {
     done.abort();
   }
 
-  /** The highest index that the allocations found here tell of. */
-  async #restore(stored: readonly StoredAllocation[]): Promise<number> {
-    let seenIndex = 0;
-    const waiting: AllocRunner[] = [];
-    for (const { snapshot, job } of stored) {
-      const runner = this.#runners.get(snapshot.assigned.ID) ?? this.#newRunner(snapshot.assigned, job);
-      if (runner === undefined) continue;
-      seenIndex = Math.max(seenIndex, snapshot.assigned.AllocModifyIndex);
-      if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) {
-        runner.hold();
-        await runner.resume(snapshot);
-        if (runner.diedWithMachine) this.#failIfAddressIsGone(runner);
-      } else waiting.push(runner);
-    }
-    for (const runner of waiting) this.#start(runner);
-    return seenIndex;
-  }
-
-  async #received(message: NodeAllocations, isAfterDataLoss: boolean): Promise<void> {
-    if (this.#stopped) return;
-    this.#jobs.take(message);
-    const decided = decideChanges(message, this.#local());
-    const changes = isAfterDataLoss && message.Full ? this.#sparingSurvivors(decided) : decided;
-    for (const id of message.HurriedIDs) this.#runners.get(id)?.hurry();
-    await this.#each(changes.forget, (id) => void this.#forget(id));
-    await this.#each(changes.unlisted, (id) => void this.#runners.get(id)?.stop());
-    await this.#each(changes.stop, (assigned) => this.#stopRunner(assigned));
-    await this.#each(changes.unseen, (assigned) => this.#endUnseen(assigned));
-    await this.#each(changes.update, (assigned) => {
-      this.#runners.get(assigned.ID)?.update(assigned, this.#jobOf(assigned));
-    });
-    await this.#each(changes.start, (assigned) => {
-      if (!this.#collected.has(assigned.ID)) this.#startRunner(assigned);
-      else if (message.Full && !this.#outbox.has(assigned.ID)) this.#endCollected(assigned);
-    });
-    for (const id of changes.wantedAgain) this.#runners.get(id)?.wantedAgain();
-    for (const id of changes.report) {
-      const runner = this.#runners.get(id);
-      if (runner !== undefined) this.#outbox.add(runner.currentUpdate());
-    }
-    if (message.Full) this.#proceed();
-  }
-
-  /** The report releases a singleton's lease, so its runner first waits for any task of an earlier life of the agent. */
-  #endUnseen(assigned: AssignedAllocation): void {
-    if (assigned.Singleton && !this.#collected.has(assigned.ID)) {
-      this.#startRunner(assigned);
-      this.#stopRunner(assigned);
-    } else this.#outbox.add(unseenEnd(assigned.ID));
-  }
-
-  /** A restore has discarded its end, so the servers would count it as running for ever. */
-  #endCollected(assigned: AssignedAllocation): void {
-    this.#outbox.add(interruptedEnd(assigned, this.#jobOf(assigned), this.#deps.clock.wallNs()));
-  }
-
-  /** A restored snapshot may list them again, so running tasks and all files stay. */
-  #sparingSurvivors(changes: Changes): Changes {
-    const missing = [...changes.forget, ...changes.unlisted];
-    return { ...changes, forget: [], unlisted: missing.filter((id) => this.#runners.get(id)?.diedWithMachine) };
-  }
-
-  /** Its tasks would be told an address that they cannot bind, and its services would be listed there. */
-  #failIfAddressIsGone(runner: AllocRunner): void {
-    const gone = runner.assigned.Claims?.HostIPs.find((address) => !this.#addresses.includes(address));
-    if (gone) runner.fail(`The allocation's ports are on ${gone}, which is no longer an address of this node`);
-  }
-
-  #proceed(): void {
-    if (!this.#stopped) for (const runner of this.#runners.values()) runner.proceed();
-  }
-
-  /** One allocation a turn of the event loop: a server in the same process answers others in between. */
-  async #each<T>(items: readonly T[], act: (item: T) => void): Promise<void> {
-    const { clock } = this.#deps;
-    for (const item of items) {
-      if (this.#stopped) return;
-      act(item);
-      await new Promise<void>((next) => (clock.afterTurn === undefined ? next() : clock.afterTurn(next)));
-    }
-  }
-
-  #local(): Map<string, LocalAllocation> {
-    const local = new Map<string, LocalAllocation>();
-    for (const [id, runner] of this.#runners) {
-      const { assigned, terminal, clientStatus, failingChecks } = runner;
-      const wasStopRequested = assigned.DesiredStatus !== "run";
-      local.set(id, { id, index: assigned.AllocModifyIndex, terminal, clientStatus, failingChecks, wasStopRequested });
-    }
-    return local;
-  }
-
-  #jobOf(assigned: AssignedAllocation): Job {
-    const known = this.#jobs.find(assigned) ?? this.#runners.get(assigned.ID)?.job;
-    if (known !== undefined && known.Version === assigned.JobVersion) return known;
-    throw new Error(`the server did not send version ${assigned.JobVersion} of job ${assigned.JobID}`);
-  }
-
-  #newRunner(assigned: AssignedAllocation, job: Job): AllocRunner | undefined {
-    try {
-      const runner = new AllocRunner(assigned, job, this.#runnerDeps);
-      this.#runners.set(assigned.ID, runner);
-      void runner.ended.then(() => {
-        if (this.#config.secretsTmpfs) this.#removals.unmountSecrets(runner.remains);
-        this.#collectGarbage();
-      });
-      return runner;
-    } catch (error) {
-      this.#deps.logger.error({ err: error, alloc: assigned.ID }, "allocation cannot be run");
-      const ClientDescription = `Unable to run: ${(error as Error).message}`;
-      this.#outbox.add(AllocationUpdate.create({ ID: assigned.ID, ClientStatus: "failed", ClientDescription }));
-      return undefined;
-    }
-  }
-
-  #startRunner(assigned: AssignedAllocation): void {
-    const runner = this.#newRunner(assigned, this.#jobOf(assigned));
-    if (runner !== undefined) this.#start(runner);
-  }
-
-  #start(runner: AllocRunner): void {
-    runner.start(this.#runners.get(runner.assigned.PreviousAllocation)).catch((error) => this.#lost(runner, error));
-  }
-
-  #stopRunner(assigned: AssignedAllocation): void {
-    const runner = this.#runners.get(assigned.ID);
-    runner?.update(assigned, runner.job);
-    runner?.stop().catch((error) => this.#lost(runner, error));
-  }
-
   #access(): NodeAccess {
     return {
       clock: this.#deps.clock,
@@ -486,7 +300,7 @@ class Agent implements NodeAgent {
       },
       ...(this.#deps.answer && { agent: this.#deps.answer }),
       find: (id) => this.#runners.get(id),
-      collect: (id) => this.#collect(id),
+      collect: (id) => this.#gc.collect(id),
       metadata: () => this.#dynamicMeta.shown(),
       setMetadata: async (changes) => {
         this.#dynamicMeta.change(changes);
@@ -495,72 +309,6 @@ class Agent implements NodeAgent {
         return this.#dynamicMeta.shown();
       },
     };
-  }
-
-  /** Removes the files of allocations that have ended and that the servers know to have. */
-  async #collect(id: string | undefined): Promise<void> {
-    for (const runner of id === undefined ? [...this.#runners.values()] : [this.#runners.get(id)]) {
-      if (runner?.terminal === true && !this.#outbox.has(runner.id)) this.#removeEnded(runner);
-    }
-    await this.#removals.finished();
-  }
-
-  #removeEnded(runner: AllocRunner): void {
-    this.#runners.delete(runner.id);
-    this.#collected.add(runner.id);
-    const [oldest = ""] = this.#collected;
-    if (this.#collected.size > COLLECTED_MAX) this.#collected.delete(oldest);
-    this.#removeFiles(runner);
-  }
-
-  #removeFiles(runner: AllocRunner): void {
-    runner.discard();
-    this.#removals.remove(runner.remains);
-  }
-
-  #lost(runner: AllocRunner, error: unknown): void {
-    this.#deps.logger.error({ err: error, alloc: runner.id }, "allocation runner failed");
-  }
-
-  /** Of an allocation that the servers no longer know. */
-  async #forget(id: string): Promise<void> {
-    const runner = this.#runners.get(id);
-    if (runner === undefined) return;
-    await runner.stop();
-    // The servers keep a singleton's lease until they hear of the end, purged or not.
-    if (runner.assigned.Singleton) await this.#outbox.flushed();
-    if (this.#stopped) return;
-    this.#runners.delete(id);
-    this.#outbox.drop(id);
-    this.#removeFiles(runner);
-  }
-
-  /** Whose files may go, oldest first. */
-  #terminal(): AllocRunner[] {
-    // One whose end is not acknowledged must stay: to servers it still runs, and they would have it started again.
-    const terminal = [...this.#runners.values()].filter((runner) => runner.terminal && !this.#outbox.has(runner.id));
-    return terminal.sort((a, b) => a.finishedMs - b.finishedMs);
-  }
-
-  async #removeOldest(): Promise<boolean> {
-    const [oldest] = this.#terminal();
-    if (oldest === undefined) return false;
-    this.#removeEnded(oldest);
-    await this.#removals.finished();
-    return true;
-  }
-
-  /** Allocations that end together, or are found at a start, can only go later, once the servers know of their end. */
-  async #collectPeriodically(): Promise<void> {
-    while (!this.#stopped) {
-      await pause(this.#deps.clock, this.#config.diskLimits.everyMs, this.#closing.signal);
-      this.#collectGarbage();
-    }
-  }
-
-  #collectGarbage(): void {
-    if (this.#stopped) return;
-    for (const runner of surplusOf(this.#terminal(), this.#config.gcMaxAllocs)) this.#removeEnded(runner);
   }
 }
 

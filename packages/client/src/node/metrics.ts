@@ -65,7 +65,7 @@ function allocationGauges(node: Node, runners: readonly AllocRunner[], labels: L
     }),
     ...gauges("allocations.", labels, {
       running,
-      blocked: waits("previous"),
+      blocked: waits("lease") + waits("previous"),
       migrating: waits("disk"),
       pending: waits(undefined) - running,
       terminal: runners.length - live.length,

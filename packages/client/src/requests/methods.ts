@@ -43,7 +43,8 @@ const METHODS: Readonly<Record<string, Method>> = {
   },
   "alloc.stats": (access, args, _context, id) => once(async () => requestsOf(access, id).stats(textOf(args, "task"))),
   "alloc.snapshot": (access, _args, _context, id) => diskOf(runnerOf(access, id)),
-  "alloc.checks": (access, _args, _context, id) => once(async () => runnerOf(access, id).checks()),
+  "alloc.checks": (access, _args, _context, id) =>
+    once(async () => runnerOf(access, id).hooks.services.checks.results()),
   "alloc.pending": (access, _args, { signal }, id) => once(async () => requestsOf(access, id).pending(signal)),
   "alloc.restart": (access, args, _context, id) =>
     once(async () => requestsOf(access, id).restart(textOf(args, "task"), flagOf(args, "all"))),

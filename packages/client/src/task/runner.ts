@@ -253,11 +253,6 @@ export class TaskRunner {
     this.#emit(createEvent);
   }
 
-  /** Emits a task event that explains why the allocation is unhealthy. */
-  noteUnhealthy(reason: string): void {
-    this.#emit(taskEvents.allocationUnhealthy(reason));
-  }
-
   #killTimeoutMs(): number {
     return Math.min((this.task.KillTimeout ?? KILL_TIMEOUT_NS) / 1e6, this.#deps.maxKillTimeoutMs);
   }

@@ -1,76 +1,99 @@
 // Decides an allocation's deployment health: once, and again for each deployment that updates the allocation in place.
-import type { Clock } from "@steppe/model";
-import { AllocDeploymentStatus, type Job, type TaskGroup, type TaskState } from "@steppe/proto";
-import type { CheckStanding } from "../../checks/allocation-checks.ts";
+import { type Clock, timer } from "@steppe/model";
+import { type AllocationUpdate, AllocDeploymentStatus, type AssignedAllocation } from "@steppe/proto";
+import { allocationUnhealthy } from "../../task/events.ts";
 import { decideHealth, healthRules, unhealthyReasons } from "../health.ts";
+import type { Allocation, AllocHook } from "../hook.ts";
+import { nextStep } from "../lifecycle.ts";
+import type { AllocationSnapshot } from "../store.ts";
+import type { LeaseHook } from "./lease.ts";
+import type { ServicesHook } from "./services.ts";
 
-export interface Judged {
-  readonly job: Job;
-  readonly group: TaskGroup;
-  readonly inDeployment: boolean;
-  readonly states: ReadonlyMap<string, TaskState>;
-  readonly checks: readonly CheckStanding[];
+interface Judgement {
+  readonly deploymentId: string;
+  /** When the healthy deadline began to run. As in Nomad, the wait for the previous allocation does not count. */
+  sinceMs?: number;
+  verdict?: AllocDeploymentStatus | undefined;
 }
 
-export class HealthJudge {
+export class HealthHook implements AllocHook {
+  readonly #alloc: Allocation;
+  readonly #lease: LeaseHook;
+  readonly #services: ServicesHook;
   readonly #clock: Clock;
-  readonly #closing: AbortSignal;
-  readonly #reevaluate: () => void;
-  readonly #onUnhealthy: (task: string, reason: string) => void;
-  #verdict: AllocDeploymentStatus | undefined;
-  /** When the healthy deadline began to run. As in Nomad, the wait for the previous allocation does not count. */
-  #sinceMs: number | undefined;
-  #timer: AbortController | undefined;
+  #last: Judgement | undefined;
+  #cancelTimer: (() => void) | undefined;
 
-  /** The last callback receives each task that made the allocation unhealthy, with the reason. */
-  constructor(
-    clock: Clock,
-    closing: AbortSignal,
-    reevaluate: () => void,
-    onUnhealthy: (task: string, reason: string) => void,
-  ) {
-    this.#onUnhealthy = onUnhealthy;
+  constructor(alloc: Allocation, lease: LeaseHook, services: ServicesHook, clock: Clock) {
+    this.#alloc = alloc;
+    this.#lease = lease;
+    this.#services = services;
     this.#clock = clock;
-    this.#closing = closing;
-    this.#reevaluate = reevaluate;
   }
 
-  get verdict(): AllocDeploymentStatus | undefined {
-    return this.#verdict;
+  restore({ deployment }: AllocationSnapshot): void {
+    this.#current.verdict = deployment;
   }
 
-  /** Restores the verdict of a previous agent process. */
-  restore(verdict: AllocDeploymentStatus | undefined): void {
-    this.#verdict = verdict;
+  /** A new deployment needs its own verdict, although the tasks keep running. */
+  update({ DeploymentID }: AssignedAllocation): void {
+    if (DeploymentID !== this.#last?.deploymentId) this.#alloc.dispatch({ kind: "changed" });
   }
 
-  /** Discards the verdict and restarts the deadline, for a new deployment. */
-  startOver(): void {
-    this.#verdict = undefined;
-    this.#sinceMs = undefined;
+  changed(): void {
+    const { isStopRequested, terminal, place, taskRunners } = this.#alloc;
+    // A restarted agent knows of a stop only by the desired status.
+    if (isStopRequested || place.assigned.DesiredStatus !== "run") return;
+    // A singleton's allocation gets its lease only when the previous allocation has ended.
+    if (this.#lease.awaitsGrant && !terminal) return;
+    // Like the client status, the verdict waits until the siblings of a failed task are dead.
+    if (nextStep([...taskRunners.values()]).kill !== undefined) return;
+    this.#services.awaitHealth(this.#judge(this.#current) && !terminal);
   }
 
-  /** Evaluates health. Returns true if the verdict is still undecided and depends on service checks. */
-  judge({ job, group, inDeployment, states, checks }: Judged): boolean {
-    const rules = healthRules(job.Type, group, inDeployment);
-    if (rules === undefined || this.#verdict?.Healthy !== undefined) return false;
-    this.#timer?.abort();
-    const clock = this.#clock;
-    const now = { monotonicMs: clock.monotonicMs(), wallNs: clock.wallNs() };
-    this.#sinceMs ??= now.monotonicMs;
-    const health = decideHealth(rules, group, states, checks, this.#sinceMs, now);
-    if (health.kind !== "wait") {
-      this.#verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
-      if (health.kind === "healthy") return false;
-      const reasons = unhealthyReasons(rules, group, states, checks, now.wallNs);
-      for (const [task, reason] of reasons) this.#onUnhealthy(task, reason);
-      return false;
+  postrun(): void {
+    this.#cancelTimer?.();
+  }
+
+  detach(): void {
+    this.#cancelTimer?.();
+  }
+
+  snapshot(): Partial<AllocationSnapshot> {
+    const { verdict } = this.#current;
+    return verdict === undefined ? {} : { deployment: verdict };
+  }
+
+  report(update: AllocationUpdate): void {
+    update.DeploymentStatus = this.#current.verdict;
+  }
+
+  /** The judgement for the allocation's present deployment, so that an earlier verdict is never reported for it. */
+  get #current(): Judgement {
+    const deploymentId = this.#alloc.place.assigned.DeploymentID;
+    if (this.#last?.deploymentId !== deploymentId) this.#last = { deploymentId };
+    return this.#last;
+  }
+
+  /** Returns true if the verdict is still undecided and depends on service checks. */
+  #judge(judgement: Judgement): boolean {
+    const { place, taskRunners, closing } = this.#alloc;
+    const rules = healthRules(place.job.Type, place.group, judgement.deploymentId !== "");
+    if (rules === undefined || judgement.verdict?.Healthy !== undefined) return false;
+    this.#cancelTimer?.();
+    const states = new Map([...taskRunners].map(([name, task]) => [name, task.state]));
+    const checks = this.#services.standing();
+    const now = { monotonicMs: this.#clock.monotonicMs(), wallNs: this.#clock.wallNs() };
+    judgement.sinceMs ??= now.monotonicMs;
+    const health = decideHealth(rules, place.group, states, checks, judgement.sinceMs, now);
+    if (health.kind === "wait") {
+      if (!closing.aborted)
+        this.#cancelTimer = timer(this.#clock, health.ms, () => this.#alloc.dispatch({ kind: "changed" }));
+      return rules.usesChecks;
     }
-    const timer = new AbortController();
-    this.#timer = timer;
-    clock.after(health.ms, AbortSignal.any([timer.signal, this.#closing])).then(this.#reevaluate, () => {
-      // The timer was cancelled: a task or a check changed, or the allocation ended.
-    });
-    return rules.usesChecks;
+    judgement.verdict = AllocDeploymentStatus.create({ Healthy: health.kind === "healthy", Timestamp: now.wallNs });
+    const reasons = health.kind === "healthy" ? [] : unhealthyReasons(rules, place.group, states, checks, now.wallNs);
+    for (const [task, reason] of reasons) taskRunners.get(task)?.emitEvent(allocationUnhealthy(reason));
+    return false;
   }
 }

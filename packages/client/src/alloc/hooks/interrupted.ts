@@ -1,11 +1,25 @@
 // Status reports for a stopped allocation that the servers want running again, because a snapshot restore discarded the
 // stop. The servers take a plain `complete` to mean that the tasks ended by themselves. They replace the allocation
 // only if the report says that the node stopped it.
-import { STOPPED_BY_NODE } from "@steppe/model";
+import { STOPPED_BY_NODE, setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, type TaskState } from "@steppe/proto";
 import * as taskEvents from "../../task/events.ts";
+import type { AllocHook } from "../hook.ts";
 
-export function asStoppedByNode(state: TaskState): TaskState {
+export class InterruptedHook implements AllocHook {
+  #isWantedAgain = false;
+
+  markWantedAgain(): void {
+    this.#isWantedAgain = true;
+  }
+
+  report({ TaskStates }: AllocationUpdate): void {
+    if (!this.#isWantedAgain) return;
+    for (const [name, state] of Object.entries(TaskStates)) setOwn(TaskStates, name, asStoppedByNode(state));
+  }
+}
+
+function asStoppedByNode(state: TaskState): TaskState {
   const Events = state.Events.map((it) => (it.Type === "Killing" ? { ...it, KillReason: STOPPED_BY_NODE } : it));
   return { ...state, Events };
 }

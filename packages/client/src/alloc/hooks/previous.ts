@@ -1,10 +1,26 @@
-// Lets a replacement allocation wait until its previous allocation has ended on another node.
-import { type Clock, MILLISECOND, pause, type RegionServices, SteppeError } from "@steppe/model";
-import { type Allocation, QueryOptions } from "@steppe/proto";
+// Lets a replacement allocation wait until its previous allocation has ended, on this node or on another.
+import { type Clock, MILLISECOND, pause, type RegionServices, SteppeError, untilAborted } from "@steppe/model";
+import { QueryOptions, type Allocation as StoredAllocation } from "@steppe/proto";
+import type { RegionReads } from "../../template/queries.ts";
+import type { Allocation, AllocHook } from "../hook.ts";
+import { tokenOf } from "../task-steps.ts";
 
 /** The time allowed for the other node to receive the stop and report the terminal status. */
 const REPORT_MS = 15_000;
 const RETRY_MS = 1_000;
+
+export function previousHook(alloc: Allocation, reads: RegionReads, clock: Clock): AllocHook {
+  return {
+    async prerun({ previous, signal }) {
+      if (previous !== undefined) return await untilAborted(previous.ended, signal);
+      const { assigned, node } = alloc.place;
+      // A singleton's lease already keeps two allocations apart.
+      if (assigned.PreviousAllocation === "" || assigned.Singleton) return;
+      const remote = { id: assigned.PreviousAllocation, token: tokenOf(assigned, node) };
+      await untilAborted(awaitRemoteEnd(remote, reads.allocations, clock, signal), signal);
+    },
+  };
+}
 
 /**
  * Resolves once the previous allocation has ended, or after a timeout: a dead node reports nothing, and must not block
@@ -36,7 +52,7 @@ export async function awaitRemoteEnd(
 }
 
 /** An upper bound on the time to stop the allocation, which assumes that its tasks stop one after another. */
-function longestStopMs({ Job, TaskGroup }: Allocation): number {
+function longestStopMs({ Job, TaskGroup }: StoredAllocation): number {
   const { ShutdownDelay = 0, Tasks = [] } = Job?.TaskGroups.find(({ Name }) => Name === TaskGroup) ?? {};
   return Tasks.reduce((sum, task) => sum + task.ShutdownDelay + (task.KillTimeout ?? 0), ShutdownDelay) / MILLISECOND;
 }

@@ -1,38 +1,42 @@
-import type { Clock } from "@steppe/model";
+// Stops an allocation that outlasts its group's `max_run_duration`, counted from when this node received it.
+import { type Clock, MILLISECOND, timer } from "@steppe/model";
+import { killedBecause } from "../../task/events.ts";
+import type { Allocation, AllocHook } from "../hook.ts";
 
-export const RUN_TOO_LONG = "allocation exceeded max_run_duration";
+const RUN_TOO_LONG = "allocation exceeded max_run_duration";
 
-/** Calls `exceeded` once when an allocation outlasts its group's `max_run_duration`. */
-export class RunLimit {
-  readonly #clock: Clock;
-  readonly #exceeded: () => void;
-  #waiting = new AbortController();
-  #maxNs = 0;
-  isExceeded = false;
+export function runLimitHook(alloc: Allocation, clock: Clock): AllocHook {
+  let receivedNs = clock.wallNs();
+  let limitNs = 0;
+  let isExceeded = false;
+  let cancel: (() => void) | undefined;
 
-  constructor(clock: Clock, exceeded: () => void) {
-    this.#clock = clock;
-    this.#exceeded = exceeded;
+  function arm(): void {
+    const { MaxRunDuration = 0 } = alloc.place.group;
+    // An unchanged limit keeps its timer, because the wall clock may have jumped since.
+    if (MaxRunDuration === limitNs) return;
+    limitNs = MaxRunDuration;
+    cancel?.();
+    if (limitNs === 0 || alloc.closing.aborted) return;
+    cancel = timer(clock, Math.max(0, receivedNs + limitNs - clock.wallNs()) / MILLISECOND, () => {
+      isExceeded = true;
+      alloc.dispatch({ kind: "stop", reason: killedBecause(RUN_TOO_LONG), skipsPoststop: true });
+    });
   }
 
-  /** Sets the limit to `maxNs` after the wall time `sinceNs`. A `maxNs` of 0 means no limit. */
-  set(maxNs: number, sinceNs: number): void {
-    if (maxNs === this.#maxNs) return;
-    this.close();
-    this.#maxNs = maxNs;
-    this.#waiting = new AbortController();
-    if (maxNs === 0) return;
-    const leftMs = Math.max(0, (sinceNs + maxNs - this.#clock.wallNs()) / 1e6);
-    this.#clock.after(leftMs, this.#waiting.signal).then(
-      () => {
-        this.isExceeded = true;
-        this.#exceeded();
-      },
-      () => undefined,
-    );
-  }
-
-  close(): void {
-    this.#waiting.abort();
-  }
+  return {
+    restore(snapshot) {
+      receivedNs = snapshot.receivedNs ?? receivedNs;
+    },
+    initialized: arm,
+    update(_, isNewJob) {
+      if (isNewJob && !alloc.isStopRequested) arm();
+    },
+    postrun: () => cancel?.(),
+    detach: () => cancel?.(),
+    snapshot: () => ({ receivedNs }),
+    report(update) {
+      if (isExceeded && update.ClientStatus === "complete") update.ClientDescription = RUN_TOO_LONG;
+    },
+  };
 }

@@ -1,6 +1,12 @@
 // The services of one allocation: their checks, their entries in Consul, and what the servers need to register them.
-import { type Clock, checkedService } from "@steppe/model";
-import type { AssignedAllocation, Node, ResolvedService, TaskGroup } from "@steppe/proto";
+import { type Clock, checkedService, groupEnd } from "@steppe/model";
+import {
+  type AllocationUpdate,
+  type AssignedAllocation,
+  FailingChecks,
+  type Node,
+  type ResolvedService,
+} from "@steppe/proto";
 import { AllocationChecks, type CheckStanding } from "../../checks/allocation-checks.ts";
 import {
   driverPlace,
@@ -14,8 +20,15 @@ import type { NetworkProbe, Probe } from "../../checks/probe.ts";
 import { probeScript } from "../../checks/script-probe.ts";
 import { ConsulOffers } from "../../consul/consul-offers.ts";
 import type { ConsulRegistry } from "../../consul/registry.ts";
-import type { Driver, DriverNetwork, ExecProcess } from "../../drivers/driver.ts";
+import type { Driver } from "../../drivers/driver.ts";
 import type { Variables } from "../../drivers/interpolate.ts";
+import { hookMessage } from "../../task/events.ts";
+import type { TaskRunner } from "../../task/runner.ts";
+import { clientStatus } from "../client-status.ts";
+import type { Allocation, AllocHook } from "../hook.ts";
+import type { AllocationSnapshot } from "../store.ts";
+import { environmentOf, groupVariables } from "../task-context.ts";
+import type { NetworkHook } from "./network.ts";
 
 export interface ServicesDeps {
   readonly node: Node;
@@ -25,57 +38,85 @@ export interface ServicesDeps {
   readonly clock: Clock;
 }
 
-/** The services' view of their allocation. An empty `task` stands for the task group. */
-export interface ServiceOwner {
-  group(): TaskGroup;
-  assigned(): AssignedAllocation;
-  /** The allocation's address in the group's own network, or empty if there is no such network. */
-  address(): string;
-  runs(task: string): boolean;
-  variables(task: string): Variables;
-  driverNetwork(task: string): DriverNetwork | undefined;
-  exec(task: string, command: readonly string[]): ExecProcess;
-  restart(task: string, reason: string): void;
-  /** Emits a task event on the task, or on every task if `task` is empty. */
-  emitEvent(task: string, message: string): void;
-  changed(): void;
-}
-
-export class AllocationServices {
+/** Wherever a task is named, the empty name stands for the task group. */
+export class ServicesHook implements AllocHook {
   readonly checks: AllocationChecks;
-  /** Service fields that only the node can resolve, for the report to the servers. Updated by `follow`. */
-  resolved: ResolvedService[] = [];
-  readonly #owner: ServiceOwner;
+  readonly #alloc: Allocation;
+  readonly #network: NetworkHook;
   readonly #deps: ServicesDeps;
   readonly #offers: ConsulOffers | undefined;
+  /** Service fields that only the node can resolve, for the report to the servers. */
+  #resolved: ResolvedService[] = [];
 
-  constructor(owner: ServiceOwner, deps: ServicesDeps) {
-    this.#owner = owner;
+  constructor(alloc: Allocation, network: NetworkHook, deps: ServicesDeps) {
+    this.#alloc = alloc;
+    this.#network = network;
     this.#deps = deps;
-    const { ID: allocId, Name: allocName } = owner.assigned();
-    this.#offers = deps.consul && new ConsulOffers(allocId, deps.consul, owner);
+    const { ID: allocId, Name: allocName } = alloc.place.assigned;
+    const changed = (): void => alloc.dispatch({ kind: "changed" });
+    const each = (task: string, action: (runner: TaskRunner) => void): void => {
+      for (const [name, runner] of alloc.taskRunners) if (task === "" || task === name) action(runner);
+    };
+    const emitEvent = (task: string, message: string): void => each(task, (it) => it.emitEvent(hookMessage(message)));
+    this.#offers = deps.consul && new ConsulOffers(allocId, deps.consul, { emitEvent, changed });
     this.checks = new AllocationChecks({
       allocId,
       allocName,
       probe: this.#probe,
       clock: deps.clock,
-      changed: () => owner.changed(),
-      restart: (task, reason) => owner.restart(task, reason),
+      changed,
+      restart: (task, reason) => each(task, (it) => it.restartFailing(reason)),
       answered: (plan, answer) => this.#offers?.answered(plan, answer),
     });
   }
 
-  /** Updates the registrations and checks. Call this whenever the job or a task's state changes. */
-  follow(): void {
-    const owner = this.#owner;
-    const [group, assigned] = [owner.group(), owner.assigned()];
-    const placed = servicesIn(group, assigned, this.#deps.node, owner.variables, owner.driverNetwork);
-    const running = placed.filter(({ task }) => owner.runs(task));
-    this.resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it, owner.address())) || []);
-    this.#offers?.follow(group, assigned, owner.address(), placed, owner.runs);
+  get failingChecks(): FailingChecks | undefined {
+    return this.#alloc.terminal ? undefined : this.checks.failing;
+  }
+
+  restore({ failingChecks }: AllocationSnapshot): void {
+    this.checks.failing = failingChecks;
+  }
+
+  update(_: AssignedAllocation, isNewJob: boolean): void {
+    if (!isNewJob) return;
+    const reported = (): string => JSON.stringify([this.failingChecks, this.#resolved]);
+    const before = reported();
+    this.changed();
+    if (reported() !== before) this.#alloc.dispatch({ kind: "changed" });
+  }
+
+  /** Updates the registrations and checks. */
+  changed(): void {
+    const { place, taskRunners } = this.#alloc;
+    const { group, assigned, node } = place;
+    const placed = servicesIn(group, assigned, node, this.#variables, (task) => taskRunners.get(task)?.driverNetwork);
+    const running = placed.filter(({ task }) => this.#isServing(task));
+    this.#resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it, this.#address)) || []);
+    this.#offers?.follow(group, assigned, this.#address, placed, this.#isServing);
     const isChecked = ({ service }: PlacedService) => service.Provider === "nomad" || this.#offers !== undefined;
     const plans = placed.filter(isChecked).flatMap(plansOf);
-    if (plans.length > 0 || !this.checks.isEmpty) this.checks.follow(plans, owner.runs);
+    if (plans.length > 0 || !this.checks.isEmpty) this.checks.follow(plans, this.#isServing);
+  }
+
+  /** Deregisters the services, so that traffic drains during the shutdown delay. */
+  prekill(): void {
+    this.changed();
+    this.awaitHealth(false);
+  }
+
+  detach(): void {
+    this.awaitHealth(false);
+    this.checks.close();
+  }
+
+  snapshot(): Partial<AllocationSnapshot> {
+    return { failingChecks: this.failingChecks };
+  }
+
+  report(update: AllocationUpdate): void {
+    update.FailingChecks = this.failingChecks && FailingChecks.create(this.failingChecks);
+    update.Services = this.#resolved;
   }
 
   /**
@@ -93,17 +134,34 @@ export class AllocationServices {
     this.#offers?.watch(isAwaited);
   }
 
-  close(): void {
-    this.awaitHealth(false);
-    this.checks.close();
+  /** The allocation's address in the group's own network, or empty if there is no such network. */
+  get #address(): string {
+    return this.#network.current?.address ?? "";
   }
 
+  readonly #isServing = (task: string): boolean => {
+    const { isStopRequested, taskRunners } = this.#alloc;
+    const all = [...taskRunners.values()];
+    if (isStopRequested || groupEnd(all) !== undefined) return false;
+    const status = task === "" ? clientStatus(all.map((it) => it.state)).status : taskRunners.get(task)?.state.State;
+    return status === "running";
+  };
+
+  readonly #variables = (task: string): Variables => {
+    const { place, taskRunners } = this.#alloc;
+    const [runner, network] = [taskRunners.get(task), this.#network.current];
+    if (runner === undefined) return groupVariables(place, network);
+    return { ...environmentOf(runner.task, place, { network }).variables, ...runner.serviceVariables };
+  };
+
   readonly #probe: Probe = (question, timeoutMs, signal) => {
-    if (question.kind === "script") return probeScript(question, this.#owner.exec, timeoutMs, signal);
+    const { requests, place } = this.#alloc;
+    if (question.kind === "script")
+      return probeScript(question, (task, command) => requests.exec(task, command, false).process, timeoutMs, signal);
     const { node, drivers, probe } = this.#deps;
-    const host = question.host || this.#owner.address() || nodeAddress(node);
+    const host = question.host || this.#address || nodeAddress(node);
     // Probe the target of a port relay directly: the relay accepts connections even when nothing listens behind it.
-    const isOfNode = this.#owner.assigned().Claims?.HostIPs.includes(host);
+    const isOfNode = place.assigned.Claims?.HostIPs.includes(host);
     const target = isOfNode ? drivers.get("docker")?.relayTarget?.(question.port) : undefined;
     return probe({ ...question, host, ...target }, timeoutMs, signal);
   };

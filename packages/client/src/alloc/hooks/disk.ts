@@ -1,0 +1,32 @@
+// Takes over the sticky ephemeral disk of the previous allocation. If that fails, the tasks start with an empty disk.
+import type { Random } from "@steppe/model";
+import { hookMessage } from "../../task/events.ts";
+import type { RegionReads } from "../../template/queries.ts";
+import { migrateDisk } from "../../volumes/previous-disk.ts";
+import type { Allocation, AllocHook } from "../hook.ts";
+import { buildTaskDir } from "../task-context.ts";
+import { tokenOf } from "../task-steps.ts";
+
+export interface DiskDeps {
+  readonly reads: RegionReads;
+  readonly random: Random;
+}
+
+export function diskHook(alloc: Allocation, { reads, random }: DiskDeps): AllocHook {
+  let problem: string | undefined;
+  return {
+    async prerun({ previous, hasFailed, signal }) {
+      const { assigned, group, node, dir } = alloc.place;
+      const { Sticky = false, Migrate = false } = group.EphemeralDisk ?? {};
+      const id = assigned.PreviousAllocation;
+      if (id === "" || hasFailed || signal.aborted || !(Migrate || (Sticky && previous !== undefined))) return;
+      for (const task of group.Tasks) buildTaskDir(task, alloc.place);
+      const from = { id, root: previous?.root, callId: random.id(), token: tokenOf(assigned, node) };
+      const to = { root: dir.root, scratchDir: dir.supervisor, tasks: group.Tasks.map(({ Name }) => Name) };
+      problem = await migrateDisk(from, to, reads.clientCalls, signal);
+    },
+    initialized() {
+      if (problem !== undefined) for (const task of alloc.taskRunners.values()) task.emitEvent(hookMessage(problem));
+    },
+  };
+}
