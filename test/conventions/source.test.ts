@@ -26,7 +26,7 @@ const MAY_SEE: Readonly<Record<string, readonly string[]>> = {
   "job-files": ["proto", "model", "runtime", "jobspec"],
   server: [...CORE, "runtime", "access"],
   federation: [...CORE, "access", "server"],
-  api: [...CORE, "access", "client", "server", "federation"],
+  api: [...CORE, "access", "server", "federation"],
   http: ["proto", "model", "job-files", "server", "federation", "api"],
   agent: [
     ...CORE,
@@ -64,6 +64,9 @@ const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
   "/heap",
   "/code-cache",
   "/unreadable",
+  "/atomic-write",
+  "/http-reply",
+  "/http-request",
 ];
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
@@ -132,7 +135,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -1,7 +1,7 @@
 // What is asked of one server of this region: passed on to the one that is meant, which answers it itself.
-import { type Call, type Clock, type Service, SteppeError } from "@steppe/model";
+import { type Call, type Clock, joinAddress, type Service, SteppeError } from "@steppe/model";
 import type { Member, ServerCallsDefinition } from "@steppe/proto";
-import { type Channels, connectServerCalls, joinAddress } from "@steppe/regions";
+import { type Channels, connectServerCalls } from "@steppe/regions";
 import { type SnapshotService, SnapshotUploads } from "@steppe/server";
 
 /** The pieces of the answer. Throws `SteppeError` to refuse. `args`: JSON. */

@@ -3,8 +3,7 @@
 //
 // The call is made after the last of them has arrived, so it is as fresh as each one's own would be. The token is part of
 // the request, so only callers with the same rights share.
-import { orAborted } from "@steppe/log";
-import type { Call } from "@steppe/model";
+import { type Call, orAborted } from "@steppe/model";
 import type { ApiRequest, ApiResponse } from "./messages.ts";
 
 interface SharedRead {

@@ -8,8 +8,6 @@ export {
 } from "./config.ts";
 export { chooseDrivers, type DriverChoice } from "./drivers/choose-drivers.ts";
 export { AllocationLease, type AllocationLeaseDeps, type LeaseGrant } from "./fence/allocation-lease.ts";
-export { excerpt, readBody } from "./http-reply.ts";
-export { requestOutside } from "./http-request.ts";
 export { type AgentDeps, type AgentStats, createAgent, type NodeAgent } from "./node/agent.ts";
 export type { Connect, NodeAgentServer } from "./server-api.ts";
 export { type SimulatedNodes, type SimulatedStats, type SimulateOptions, simulateNodes } from "./simulated-nodes.ts";

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { excerpt, parseJson, readBody, replyTo } from "./http-reply.ts";
+import { excerpt, parseJson, readBody, replyTo } from "@steppe/runtime/http-reply";
 import type { Shape } from "./shape.ts";
 
 export interface ApiPlace {

@@ -1,5 +1,5 @@
 // Tracks the region's servers. The agent uses one server until it fails, and then switches to another.
-import type { Clock, Random } from "@steppe/model";
+import { type Clock, orAborted, type Random } from "@steppe/model";
 import type { NodeLeaseRequest, NodeLeaseResponse } from "@steppe/proto";
 import type { Connect, NodeAgentServer } from "./server-api.ts";
 
@@ -106,7 +106,7 @@ export class ServerPool {
     // `done` prevents a leak: Node.js retains a combined signal that has a listener until the signal aborts.
     const either = AbortSignal.any([signal, timeout.signal, done.signal]);
     try {
-      return await Promise.race([make(this.server(), either), rejection(either)]);
+      return await orAborted(make(this.server(), either), either);
     } catch (error) {
       if (!signal.aborted) this.moveOnFrom(address);
       throw error;
@@ -123,11 +123,4 @@ export class ServerPool {
     const index = Math.floor(this.#random.fraction() * addresses.length);
     return addresses[index] ?? (addresses[0] as string);
   }
-}
-
-function rejection(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason);
-    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-  });
 }

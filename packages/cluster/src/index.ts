@@ -1,6 +1,5 @@
 // Local clusters of several regions, and the faults that tests, `steppe cluster` and the web UI inject into them.
 
-export { joinAddress } from "./address.ts";
 export { type ClientContainer, mountArguments, startClientContainer } from "./backends/docker/client-container.ts";
 export {
   type ComposeProject,
@@ -33,7 +32,6 @@ export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";
 export { onEach } from "./process.ts";
-export { createSerial } from "./serial.ts";
 export * from "./testing.ts";
 export { checkNetwork, checkNetworkInterface, DEFAULT_REGIONS } from "./topology/options.ts";
 export { planTopology } from "./topology/topology.ts";

@@ -3,6 +3,7 @@
 export { readJob, readTextFile } from "./jobs/read-job.ts";
 export {
   errorOutput,
+  isActive,
   isRestarting,
   isStuck,
   isWanted,
@@ -10,6 +11,7 @@ export {
   type RegionalJob,
   readRegionalJob,
   runsAllocations,
+  tally,
   unregistered,
   wantedCount,
 } from "./jobs/regional-job.ts";

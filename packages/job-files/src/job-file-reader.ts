@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { SteppeError } from "@steppe/model";
+import { createMutex, SteppeError } from "@steppe/model";
 import type { FileAnswer, FileCall } from "./job-file-process.ts";
 
 export interface JobFile {
@@ -32,8 +32,7 @@ export class JobFileReader {
   readonly #limits: typeof LIMITS;
   #child: ChildProcess | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
-  /** Resolves when the last file that was given is read. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
 
   /** Region: the agent's own, which is that of jobs that name none. */
   constructor(region: string, limits: Partial<typeof LIMITS> = {}) {
@@ -44,9 +43,7 @@ export class JobFileReader {
   /** The job's JSON, as text in UTF-8. Rejects with `invalid`. */
   read({ text, variables, canonicalize }: JobFile): Promise<Uint8Array> {
     const call = { text, variables, region: canonicalize ? this.#region : undefined, timeMs: this.#limits.timeMs };
-    const answer = this.#last.then(() => this.#ask(call));
-    this.#last = answer.catch(() => undefined);
-    return answer;
+    return this.#inOrder(() => this.#ask(call));
   }
 
   /** Ends the process. A later file starts another. */

@@ -1,20 +1,19 @@
 import { copyFile, link, open } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { Files } from "@steppe/model";
+import { createMutex, type Files, type Mutex } from "@steppe/model";
 
-/** The most recent `replaceFile` call, by file system and path. */
-const lastReplacements = new WeakMap<Files, Map<string, Promise<void>>>();
+/** By file system and path. */
+const mutexes = new WeakMap<Files, Map<string, Mutex>>();
 
 /**
  * Replaces the file atomically: a crash leaves either the old or the new content. Calls for one path run in order,
  * because they share a temporary file.
  */
 export function replaceFile(files: Files, path: string, bytes: Uint8Array): Promise<void> {
-  const byPath = lastReplacements.get(files) ?? new Map<string, Promise<void>>();
-  const replace = () => writeAndRename(files, path, bytes);
-  const replacement = byPath.get(path)?.then(replace, replace) ?? replace();
-  lastReplacements.set(files, byPath.set(path, replacement));
-  return replacement;
+  const byPath = mutexes.get(files) ?? new Map<string, Mutex>();
+  const inOrder = byPath.get(path) ?? createMutex();
+  mutexes.set(files, byPath.set(path, inOrder));
+  return inOrder(() => writeAndRename(files, path, bytes));
 }
 
 async function writeAndRename(files: Files, path: string, bytes: Uint8Array): Promise<void> {

@@ -61,4 +61,4 @@ export {
   type SnapshotMeta,
 } from "./snapshots/snapshot-file.ts";
 export { isOf, SnapshotFolder } from "./snapshots/snapshot-folder.ts";
-export { orAborted, yieldToRequests } from "./waiting.ts";
+export { yieldToRequests } from "./waiting.ts";

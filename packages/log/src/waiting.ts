@@ -1,19 +1,5 @@
 import type { Clock } from "@steppe/model";
 
-/** Waits for `value`, or rejects with `told(signal.reason)` if the signal aborts first. Does not cancel the work. */
-export function orAborted<T>(
-  value: Promise<T>,
-  signal: AbortSignal,
-  told: (reason: unknown) => unknown = (reason) => reason,
-): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = () => reject(told(signal.reason));
-    if (signal.aborted) stop();
-    signal.addEventListener("abort", stop, { once: true });
-    value.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
-  });
-}
-
 /** A condition variable: `open` wakes all current waiters, and later waiters wait for the next `open`. */
 export interface SignalGate {
   open(): void;

@@ -1,4 +1,5 @@
 export { own, setOwn } from "@steppe/proto";
+export { joinAddress } from "./address.ts";
 export { isReportedIds, packReports, type Report, reportedIds } from "./allocation-reports.ts";
 export { formatByteSize, parseByteSize } from "./byte-size.ts";
 export { type CanonicalDefaults, canonicalizeJob, canonicalizing } from "./canonicalize/job.ts";
@@ -57,6 +58,7 @@ export { formatRegionVersions, isKnownVersion, knownRegions, parseRegionVersions
 export { formatMovedPorts, type MovedPorts, parseMovedPorts } from "./moved-ports.ts";
 export { multiError } from "./multi-error.ts";
 export { countIn, isRegionalJob, namesRegions, regionalJob, regionsOf, registeredCounts } from "./multiregion.ts";
+export { createMutex, type Mutex } from "./mutex.ts";
 export { type OlderResources, olderResources } from "./older-resources.ts";
 export { compareFields, compareItems, type Order, type OrderField, orderBy, pageToken } from "./order.ts";
 export {
@@ -79,7 +81,7 @@ export {
   trackReschedule,
 } from "./reschedule.ts";
 export { allocatedResources, type GroupResources, groupResources, wholeCores } from "./resources.ts";
-export { backoffMs, retry } from "./retry.ts";
+export { backoffMs, exponentialMs, RETRY_MS, retry } from "./retry.ts";
 export { sameMessage } from "./same.ts";
 export type { Call, CallerAccess, Service, ServiceDefinition } from "./service.ts";
 export {
@@ -95,7 +97,6 @@ export {
   DESIRED_STATUSES,
   type DesiredStatus,
   EVALUATION_STATUSES,
-  type EvaluationStatus,
   hasDeployments,
   isActiveDeployment,
   isClientTerminal,
@@ -111,7 +112,6 @@ export {
   ranSuccessfully,
   STOPPED_BY_NODE,
   TRIGGERS,
-  type Trigger,
   wasStoppedByNode,
 } from "./status.ts";
 export { atOnce, type Steps } from "./steps.ts";

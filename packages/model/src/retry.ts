@@ -1,3 +1,5 @@
+// The retry policy. A background loop repeats failed work after `RETRY_MS`. A caller that could overload a recovering
+// service backs off exponentially. Only code that a request or a deadline waits for sets a shorter interval.
 import type { Clock, Random } from "./clock.ts";
 import { pause } from "./waiting.ts";
 
@@ -6,9 +8,16 @@ interface Backoff {
   readonly maxMs: number;
 }
 
-/** Exponential backoff after `failures` earlier failures, with jitter over its upper half. */
-export function backoffMs({ baseMs, maxMs }: Backoff, failures: number, random: Pick<Random, "fraction">): number {
-  return Math.min(maxMs, baseMs * 2 ** failures) * (0.5 + random.fraction() / 2);
+export const RETRY_MS = 1_000;
+
+/** Doubles with each of the `failures` before this one, up to the maximum. */
+export function exponentialMs({ baseMs, maxMs }: Backoff, failures: number): number {
+  return Math.min(maxMs, baseMs * 2 ** failures);
+}
+
+/** `exponentialMs` with jitter over its upper half. */
+export function backoffMs(backoff: Backoff, failures: number, random: Pick<Random, "fraction">): number {
+  return exponentialMs(backoff, failures) * (0.5 + random.fraction() / 2);
 }
 
 /**

@@ -13,7 +13,6 @@ export const JOB_STATUSES = ["pending", "running", "dead"] as const;
 export type JobStatus = (typeof JOB_STATUSES)[number];
 
 export const EVALUATION_STATUSES = ["blocked", "pending", "complete", "failed", "canceled"] as const;
-export type EvaluationStatus = (typeof EVALUATION_STATUSES)[number];
 
 /** What the servers want of an allocation. */
 export const DESIRED_STATUSES = ["run", "stop", "evict"] as const;
@@ -48,7 +47,6 @@ export const TRIGGERS = [
   "alloc-reschedule",
   "region-failover",
 ] as const;
-export type Trigger = (typeof TRIGGERS)[number];
 
 /** The node will report nothing more of it. */
 export function isClientTerminal(allocation: Pick<Allocation, "ClientStatus">): boolean {

@@ -1,5 +1,6 @@
+import { joinAddress } from "@steppe/model";
 import { expect, it } from "vitest";
-import { joinAddress, splitAddress, withPort } from "./address.ts";
+import { splitAddress, withPort } from "./address.ts";
 
 it.each([
   ["10.0.0.1", "10.0.0.1:4647"],

@@ -15,9 +15,8 @@
 // 9. A departure is a "left" that is meant to last, unlike that of a restart. It is passed on like any record.
 // 10. Where relaying is on, a suspect still counts as alive while a third region offers to relay to its region: the link
 //    may be at fault, and its heartbeat decides.
-import { formatRegionVersions, isKnownVersion, parseRegionVersions } from "@steppe/model";
+import { formatRegionVersions, isKnownVersion, joinAddress, parseRegionVersions } from "@steppe/model";
 import type { Member } from "@steppe/proto";
-import { joinAddress } from "./address.ts";
 import { formatRelayTag, type Hop, offersRelay } from "./hops.ts";
 import {
   compareClaims,

@@ -6,7 +6,7 @@
 // 3. While a lookup is slow, the previous one's addresses stand in for it.
 import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status } from "@grpc/grpc-js";
-import { type BoundedCache, boundedCache, type Clock } from "@steppe/model";
+import { type BoundedCache, boundedCache, type Clock, createMutex } from "@steppe/model";
 import { splitAddress } from "./address.ts";
 
 /** Leaves most of the connect timeout for the handshakes. */
@@ -28,7 +28,7 @@ export class HostLookups {
   readonly #clock: Clock;
   readonly #lookUp: LookUp;
   readonly #names: BoundedCache<Name> = boundedCache(NAMES_BYTES_MAX, () => NAME_BYTES);
-  #lastTurn: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
 
   constructor(clock: Clock, lookUp: LookUp = systemLookUp) {
     this.#clock = clock;
@@ -38,16 +38,10 @@ export class HostLookups {
   async addressesOf(host: string): Promise<readonly string[]> {
     const name = this.#names.get(host) ?? {};
     this.#names.set(host, name);
-    name.pending ??= name.isUnanswered ? this.#refreshInTurn(host, name) : this.#refresh(host, name);
+    name.pending ??= name.isUnanswered ? this.#inOrder(() => this.#refresh(host, name)) : this.#refresh(host, name);
     const { pending, addresses } = name;
     if (addresses === undefined) return await pending;
     return await Promise.race([pending, this.#clock.after(SLOW_MS).then(() => addresses)]);
-  }
-
-  #refreshInTurn(host: string, name: Name): Promise<readonly string[]> {
-    const turn = this.#lastTurn.then(() => this.#refresh(host, name));
-    this.#lastTurn = Promise.allSettled([turn]);
-    return turn;
   }
 
   async #refresh(host: string, name: Name): Promise<readonly string[]> {

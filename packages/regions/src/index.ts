@@ -1,4 +1,4 @@
-export { joinAddress, splitAddress, withPort } from "./address.ts";
+export { splitAddress, withPort } from "./address.ts";
 export { withRestOfWait } from "./blocking.ts";
 export { MESSAGE_BYTES_MAX } from "./call-batches.ts";
 export { certificateNames, describeNames, hasRole } from "./certificate-names.ts";

@@ -9,8 +9,7 @@ import {
   Leadership,
   type Propose,
 } from "@steppe/control";
-import type { Clock, Logger, Random } from "@steppe/model";
-import { joinAddress } from "@steppe/regions";
+import { type Clock, joinAddress, type Logger, type Random } from "@steppe/model";
 import { admittingProposer } from "./admission/job-admission.ts";
 import { runAutopilot } from "./autopilot/autopilot.ts";
 import { finishUpgrade } from "./finish-upgrade.ts";

@@ -1,3 +1,4 @@
+import { joinAddress } from "@steppe/model";
 import type { Endpoint } from "@steppe/server";
 /** A network address of this machine, as `os.networkInterfaces` tells it. */
 export interface InterfaceAddress {
@@ -9,7 +10,7 @@ export interface InterfaceAddress {
 
 /** `host:port`, with brackets round IPv6. */
 export function formatEndpoint({ host, port }: Endpoint): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+  return joinAddress(host, port);
 }
 
 /** Reads `host`, `host:port`, `[v6]`, `[v6]:port` or a bare IPv6 address; undefined when it is none of them. */

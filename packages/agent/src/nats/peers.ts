@@ -9,8 +9,8 @@
  */
 import { lookup } from "node:dns/promises";
 import { replaceFile } from "@steppe/log";
-import type { Clock, Files } from "@steppe/model";
-import { joinAddress, splitAddress } from "@steppe/regions";
+import { type Clock, type Files, joinAddress } from "@steppe/model";
+import { splitAddress } from "@steppe/regions";
 import type { Sighting } from "./probe.ts";
 
 /** Servers announce themselves once a second. */

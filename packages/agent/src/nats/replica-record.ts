@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { replaceFile } from "@steppe/log";
 import { type LogReplicaState, logStreams, type NodeState, regionNames } from "@steppe/log/nats";
+import { createMutex } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { orIfGone } from "./blocks.ts";
 import { accountsOf } from "./config-file.ts";
@@ -28,7 +29,7 @@ export class ReplicaRecord {
   readonly #path: string;
   readonly #region: string;
   #known: KnownReplica | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
 
   constructor(folder: string, region: string) {
     this.#path = join(folder, "replica.json");
@@ -80,13 +81,11 @@ export class ReplicaRecord {
   }
 
   #update(change: (known: KnownReplica | undefined) => Promise<KnownReplica | undefined>): Promise<void> {
-    const done = this.#turn.then(async () => {
+    return this.#inOrder(async () => {
       const replica = await change(this.#known);
       if (isDeepStrictEqual(replica, this.#known)) return;
       await replaceFile(createFiles(), this.#path, Buffer.from(`${JSON.stringify({ format: FORMAT, replica })}\n`));
       this.#known = replica;
     });
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 }

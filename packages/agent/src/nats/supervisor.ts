@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { nodeOfServer, replaceFile } from "@steppe/log";
-import { type Clock, type Logger, pause, retry } from "@steppe/model";
+import { type Clock, createMutex, type Logger, pause, retry } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { formatEndpoint } from "../config/index.ts";
 import { configFile, type NodeSettings, placeholderRoute, routeTo } from "./config-file.ts";
@@ -46,7 +46,7 @@ export class Supervisor {
   #process: NatsProcess | undefined;
   #supervising: Promise<void> | undefined;
   /** Starts and reloads share the file, so they take turns. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
   #placeholders = 0;
   /** Since nats-server last started. */
   #hangs = 0;
@@ -85,7 +85,7 @@ export class Supervisor {
   }
 
   reload(): Promise<void> {
-    return this.#inTurn(() => this.#applyRoutes());
+    return this.#inOrder(() => this.#applyRoutes());
   }
 
   /** Resolves once it has stopped. */
@@ -138,7 +138,7 @@ export class Supervisor {
 
   #spawn(): Promise<void> {
     const { settings, store, clock, logger } = this.#deps;
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       await this.#untilPortIsFree();
       await this.#untilDiskHasRoom();
       const shutDown = this.#process?.hasShutDown ? this.nodeName : undefined;
@@ -223,12 +223,6 @@ export class Supervisor {
     const path = join(settings.storeDir, "nats-server.conf");
     await replaceFile(createFiles(), path, Buffer.from(configFile(settings, store.identity, this.#clientPort, routes)));
     return path;
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   /** nats-server opens its store before its ports, so a second one would get at the files of the first. */

@@ -1,5 +1,5 @@
 import { LogGapError } from "@steppe/log";
-import { type Clock, type Logger, retry, SteppeError } from "@steppe/model";
+import { type Clock, type Logger, RETRY_MS, retry, SteppeError } from "@steppe/model";
 import { DigestMismatchError } from "@steppe/state";
 import type { Server } from "./server.ts";
 
@@ -18,7 +18,6 @@ export interface KeeperDeps {
   onFatal(error: Error): void;
 }
 
-const RETRY_MS = 1000;
 /** So often within that time a server whose state differs from the leader's begins again. */
 const MISMATCHES_MAX = 3;
 const MISMATCH_WITHIN_MS = 600_000;

@@ -4,14 +4,15 @@ import { type JobSpec, regionsOf } from "@steppe/cluster";
 import {
   createNamespace,
   errorOutput,
+  isActive,
   isRestarting,
   isStuck,
-  isWanted,
   type RegionalJob,
   readRegionalJob,
   registerJob,
   runningServers,
   runsAllocations,
+  tally,
   unregistered,
   validateJob,
   wantedCount,
@@ -77,23 +78,18 @@ export async function liveJobProblem(
 async function inspect(regional: RegionalJob, live: ReadonlySet<string> | undefined): Promise<Problem | undefined> {
   const { job, allocations, read } = regional;
   if (!runsAllocations(job)) return undefined;
-  const current = allocations.filter((it) => (live || it.JobVersion === job.Version) && isWanted(it));
-  const withStatus = (status: string): AllocListStub[] => current.filter((it) => it.ClientStatus === status);
-  const started = [...withStatus("pending"), ...withStatus("running")];
-  const running = started.filter((it) =>
+  const counted = allocations.filter((it) => live || it.JobVersion === job.Version);
+  const { current, up, pending, failed } = tally(job, counted, (it) =>
     live
       ? it.ClientStatus === "running" && live.has(it.ID) && !isRestarting(it)
       : // `PendingRestarts` waits for such a task, but not for ever.
         it.ClientStatus === "running" || isRestartingOnRequest(it),
   );
-  const pending = started.filter((it) => !running.includes(it));
-  const up = [...running, ...(job.Type.endsWith("batch") ? withStatus("complete") : [])];
   const wanted = wantedCount(job, live ? current : [...up, ...pending]);
   if (up.length >= wanted) {
-    const text = unregistered(job, running, await read("GET /v1/job/{id}/services"));
+    const text = unregistered(job, up.filter(isActive), await read("GET /v1/job/{id}/services"));
     return text === undefined ? undefined : { severity: "minor", text };
   }
-  const failed = withStatus("failed");
   const down = [...failed, ...pending];
   // Not in the words of `whyNotRunning`, because users' tests match these in the errors of `runChaos`.
   const unplaced = placementFailures(await read("GET /v1/job/{id}/evaluations"));

@@ -1,7 +1,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createSerial } from "@steppe/cluster";
+import { createMutex } from "@steppe/model/mutex";
 import { inContext } from "../errors.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
@@ -29,7 +29,7 @@ export interface RunOptions extends ChaosOptions, TrialOptions {
 /** A library's cluster has no control API, so only runs in this process can share it. */
 const inUse = new WeakSet<ChaosTarget>();
 /** The trials of a search write to one directory. */
-const inOrder = createSerial();
+const inOrder = createMutex();
 
 /**
  * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the

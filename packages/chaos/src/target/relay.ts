@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import type { ClientHttp2Session } from "node:http2";
 import { Duplex } from "node:stream";
-import { joinAddress } from "@steppe/cluster";
+import { joinAddress } from "@steppe/model/address";
 import type { Program } from "./program.ts";
 
 export const RELAY_SCRIPT = `

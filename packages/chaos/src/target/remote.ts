@@ -10,7 +10,6 @@ import {
   type ComposeContainer,
   type ComposeService,
   type ContainerSettings,
-  createSerial,
   type Fault,
   type NetworkSettings,
   NO_TASK,
@@ -19,6 +18,7 @@ import {
   type Performed,
   request,
 } from "@steppe/cluster";
+import { createMutex } from "@steppe/model/mutex";
 import { messageOf } from "../errors.ts";
 import { type ChaosTarget, CLUSTER_IN_USE, type TargetProcess } from "./target.ts";
 
@@ -44,7 +44,7 @@ export class RemoteTarget implements ChaosTarget {
   readonly #headers: Readonly<Record<string, string>>;
   /** By which the daemon knows the faults of this run. */
   readonly #run = randomUUID();
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
 
   constructor(url: string, token: string | undefined) {
     this.#url = url;

@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { formatDuration } from "@steppe/cluster";
+import { orAborted } from "@steppe/model/waiting";
 import { messageOf } from "../errors.ts";
 import { abridge } from "../target/output.ts";
 
@@ -40,16 +41,10 @@ export async function within<T>(
   }
 }
 
-/** Stops waiting for the action when the signal aborts. */
+/** Like `orAborted`, but does not begin the action if the signal has already aborted. */
 export async function unlessAborted<T>(signal: AbortSignal, action: () => Promise<T>): Promise<T> {
   signal.throwIfAborted();
-  return await new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    signal.addEventListener("abort", abort);
-    void action()
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener("abort", abort));
-  });
+  return await orAborted(action(), signal);
 }
 
 export async function callFunction(run: (signal: AbortSignal) => unknown, signal: AbortSignal): Promise<undefined> {

@@ -1,5 +1,6 @@
-import { type JobSpec, joinAddress } from "@steppe/cluster";
+import type { JobSpec } from "@steppe/cluster";
 import { callServer, runningServers } from "@steppe/cluster/jobs";
+import { joinAddress } from "@steppe/model/address";
 import { messageOf } from "../errors.ts";
 import { COUNT, oneOf, TEXT } from "../schema/field-types.ts";
 import { namespacesOf } from "../schema/job.ts";

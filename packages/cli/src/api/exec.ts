@@ -1,3 +1,4 @@
+import { joinAddress } from "@steppe/model/address";
 import WebSocket from "ws";
 import type { Api } from "./connection.ts";
 
@@ -63,8 +64,7 @@ function open(api: Api, { allocation, task, command, isTerminal }: TaskCommand):
     },
   });
   const { socketPath, host, port } = options;
-  const place =
-    socketPath === undefined ? `${String(host).includes(":") ? `[${host}]` : host}:${port}` : `unix:${socketPath}:`;
+  const place = socketPath === undefined ? joinAddress(String(host), String(port)) : `unix:${socketPath}:`;
   const socket = new WebSocket(
     `${isSecure ? "wss" : socketPath === undefined ? "ws" : "ws+unix"}://${place}${target}`,
     options,

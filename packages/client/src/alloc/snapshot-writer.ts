@@ -1,9 +1,7 @@
 // Writes one allocation to the store, and retries in the background while the disk rejects the write.
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, pause, RETRY_MS } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
 import type { AllocationStore, StoredAllocation } from "./store.ts";
-
-const RETRY_MS = 1_000;
 
 export interface SnapshotWriterDeps {
   readonly store: AllocationStore;

@@ -16,8 +16,8 @@ import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
 import { type AllocDeploymentStatus, AssignedAllocation, type FailingChecks, Job, type TaskGroup } from "@steppe/proto";
-import { readIfThere } from "../durable-files.ts";
 import type { FenceSnapshot } from "../fence/allocation-fence.ts";
+import { readIfThere } from "../read-if-there.ts";
 import type { TaskSnapshot } from "../task/runner.ts";
 
 export interface AllocationSnapshot {

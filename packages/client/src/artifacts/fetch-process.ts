@@ -1,5 +1,5 @@
 // The child process that fetches one artifact. It does not inherit the agent's environment, and exits with the agent.
-import { excerpt } from "../http-reply.ts";
+import { excerpt } from "@steppe/runtime/http-reply";
 import { type ArtifactRequest, fetchArtifact } from "./fetch-artifact.ts";
 
 /** `problem` is the error message, and is absent on success. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { compose, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { requestOutside } from "../http-request.ts";
+import { requestOutside } from "@steppe/runtime/http-request";
 import { type Checksum, ChecksumVerifier, checksumInList, parseChecksum } from "./checksum.ts";
 import type { Limits } from "./limits.ts";
 import type { HttpSource } from "./source.ts";

@@ -2,8 +2,9 @@
 import type { IncomingMessage } from "node:http";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
-import { readBody } from "../http-reply.ts";
-import { requestOutside } from "../http-request.ts";
+import { joinAddress } from "@steppe/model";
+import { readBody } from "@steppe/runtime/http-reply";
+import { requestOutside } from "@steppe/runtime/http-request";
 import type { Question } from "./check-plan.ts";
 
 export interface ProbeResult {
@@ -53,7 +54,7 @@ function probeTcp({ host, port }: NetworkQuestion, signal: AbortSignal): Promise
 
 async function probeHttp(question: Question & { kind: "http" }, signal: AbortSignal): Promise<ProbeResult> {
   const { host, port, path, method, body, verify, serverName, isStrict } = question;
-  const origin = `${question.tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  const origin = `${question.tls ? "https" : "http"}://${joinAddress(host, port)}`;
   // Unwrap single values: Node.js rejects an array for a header that cannot be repeated, such as Host.
   const given = Object.entries(question.headers).map(([name, all]) => [name, all.length === 1 ? all[0] : [...all]]);
   const tls = { rejectUnauthorized: verify, ...(serverName && { servername: serverName }) };
@@ -83,7 +84,7 @@ const SERVING = Buffer.from([0x08, 0x01]);
 /** Uses the gRPC health checking protocol: one unary call, whose request holds only the service name. */
 async function probeGrpc(question: NetworkQuestion & { kind: "grpc" }, signal: AbortSignal): Promise<ProbeResult> {
   const { host, port, tls, verify, service } = question;
-  const session = connectHttp2(`${tls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`, {
+  const session = connectHttp2(`${tls ? "https" : "http"}://${joinAddress(host, port)}`, {
     rejectUnauthorized: verify,
   });
   const stop = () => session.destroy(new Error("aborted"));

@@ -1,5 +1,6 @@
 // Builds the Consul registrations for an allocation's services. Pure.
 import { createHash } from "node:crypto";
+import { joinAddress } from "@steppe/model";
 import type { ServiceCheck } from "@steppe/proto";
 import { type CheckPlan, nodeAddress, type PlacedService, plansOf, servicePlace } from "../checks/check-plan.ts";
 
@@ -108,7 +109,7 @@ function questionOf(
   if (question.kind === "script") return { TTL: `${intervalMs + SCRIPT_GRACE_MS}ms` };
   const times = { Interval: `${intervalMs}ms`, Timeout: `${timeoutMs}ms` };
   const host = question.host || inside;
-  const at = `${host.includes(":") ? `[${host}]` : host}:${question.port}`;
+  const at = joinAddress(host, question.port);
   switch (question.kind) {
     case "tcp":
       return { ...times, TCP: at };

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { Clock } from "@steppe/model";
-import { readIfThere } from "../durable-files.ts";
+import { readIfThere } from "../read-if-there.ts";
 import { DriverError, type TaskContext, type TaskHandle, type TaskResources } from "./driver.ts";
 import { groupUsage } from "./group-usage.ts";
 import { signalProcess } from "./process-table.ts";

@@ -2,7 +2,7 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { quote } from "@steppe/model";
-import { readIfThere } from "../durable-files.ts";
+import { readIfThere } from "../read-if-there.ts";
 import { DriverError, type GroupNetwork, type Mount, type TaskContext } from "./driver.ts";
 
 const LOCAL_HOSTS = ["127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback"];

@@ -3,8 +3,7 @@
 // 1. No task starts until this agent process has received a grant.
 // 2. Before any of a task's code runs, its kill target is stored for the next agent process and sent to the watchdog.
 // 3. A task counts as ended only when all of its processes are gone.
-import { addAbortListener } from "node:events";
-import { type Clock, type Logger, pause } from "@steppe/model";
+import { type Clock, type Logger, pause, untilAborted } from "@steppe/model";
 import type { NodeLeaseResponse, Task } from "@steppe/proto";
 import { type Driver, DriverError, type FenceTarget } from "../drivers/driver.ts";
 import { bootId, isRunning } from "../drivers/process-table.ts";
@@ -176,7 +175,7 @@ export class AllocationFence {
       note(taskEvents.waitingForLease(reason));
     };
     this.#waiters.add(wake);
-    await untilOrAborted(done.promise, signal);
+    await untilAborted(done.promise, signal);
     this.#waiters.delete(wake);
   }
 
@@ -184,7 +183,7 @@ export class AllocationFence {
     this.#tasks.set(name, task);
     const problem = this.#owner.store();
     if (problem !== undefined) throw new DriverError(problem, true);
-    await untilOrAborted(this.#orderWatchdog(), signal);
+    await untilAborted(this.#orderWatchdog(), signal);
     this.#lease?.check();
     signal.throwIfAborted();
   }
@@ -213,11 +212,4 @@ export class AllocationFence {
 /** Without /proc, a process group whose leader exited while the agent was down may belong to an unrelated program. */
 function mayBeReused(target: FenceTarget): boolean {
   return target.kind === "process" && target.leader.bootId === "" && !isRunning(target.leader);
-}
-
-async function untilOrAborted(promise: Promise<void>, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  const aborted = Promise.withResolvers<void>();
-  using _listener = addAbortListener(signal, () => aborted.resolve());
-  await Promise.race([promise, aborted.promise]);
 }

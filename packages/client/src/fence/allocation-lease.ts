@@ -4,7 +4,7 @@
 // 2. The epoch never changes.
 // 3. `stop` is called at most once. Grants are ignored once `stop` has been called or is overdue.
 // 4. A grant restored from a previous agent process lets running tasks continue, but lets no task start.
-import { type Clock, MILLISECOND, pause, singletonTimingOf, within } from "@steppe/model";
+import { type Clock, exponentialMs, MILLISECOND, pause, singletonTimingOf, within } from "@steppe/model";
 import type { NodeLeaseResponse } from "@steppe/proto";
 
 /** Times are on the lease's monotonic clock. */
@@ -36,8 +36,7 @@ const HEDGE_AFTER_MS = 1_000;
 /** A server gives the voters 2 s, and may first have to admit the allocation in its region's log. */
 const REQUEST_TIMEOUT_MS = 5_000;
 /** The first retries are quick, because a handover waits for them. */
-const RETRY_MIN_MS = 50;
-const RETRY_MAX_MS = 500;
+const BACKOFF = { baseMs: 50, maxMs: 500 };
 
 export class AllocationLease {
   readonly #deps: AllocationLeaseDeps;
@@ -93,7 +92,7 @@ export class AllocationLease {
       const leftMs = (this.#renewAtMs ?? 0) - clock.monotonicMs();
       failures = this.#renewAtMs !== undefined && leftMs > 0 ? 0 : failures + 1;
       if (failures > 0) server += 1;
-      await pause(clock, failures === 0 ? leftMs : Math.min(RETRY_MIN_MS * 2 ** (failures - 1), RETRY_MAX_MS), signal);
+      await pause(clock, failures === 0 ? leftMs : exponentialMs(BACKOFF, failures - 1), signal);
     }
   }
 

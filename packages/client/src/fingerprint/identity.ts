@@ -1,7 +1,8 @@
 // The node's ID and secret, which persist across restarts.
 import { join } from "node:path";
 import type { Random } from "@steppe/model";
-import { readIfThere, writeAtomic } from "../durable-files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { readIfThere } from "../read-if-there.ts";
 
 export interface NodeCredentials {
   readonly id: string;
@@ -27,6 +28,6 @@ function persistentId(path: string, random: Random): string {
     return stored;
   }
   const id = random.id();
-  writeAtomic(path, id, { sync: true });
+  writeAtomic(path, id, { sync: true, mkdir: true });
   return id;
 }

@@ -2,8 +2,8 @@
 import { existsSync, readFileSync, statfsSync } from "node:fs";
 import os from "node:os";
 import { own, quote, SteppeError } from "@steppe/model";
-import { readIfThere } from "../durable-files.ts";
 import { isInside } from "../inside-dir.ts";
+import { readIfThere } from "../read-if-there.ts";
 
 export interface Machine {
   readonly hostname: string;

@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
-import type { GivenPort } from "@steppe/model";
+import { createMutex, type GivenPort } from "@steppe/model";
 import type { GroupNetwork, GroupNetworkRequest, NetworkManager } from "../drivers/driver.ts";
 
 export const BRIDGE = "steppe";
@@ -24,25 +24,19 @@ export function hostNetworks(): HostNetworks | undefined {
 
 export class HostNetworks implements NetworkManager {
   /** Serializes changes, because a free address is chosen by inspecting the existing namespaces. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
 
   open(request: GroupNetworkRequest): Promise<GroupNetwork> {
-    return this.#next(() => open(request));
+    return this.#inOrder(() => open(request));
   }
 
   close(allocId: string): Promise<void> {
-    return this.#next(() => close(allocId));
+    return this.#inOrder(() => close(allocId));
   }
 
   /** Creates the bridge if it is missing, and adds any of its iptables rules that are missing. */
   makeBridge(): Promise<void> {
-    return this.#next(makeBridge);
-  }
-
-  #next<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => undefined);
-    return result;
+    return this.#inOrder(makeBridge);
   }
 }
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { readIfThere, writeAtomic } from "../durable-files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { readIfThere } from "../read-if-there.ts";
 
 type Changes = Readonly<Record<string, string | null>>;
 
@@ -18,7 +19,7 @@ export class NodeMetadata {
   /** A null value removes the key. */
   change(changes: Changes): void {
     this.#dynamic = { ...this.#dynamic, ...changes };
-    writeAtomic(this.#file, JSON.stringify(this.#dynamic), { sync: true });
+    writeAtomic(this.#file, JSON.stringify(this.#dynamic), { sync: true, mkdir: true });
   }
 
   effective(): Record<string, string> {

@@ -2,8 +2,8 @@
 import { realpathSync, statfsSync } from "node:fs";
 import os from "node:os";
 import type { Clock } from "@steppe/model";
-import { readIfThere } from "../durable-files.ts";
 import { isInside } from "../inside-dir.ts";
+import { readIfThere } from "../read-if-there.ts";
 
 /** Bounds on the CPU sampling window. It begins at the last reading, unless that reading is older than `most`. */
 const SPAN_MS = { least: 250, most: 60_000 };

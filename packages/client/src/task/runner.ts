@@ -8,7 +8,7 @@
 // 2. A task that is killed before it runs becomes dead without ever starting.
 // 3. `changed` is called synchronously after every change to the result of `snapshot`.
 // 4. A task that was killed does not count as failed, unless the kill request says so.
-import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError } from "@steppe/model";
+import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError, untilAborted } from "@steppe/model";
 import { type Task, TaskState } from "@steppe/proto";
 import {
   type Driver,
@@ -426,11 +426,8 @@ export class TaskRunner {
   }
 
   async #untilEnd(handle: TaskHandle): Promise<TaskEnd | "killed"> {
-    const aborted = new Promise<undefined>((resolve) => {
-      if (this.#killed.signal.aborted) resolve(undefined);
-      this.#killed.signal.addEventListener("abort", () => resolve(undefined), { once: true });
-    });
-    const result = await Promise.race([handle.exited, aborted]);
+    // The race prefers an exit that came before the kill.
+    const result = await Promise.race([handle.exited, untilAborted(handle.exited, this.#killed.signal)]);
     if (result !== undefined) {
       this.#emit(taskEvents.terminated(result));
       return { kind: "exit", successful: isSuccess(result) };

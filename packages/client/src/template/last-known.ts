@@ -6,8 +6,9 @@
 import { join } from "node:path";
 import { compareText, heapBytes, type Logger } from "@steppe/model";
 import type { ServiceRegistration, ServiceRegistrationsResponse } from "@steppe/proto";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import type { TaskContext } from "../drivers/driver.ts";
-import { readIfThere, writeAtomic } from "../durable-files.ts";
+import { readIfThere } from "../read-if-there.ts";
 
 export interface RegionInstance extends ServiceRegistration {
   readonly Region: string;
@@ -89,7 +90,7 @@ export class LastKnown {
     const text = JSON.stringify({ format: FORMAT, lookups });
     if (text === this.#written) return;
     try {
-      writeAtomic(this.#path, text);
+      writeAtomic(this.#path, text, { mkdir: true });
       this.#written = text;
     } catch (err) {
       this.#logger.warn({ err, path: this.#path }, "cannot store the last known service instances");

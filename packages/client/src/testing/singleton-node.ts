@@ -10,7 +10,7 @@ import type { AllocationUpdate, Task } from "@steppe/proto";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import type { ClientConfig } from "../config.ts";
 import { processStart, signalProcess } from "../drivers/process-table.ts";
-import { readIfThere } from "../durable-files.ts";
+import { readIfThere } from "../read-if-there.ts";
 import { jobOf } from "./fixtures.ts";
 import type { AgentSetup } from "./singleton-agent-process.ts";
 

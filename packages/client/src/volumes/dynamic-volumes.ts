@@ -1,9 +1,10 @@
 // The node's dynamic host volumes. A local file is their only record: servers learn of them when the node registers.
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import { type Logger, own, quote, SteppeError } from "@steppe/model";
+import { createMutex, type Logger, own, quote, SteppeError } from "@steppe/model";
 import { HostVolume, type Node } from "@steppe/proto";
-import { readIfThere, writeAtomic } from "../durable-files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { readIfThere } from "../read-if-there.ts";
 import { findVolumePlugins, type VolumeFolders, type VolumePlugin } from "./volume-plugins.ts";
 
 export type VolumeAction = "create" | "register" | "delete";
@@ -26,7 +27,7 @@ export class DynamicVolumes {
   #stored: readonly Stored[];
   /** The IDs of volumes that could not be restored. They stay stored, but are not offered for placement. */
   readonly #broken = new Set<string>();
-  #changing: Promise<unknown> = Promise.resolve();
+  readonly #inOrder = createMutex();
 
   /** `node` is kept up to date with the volumes and plugin attributes. Throws if the file has a newer format. */
   constructor(node: Node, stateDir: string, folders: VolumeFolders, logger: Logger) {
@@ -61,9 +62,7 @@ export class DynamicVolumes {
 
   /** Changes run one at a time. A failure rejects with the error code `refused`. */
   change(action: VolumeAction, volume: HostVolume): Promise<void> {
-    const done = this.#changing.then(() => this.#change(action, volume));
-    this.#changing = done.catch(() => {});
-    return done.catch((cause: Error) => {
+    return this.#inOrder(() => this.#change(action, volume)).catch((cause: Error) => {
       throw new SteppeError("refused", `cannot ${action} volume ${quote(volume.Name)}: ${cause.message}`, { cause });
     });
   }
@@ -107,7 +106,7 @@ export class DynamicVolumes {
   }
 
   #store(volumes: readonly Stored[]): void {
-    writeAtomic(this.#file, JSON.stringify({ format: FORMAT, volumes }), { sync: true });
+    writeAtomic(this.#file, JSON.stringify({ format: FORMAT, volumes }), { sync: true, mkdir: true });
     this.#stored = volumes;
     this.#publish();
   }

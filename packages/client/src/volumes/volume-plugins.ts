@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { quote } from "@steppe/model";
 import type { HostVolume } from "@steppe/proto";
+import { excerpt, parseJson } from "@steppe/runtime/http-reply";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import { excerpt, parseJson } from "../http-reply.ts";
 import * as is from "../shape.ts";
 
 export interface VolumePlugin {

@@ -2,7 +2,7 @@
 // its own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 
 import { Worker } from "node:worker_threads";
-import { joinAddress } from "../address.ts";
+import { joinAddress } from "@steppe/model/address";
 import { codedError } from "../host/ports.ts";
 import type { Target } from "../links/proxy.ts";
 import type { RequestRule } from "./api-faults.ts";

@@ -1,11 +1,12 @@
 // The data of the control API: what the command line, the web UI and other languages see of a running cluster.
+
+import { createMutex } from "@steppe/model/mutex";
 import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from "../base-cluster.ts";
 import { describeDamage } from "../disks/disks.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { ComposeService } from "../faults/compose-services.ts";
 import type { Operation, OperationKind } from "../faults/operations.ts";
 import { type FaultReport, reportOn } from "../ledger/report.ts";
-import { createSerial } from "../serial.ts";
 
 /** An operation that was applied, with its report. */
 export interface ClusterEvent extends FaultReport, Performed {
@@ -65,7 +66,7 @@ export class Controls {
   readonly #events: ClusterEvent[] = [];
   readonly #listeners = new Set<(event: ClusterEvent) => void>();
   /** Operations run one at a time, so that each report shows the effects of only one. */
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
 
   constructor(cluster: BaseCluster) {
     this.cluster = cluster;

@@ -1,9 +1,10 @@
 // `state.json`: all that a new daemon needs to take over a cluster, or to start it again.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import type { Fault } from "../faults/active-faults.ts";
 import { readManifest, reserveEntry, STATE_FILE } from "../folder/manifest.ts";
-import { isSameFolder, readJson, replaceFile } from "../host/files.ts";
+import { isSameFolder, readJson } from "../host/files.ts";
 import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
@@ -54,5 +55,5 @@ export function readState(folder: string): DaemonState | undefined {
 
 export function writeState(state: DaemonState): void {
   reserveEntry(state.folder, `${STATE_FILE}.new`);
-  replaceFile(reserveEntry(state.folder, STATE_FILE), JSON.stringify({ version: VERSION, ...state }), 0o600);
+  writeAtomic(reserveEntry(state.folder, STATE_FILE), JSON.stringify({ version: VERSION, ...state }));
 }

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
-import { createSerial } from "../serial.ts";
+import { createMutex } from "@steppe/model/mutex";
 import { corrupt } from "./corrupt.ts";
 import type { DiskThreadData } from "./disk-thread.ts";
 import type { Disk, DiskChange, FileDamage } from "./disks.ts";
@@ -15,7 +15,7 @@ import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 export class DiskServer {
   /** By path. */
   readonly #mounts = new Map<string, Mount>();
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
 
   /** Except for `mount` and `sync`, nothing may be using the disks. Only those that were mounted are so afterwards. */
   change(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {

@@ -2,8 +2,9 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { uptime } from "node:os";
 import { dirname, join } from "node:path";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
-import { readJson, replaceFile } from "../host/files.ts";
+import { readJson } from "../host/files.ts";
 import { identify, isRunning } from "../host/identity.ts";
 import { sendSignal } from "../host/process-table.ts";
 import { legacyEntries } from "./legacy.ts";
@@ -179,5 +180,5 @@ function removeIfEmpty(folder: string): void {
 }
 
 function writeManifest(folder: string, manifest: Manifest): void {
-  replaceFile(join(folder, MANIFEST), JSON.stringify({ version: VERSION, ...manifest }));
+  writeAtomic(join(folder, MANIFEST), JSON.stringify({ version: VERSION, ...manifest }), { mode: 0o666 });
 }

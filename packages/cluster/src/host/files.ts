@@ -7,8 +7,6 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
-  renameSync,
-  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "@steppe/runtime/user-folders";
@@ -49,10 +47,4 @@ export function namesIn(dir: string): string[] {
   } catch {
     return [];
   }
-}
-
-/** A reader sees the old or the new content, never a mixture. It goes through `PATH.new`. */
-export function replaceFile(path: string, content: string, mode = 0o666): void {
-  writeFileSync(`${path}.new`, content, { mode });
-  renameSync(`${path}.new`, path);
 }

@@ -5,7 +5,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, type Server } from "node:net";
 import { networkInterfaces } from "node:os";
-import { joinAddress } from "../address.ts";
+import { joinAddress } from "@steppe/model/address";
 
 /**
  * Above 10080, the last port that browsers and `fetch` block. Below the dynamic ports of tasks (from 20000) and the

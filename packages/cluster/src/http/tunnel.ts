@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { type OutgoingHttpHeaders, request } from "node:http";
 import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { joinAddress } from "../address.ts";
+import { joinAddress } from "@steppe/model/address";
 
 const TIMEOUT_MS = 30_000;
 /** Why a tunnel is refused. A chaos run matches this text. */

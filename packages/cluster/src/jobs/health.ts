@@ -2,13 +2,14 @@
 import { type AllocListStub, type Deployment, type JobRegion, type TaskGroup, whyNotRunning } from "@steppe/api-client";
 import {
   errorOutput,
+  isActive,
   isRestarting,
   isStuck,
-  isWanted,
   leaseObstacle,
   type RegionalJob,
   readRegionalJob,
   runsAllocations,
+  tally,
   unregistered,
   wantedCount,
 } from "./regional-job.ts";
@@ -85,14 +86,9 @@ async function inspect(regional: RegionalJob, count?: number): Promise<Finding |
   const isOnLiveNode = ({ NodeName }: AllocListStub): boolean =>
     (agentOf(target, NodeName)?.state ?? "running") === "running";
   const isUp = (it: AllocListStub): boolean =>
-    isBatch ? it.ClientStatus === "complete" : it.ClientStatus === "running" && !isRestarting(it) && isOnLiveNode(it);
-  const current = allocations.filter(
-    (it) => it.JobVersion === job.Version && it.CreateIndex >= job.CreateIndex && isWanted(it),
-  );
-  const active = allocations.filter(({ ClientStatus }) => ["pending", "running"].includes(ClientStatus));
-  const up = current.filter(isUp);
-  const pending = current.filter((it) => active.includes(it) && !isUp(it));
-  const failed = current.filter(({ ClientStatus }) => ClientStatus === "failed");
+    !isBatch && it.ClientStatus === "running" && !isRestarting(it) && isOnLiveNode(it);
+  const ofVersion = allocations.filter((it) => it.JobVersion === job.Version && it.CreateIndex >= job.CreateIndex);
+  const { current, up, pending, failed } = tally(job, ofVersion, isUp);
   const [deployment, evaluations, output] = await Promise.all([
     deploymentOf(regional, job.Version),
     read("GET /v1/job/{id}/evaluations"),
@@ -114,7 +110,7 @@ async function inspect(regional: RegionalJob, count?: number): Promise<Finding |
   }
   if (unfinished) return { text: describe(unfinished), reasons: details, isFinal: hasFailed };
   if (unready) return { text: "a service is not ready", reasons: details };
-  const outgoing = active.find((it) => !current.includes(it) && isOnLiveNode(it));
+  const outgoing = allocations.find((it) => isActive(it) && !current.includes(it) && isOnLiveNode(it));
   return outgoing && { text: `${outgoing.Name} of version ${outgoing.JobVersion} has not stopped` };
 }
 

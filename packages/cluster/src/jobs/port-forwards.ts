@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { joinAddress } from "../address.ts";
+import { joinAddress } from "@steppe/model/address";
 
 type Connect = (host: string, port: number) => Promise<Duplex>;
 

@@ -38,6 +38,36 @@ export function runsAllocations({ Periodic, ParameterizedJob, Stop }: Job): bool
   return !(Periodic || ParameterizedJob || Stop);
 }
 
+/** The allocations that are neither stopped nor replaced. */
+export interface Tally {
+  readonly current: readonly AllocListStub[];
+  readonly up: readonly AllocListStub[];
+  /** The allocations that may still come up. */
+  readonly pending: readonly AllocListStub[];
+  readonly failed: readonly AllocListStub[];
+}
+
+/** A batch allocation that has completed is up. For one that is pending or running, `isUp` decides. */
+export function tally(
+  job: Job,
+  allocations: readonly AllocListStub[],
+  isUp: (active: AllocListStub) => boolean,
+): Tally {
+  const current = allocations.filter(isWanted);
+  const isDone = ({ ClientStatus }: AllocListStub): boolean =>
+    ClientStatus === "complete" && job.Type.endsWith("batch");
+  return {
+    current,
+    up: current.filter((it) => (isActive(it) ? isUp(it) : isDone(it))),
+    pending: current.filter((it) => isActive(it) && !isUp(it)),
+    failed: current.filter(({ ClientStatus }) => ClientStatus === "failed"),
+  };
+}
+
+export function isActive({ ClientStatus }: AllocListStub): boolean {
+  return ClientStatus === "pending" || ClientStatus === "running";
+}
+
 /** Neither stopped nor replaced. */
 export function isWanted({ DesiredStatus, NextAllocation }: AllocListStub): boolean {
   return DesiredStatus === "run" && !NextAllocation;

@@ -1,6 +1,6 @@
 // `cluster.service`: the instances of a service, at addresses that this machine reaches.
 import { isIPv4 } from "node:net";
-import { joinAddress } from "../address.ts";
+import { joinAddress } from "@steppe/model/address";
 import { rejectUnknownOptions } from "./known-options.ts";
 import type { PortForwards } from "./port-forwards.ts";
 import { readRegion, runningServers } from "./servers.ts";

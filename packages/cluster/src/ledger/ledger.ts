@@ -1,5 +1,5 @@
+import { createMutex } from "@steppe/model/mutex";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
-import { createSerial } from "../serial.ts";
 import { until } from "../until.ts";
 import { checkQueue, checkRegion } from "./check.ts";
 import { RECOVERY_MS, viableServers } from "./direct.ts";
@@ -23,7 +23,7 @@ export class Ledger {
   readonly #recorder: Recorder;
   #writers: TestWriter[] = [];
   /** Checks run one at a time, since each deletes the test variables that it has checked. */
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
 
   /** @internal */
   constructor(cluster: ClusterView) {

@@ -3,12 +3,12 @@
 import { randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { didYouMean } from "@steppe/model/did-you-mean";
+import { createMutex } from "@steppe/model/mutex";
 import { ApiProxy } from "../api-proxy/api-proxy.ts";
 import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";
 import { type ClusterProcess, onEach, type Role } from "../process.ts";
 import type { ClusterRegion } from "../region.ts";
-import { createSerial } from "../serial.ts";
 import { clusterConfig } from "../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../topology/options.ts";
 import type { ProcessPlan, RegionPlan, Topology } from "../topology/topology.ts";
@@ -41,7 +41,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   readonly #home: ClusterHome;
   readonly #regions = new Map<string, R>();
   readonly #listeners = new Set<() => void>();
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
   readonly #managed: ManagedProcess[] = [];
   #token: string | undefined;
   /** Remembered, because by a second `close()` the directory may be another cluster's. */

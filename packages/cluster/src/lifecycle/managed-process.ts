@@ -5,10 +5,10 @@
 // 3. When the queue is empty, a local process gets its signal synchronously, so that a test can time the fault.
 import { EventEmitter, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { createMutex } from "@steppe/model/mutex";
 import type { ApiListener } from "../api-proxy/api-proxy.ts";
 import { urlOf } from "../host/ports.ts";
 import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
-import { createSerial } from "../serial.ts";
 import type { ProcessPlan } from "../topology/topology.ts";
 import type { Backend, Inspection } from "./backend.ts";
 
@@ -40,7 +40,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   readonly allocDir: AllocDir;
   readonly #backend: B;
   readonly #management: Management;
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
   readonly #changes = new EventEmitter();
   /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
   #state: ProcessState;

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, RETRY_MS } from "@steppe/model";
 import { Evaluation } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import type { Propose } from "../region-log.ts";
@@ -66,6 +66,5 @@ function countFitting(evaluations: readonly Evaluation[]): number {
   return count;
 }
 
-const RETRY_MS = 1_000;
 const COUNT_MAX = 500;
 const BYTES_MAX = 256 * 1024;

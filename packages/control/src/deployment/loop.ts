@@ -1,3 +1,4 @@
+import { RETRY_MS } from "@steppe/model";
 import type { Command, DeploymentAdvance, Evaluation } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import type { AppliedEntry } from "../region-log.ts";
@@ -139,6 +140,5 @@ export class DeploymentWatcher {
 const GATHER_MS = 250;
 /** Looking at deployments of thousands of allocations takes at most a twentieth of the time. */
 const REST = 20;
-const RETRY_MS = 1_000;
 /** Deployments in one command. */
 const ADVANCES_MAX = 500;

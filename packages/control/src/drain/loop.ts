@@ -1,3 +1,4 @@
+import { RETRY_MS } from "@steppe/model";
 import type { Command } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import { decideDrains } from "./decide.ts";
@@ -71,6 +72,5 @@ async function write(
 }
 
 const GATHER_MS = 1_000;
-const RETRY_MS = 1_000;
 /** Ids in one command: about 180 kB. */
 const ALLOCATIONS_MAX = 5_000;

@@ -1,3 +1,4 @@
+import { RETRY_MS } from "@steppe/model";
 import { HeartbeatBatch } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import { SUBJECTS } from "../bus.ts";
@@ -85,6 +86,5 @@ async function mark(
 }
 
 const GATHER_MS = 100;
-const RETRY_MS = 1_000;
 /** Ids in one command: about 180 kB. */
 const NODES_MAX = 5_000;

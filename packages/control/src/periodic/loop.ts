@@ -1,3 +1,4 @@
+import { RETRY_MS } from "@steppe/model";
 import type { LaunchPeriodic } from "@steppe/proto";
 import { isSingleton, type JobKey } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
@@ -104,5 +105,4 @@ export class PeriodicLauncher {
   }
 }
 
-const RETRY_MS = 1_000;
 const SLICE = 200;

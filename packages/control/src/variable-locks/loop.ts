@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "@steppe/model";
+import { type Clock, type Logger, RETRY_MS } from "@steppe/model";
 import type { Variable, VariableLockName } from "@steppe/proto";
 import { Alarm } from "../alarm.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
@@ -12,7 +12,6 @@ export interface VariableLockDeps {
   readonly onApplied: OnApplied;
 }
 
-const RETRY_MS = 1_000;
 /** Of a few hundred bytes each, well below what one entry may have. */
 const BATCH_MAX = 500;
 

@@ -1,6 +1,6 @@
 // The leader's access control duties: it deletes expired tokens, and replicates the objects that all regions share.
 import type { Propose } from "@steppe/control";
-import { type Clock, type Logger, MINUTE, pause, type Random, SECOND } from "@steppe/model";
+import { type Clock, type Logger, MINUTE, pause, type Random, RETRY_MS, SECOND } from "@steppe/model";
 import { AclNames, ChangeAcl } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { planReplication, type ReplicationDeps, replicate } from "./replication.ts";
@@ -20,7 +20,6 @@ const WATCH = 5 * MINUTE;
 /** Used until this region can store revisions, so that it fetches them soon afterwards. */
 const SHORT_WATCH = 5 * SECOND;
 const CALL_TIMEOUT_MS = 5_000;
-const RETRY_MS = 1_000;
 const REMIND_EVERY_MS = 60_000;
 const PAUSED =
   "ACL replication is paused: the authoritative region is missing writes that this region has. Its changes, " +

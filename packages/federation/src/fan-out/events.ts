@@ -1,9 +1,6 @@
-import { type Call, own, SteppeError } from "@steppe/model";
+import { type Call, own, RETRY_MS, SteppeError } from "@steppe/model";
 import { EventBatch, type EventStreamRequest, QueryOptions, StatusRequest } from "@steppe/proto";
 import type { RegionsAsked } from "./ask-regions.ts";
-
-/** How soon a region whose stream ended is asked again, and new regions are noticed. */
-const RETRY_MS = 1_000;
 
 /**
  * The streams of all regions as one. Each region's batches come in the order of its log; between regions there is none.

@@ -4,7 +4,7 @@
 // Each region has one lane for either kind. Queued writes keep their order, so one without a response holds up those
 // behind it. A job that fails is retried by itself, and holds up nothing.
 import { Alarm } from "@steppe/control";
-import { MILLISECOND } from "@steppe/model";
+import { exponentialMs, MILLISECOND, RETRY_MS } from "@steppe/model";
 import type { OwedCopies } from "@steppe/proto";
 import { isOver, jobKey } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
@@ -15,15 +15,13 @@ import { requestIdOf, sendJob } from "./send-job.ts";
 
 /** The server that received a registration sends it itself for so long. */
 const FIRST_ATTEMPT_MS = 5_000;
-/** Between two attempts; doubles up to the maximum. */
-const RETRY_MS = 1_000;
-const RETRY_MAX_MS = 15_000;
+const BACKOFF = { baseMs: RETRY_MS, maxMs: 15_000 };
 /** Different jobs need no order, and those that arrive together share log entries. */
 const JOBS_AT_ONCE = 32;
 
 interface Backoff {
   readonly untilMs: number;
-  readonly delayMs: number;
+  readonly failures: number;
 }
 
 /** Rejects if the lane has to be retried. */
@@ -50,8 +48,9 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
   });
 
   const backOff = (key: string, err: unknown) => {
-    const delayMs = Math.min((backoffs.get(key)?.delayMs ?? RETRY_MS / 2) * 2, RETRY_MAX_MS);
-    backoffs.set(key, { untilMs: clock.monotonicMs() + delayMs, delayMs });
+    const failures = backoffs.get(key)?.failures ?? 0;
+    const delayMs = exponentialMs(BACKOFF, failures);
+    backoffs.set(key, { untilMs: clock.monotonicMs() + delayMs, failures: failures + 1 });
     if (signal.aborted) return;
     logger.warn(
       { err, owed: key, againMs: delayMs },
@@ -121,7 +120,7 @@ export async function runOutbox(term: number, context: LeaderContext, signal: Ab
         add(`writes of ${Region}`, () => deliverWrite(term, context, write, signal));
     }
     for (const [lane, deliveries] of lanes) void runLane(lane, deliveries);
-    for (const [key, { untilMs }] of backoffs) if (untilMs + RETRY_MAX_MS < nowMs) backoffs.delete(key);
+    for (const [key, { untilMs }] of backoffs) if (untilMs + BACKOFF.maxMs < nowMs) backoffs.delete(key);
     isIdle = state.owed.byJob.size + writes.length === 0;
     await alarm.wait(clock, isIdle ? Number.POSITIVE_INFINITY : RETRY_MS, signal);
   }

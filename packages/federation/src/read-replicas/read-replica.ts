@@ -3,8 +3,8 @@
 // 1. It serves reads only after it has caught up with the region once, and never from an earlier state than before.
 // 2. When the region no longer has the entries that follow it, it is rebuilt. The old state serves reads until then.
 //    Its blocking queries then move to the new state.
-import { createLocalBus, orAborted } from "@steppe/log";
-import { type Clock, type Logger, pause, type Random, SteppeError } from "@steppe/model";
+import { createLocalBus } from "@steppe/log";
+import { type Clock, type Logger, orAborted, pause, type Random, SteppeError } from "@steppe/model";
 import { openReplica, type Replica, type ServerSettings } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { type Compression, DEFLATE } from "./compression.ts";

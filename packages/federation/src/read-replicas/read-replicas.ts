@@ -9,13 +9,14 @@ import {
   type Clock,
   isErrorCode,
   isKnownVersion,
+  joinAddress,
   type Logger,
   parseRegionVersions,
   pause,
   SteppeError,
 } from "@steppe/model";
 import type { Member } from "@steppe/proto";
-import { type Channels, createChannels, joinAddress, LEFT, type TlsIdentity } from "@steppe/regions";
+import { type Channels, createChannels, LEFT, type TlsIdentity } from "@steppe/regions";
 import type { ServerSettings } from "@steppe/server";
 import { connectFeed } from "./connect-feed.ts";
 import type { FromReplicaProcess, ReplicaRead, ToReplicaProcess } from "./messages.ts";

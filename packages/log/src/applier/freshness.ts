@@ -1,6 +1,6 @@
+import { orAborted } from "@steppe/model";
 import type { ReplicatedLog } from "../log.ts";
 import type { Proposer } from "../proposer/proposer.ts";
-import { orAborted } from "../waiting.ts";
 
 /**
  * Shares queries for the log's last index among concurrent readers, with one query in flight at a time. Readers that

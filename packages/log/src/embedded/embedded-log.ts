@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { Worker } from "node:worker_threads";
-import type { Logger } from "@steppe/model";
+import { createMutex, type Logger, orAborted } from "@steppe/model";
 import { linkOrCopy } from "../durable-files.ts";
 import { RECORD_HEAD_BYTES } from "../journal/segment.ts";
 import {
@@ -14,7 +14,7 @@ import {
   type SnapshotData,
 } from "../log.ts";
 import { readSnapshotFile } from "../snapshots/snapshot-file.ts";
-import { createSignalGate, orAborted } from "../waiting.ts";
+import { createSignalGate } from "../waiting.ts";
 import type {
   FromThread,
   LogBounds,
@@ -135,8 +135,8 @@ class SqliteLog implements EmbeddedLog {
   readonly #calls = new Map<number, PendingCall>();
   #nextCall = 1;
   #nextSnapshot: number;
-  /** Resolves when all queued snapshot operations have finished. */
-  #snapshotsIdle: Promise<unknown> = Promise.resolve();
+  /** Serializes snapshot operations, because a commit deletes all other snapshots, even one that is in use. */
+  readonly #inOrder = createMutex();
   #first: number;
   #last: number;
   /** The error that further calls fail with, set once the log is closed or its thread has died. */
@@ -282,7 +282,7 @@ class SqliteLog implements EmbeddedLog {
   }
 
   #save(index: number, write: () => Promise<SnapshotHead>): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       // A restore has made this snapshot obsolete: the records that would follow the snapshot are gone.
       if (index + 1 < this.#first) return;
       const head = await write();
@@ -291,15 +291,8 @@ class SqliteLog implements EmbeddedLog {
     });
   }
 
-  /** Serializes snapshot operations, because a commit deletes all other snapshots, even one that is in use. */
-  #inTurn<T>(operation: () => Promise<T>): Promise<T> {
-    const result = this.#snapshotsIdle.then(operation);
-    this.#snapshotsIdle = result.catch(() => undefined);
-    return result;
-  }
-
   restart(index: number, data: SnapshotData): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       const head = await this.#saveChunks(index, data);
       if (index <= this.#last)
         throw new RangeError(`cannot restart the log at index ${index}: it already reaches ${this.#last}`);
@@ -325,7 +318,7 @@ class SqliteLog implements EmbeddedLog {
   }
 
   loadSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
-    return this.#inTurn(() => this.#readSnapshot());
+    return this.#inOrder(() => this.#readSnapshot());
   }
 
   async #readSnapshot(): ReturnType<ReplicatedLog["loadSnapshot"]> {
@@ -360,7 +353,7 @@ class SqliteLog implements EmbeddedLog {
     this.#grown.open();
     await this.#thread.terminate();
     // A snapshot operation that outlived `close` could delete a file of the reopened log.
-    await this.#snapshotsIdle;
+    await this.#inOrder(async () => undefined);
   }
 
   async #read(from: number): Promise<LogRecord[]> {

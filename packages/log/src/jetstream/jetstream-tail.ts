@@ -47,9 +47,8 @@ const HEARTBEAT_MS = 1000;
 const OVERDUE_MS = 2.5 * HEARTBEAT_MS;
 /** Maximum number of records per delivery, so that the reader can yield between batches. */
 const BATCH_MAX = 1024;
-const RETRY_MIN_MS = 50;
 // Short, so that backoff adds little to the few seconds that a leader election takes.
-const RETRY_MAX_MS = 100;
+const RETRY_MS = 100;
 
 /** Delivers every record after index `after`; see `ReplicatedLog.tail`. */
 export async function tailStream(
@@ -69,7 +68,7 @@ export async function tailStream(
     try {
       const state = await streamState(context.requests, context.stream, context.requestTimeoutMs, signal);
       if (!gap.seemsWhole(state, next)) {
-        await pause(clock, RETRY_MIN_MS * 4, signal);
+        await pause(clock, 2 * RETRY_MS, signal);
         continue;
       }
       const mark = known !== undefined && context.base + state.firstSeq <= known.index ? known : undefined;
@@ -86,7 +85,7 @@ export async function tailStream(
       failures++;
       logger.debug({ err: error, next }, "cannot tail the stream now");
     }
-    if (failures > 0) await pause(clock, Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failures, 6)), signal);
+    if (failures > 0) await pause(clock, RETRY_MS, signal);
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Clock, FileError, type Logger, pause } from "@steppe/model";
+import { type Clock, FileError, type Logger, pause, RETRY_MS } from "@steppe/model";
 import type { LogRecord, RegionLog, ReplicatedLog } from "../log.ts";
 import type { Fence } from "../recovery/fence.ts";
 import type { Journal } from "./journal.ts";
@@ -12,9 +12,6 @@ export interface JournaledLogOptions {
   readonly clock: Clock;
   readonly logger: Logger;
 }
-
-/** Retry interval for failed journal writes. */
-const RETRY_MS = 1000;
 
 /**
  * Wraps a log so that every delivered record is also written to the journal. Supports only one reader.

@@ -21,7 +21,7 @@
  *    `lingerMs` after the responses. Otherwise the first callers to write again would each use a whole entry.
  */
 
-import { type Clock, type Logger, type Random, SteppeError } from "@steppe/model";
+import { type Clock, exponentialMs, type Logger, type Random, SteppeError } from "@steppe/model";
 import type { Outcome } from "@steppe/proto";
 import type { Applied, Applier } from "../applier/applier.ts";
 import { AppendError, PayloadTooLargeError, type ReplicatedLog, SILENCE_MAX_MS } from "../log.ts";
@@ -467,7 +467,7 @@ class LogProposer implements Proposer {
 
   async #pause(failures: number): Promise<void> {
     const { retryMinMs, retryMaxMs } = this.#options;
-    const full = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(failures - 1, 10));
+    const full = exponentialMs({ baseMs: retryMinMs, maxMs: retryMaxMs }, failures - 1);
     await this.#clock.after(full * (1 - this.#random.fraction() / 2));
   }
 }

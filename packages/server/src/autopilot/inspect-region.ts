@@ -1,8 +1,8 @@
 // Observes what `health.ts` judges: asks each server of the region how it is, and NATS for its groups.
 import { type RaftGroup, type LogReplica as Replica, serverOfNode } from "@steppe/log";
-import { type Clock, MILLISECOND } from "@steppe/model";
+import { type Clock, joinAddress, MILLISECOND } from "@steppe/model";
 import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@steppe/proto";
-import { ALIVE, joinAddress, LEFT } from "@steppe/regions";
+import { ALIVE, LEFT } from "@steppe/regions";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LogPeers } from "../replica/log-peers.ts";

@@ -16,7 +16,7 @@ import {
   randomBytes,
 } from "node:crypto";
 import type { RegionBus } from "@steppe/log";
-import { type Clock, type Logger, pause, timer } from "@steppe/model";
+import { type Clock, createMutex, type Logger, pause, timer } from "@steppe/model";
 import { WrappingKeyLetter } from "@steppe/proto";
 import type { ConfiguredKey } from "../settings.ts";
 import type { KeyFolder } from "./key-folder.ts";
@@ -170,11 +170,8 @@ export class WrappingKeys {
     on(HELD, (letter) => this.#hear(letter));
     on(WANTED, (letter) => this.#answer(letter));
     // One at a time: several servers answer, and each answer would write the same file.
-    let taken = Promise.resolve();
-    on(GIVEN, (letter) => {
-      taken = taken.catch(() => undefined).then(() => this.#take(letter));
-      return taken;
-    });
+    const inOrder = createMutex();
+    on(GIVEN, (letter) => inOrder(() => this.#take(letter)));
     while (!signal.aborted) {
       if (this.#wanted.size > 0) await this.#reload();
       for (const key of this.#known.values()) this.#announce(key);

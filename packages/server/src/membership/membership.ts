@@ -2,7 +2,7 @@
 
 import { crc32 } from "node:zlib";
 import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
-import { type Clock, knownRegions, type Logger, pause, type Random } from "@steppe/model";
+import { type Clock, createMutex, joinAddress, knownRegions, type Logger, pause, type Random } from "@steppe/model";
 import { API_VERSION, STEPPE_VERSION } from "@steppe/model/version";
 import { Member, MemberList, ServerHealth } from "@steppe/proto";
 import {
@@ -18,7 +18,6 @@ import {
   departureOf,
   describeRival,
   type Forward,
-  joinAddress,
   LEFT,
   type MemberGossip,
   type Relay,
@@ -60,6 +59,7 @@ export class Membership implements OtherServers {
   #heardSinceMs = Number.POSITIVE_INFINITY;
   /** Writes the known regions and the departures to this server's disk, if they changed. */
   #store: (() => Promise<void>) | undefined;
+  readonly #inOrder = createMutex();
   #storing: Promise<void> = Promise.resolve();
   #reportedRivals: ReadonlySet<string> = new Set();
   readonly #namesakes: Namesakes;
@@ -271,11 +271,9 @@ export class Membership implements OtherServers {
   }
 
   #save(): void {
-    this.#storing = this.#storing
-      .then(this.#store)
-      .catch((err: unknown) =>
-        this.#deps.logger.warn({ err }, "cannot store the known regions and departures; trying again"),
-      );
+    this.#storing = this.#inOrder(async () => await this.#store?.()).catch((err: unknown) =>
+      this.#deps.logger.warn({ err }, "cannot store the known regions and departures; trying again"),
+    );
   }
 
   #reportRivals(): void {

@@ -8,7 +8,7 @@ import {
   openJetStreamLog,
   openRegionLogs,
 } from "@steppe/log/nats";
-import { retry, SteppeError } from "@steppe/model";
+import { RETRY_MS, retry, SteppeError } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { compact, upload } from "../compaction/compactor.ts";
 import { sourceOf } from "../compaction/entry-source.ts";
@@ -17,8 +17,6 @@ import { hadLog, hasEmbeddedLog, refuseLostStream } from "./check-folder.ts";
 import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
-
-const RETRY_MS = 1000;
 
 /** Workers, and servers that keep no journal. */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {

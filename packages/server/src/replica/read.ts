@@ -1,5 +1,5 @@
-import { noQuorum, orAborted } from "@steppe/log";
-import { type Call, type Clock, SteppeError, type Steps, within } from "@steppe/model";
+import { noQuorum } from "@steppe/log";
+import { type Call, type Clock, orAborted, SteppeError, type Steps, within } from "@steppe/model";
 import { type QueryMeta, QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, type StateView, type TableName } from "@steppe/state";
 import { blockingQuery, type Found, type WatchKey } from "@steppe/watch";

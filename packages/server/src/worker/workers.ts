@@ -1,7 +1,7 @@
 import { Worker } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
 import { yieldToRequests } from "@steppe/log";
-import { type Clock, type Logger, type Random, retry } from "@steppe/model";
+import { type Clock, createMutex, type Logger, type Random, retry } from "@steppe/model";
 import { schedule, scheduling, splitPlan, Underway, VerdictCache } from "@steppe/scheduler";
 import { onAppliedOf, proposeTo } from "../leader.ts";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
@@ -58,7 +58,7 @@ class Pool implements Workers {
   #stopping = new AbortController();
   #started: Promise<void> = Promise.resolve();
   /** One change at a time. */
-  #changing: Promise<void> = Promise.resolve();
+  readonly #inOrder = createMutex();
   /** No worker has the name of one before it: what is told of the old one is not taken for the new. */
   #made = 0;
 
@@ -81,17 +81,15 @@ class Pool implements Workers {
   }
 
   configure(settings: WorkerSettings): Promise<void> {
-    this.#changing = this.#changing.then(async () => {
+    return this.#inOrder(async () => {
       await this.#end();
       this.#settings = settings;
       this.#start();
     });
-    return this.#changing;
   }
 
   async stop(): Promise<void> {
-    await this.#changing;
-    await this.#end();
+    await this.#inOrder(() => this.#end());
   }
 
   #start(): void {

@@ -1,9 +1,10 @@
 // Who signs the identities that people and programs log in with.
 import { createPublicKey } from "node:crypto";
 import { getCACertificates } from "node:tls";
-import { excerpt, readBody, requestOutside } from "@steppe/client";
 import { type Clock, SteppeError } from "@steppe/model";
 import type { AclAuthMethodConfig } from "@steppe/proto";
+import { excerpt, readBody } from "@steppe/runtime/http-reply";
+import { requestOutside } from "@steppe/runtime/http-request";
 import { createRemoteJWKSet, customFetch, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
 import * as openid from "openid-client";
 import { ANY_TIME_S, checkLoginTimes, ID_TOKEN_NOT_BEFORE_SKEW_S } from "./token-times.ts";

@@ -1,5 +1,13 @@
 // Lets a replacement allocation wait until its previous allocation has ended, on this node or on another.
-import { type Clock, MILLISECOND, pause, type RegionServices, SteppeError, untilAborted } from "@steppe/model";
+import {
+  type Clock,
+  MILLISECOND,
+  pause,
+  RETRY_MS,
+  type RegionServices,
+  SteppeError,
+  untilAborted,
+} from "@steppe/model";
 import { QueryOptions, type Allocation as StoredAllocation } from "@steppe/proto";
 import type { RegionReads } from "../../template/queries.ts";
 import type { Allocation, AllocHook } from "../hook.ts";
@@ -7,7 +15,6 @@ import { tokenOf } from "../task-steps.ts";
 
 /** The time allowed for the other node to receive the stop and report the terminal status. */
 const REPORT_MS = 15_000;
-const RETRY_MS = 1_000;
 
 export function previousHook(alloc: Allocation, reads: RegionReads, clock: Clock): AllocHook {
   return {

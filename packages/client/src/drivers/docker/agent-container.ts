@@ -2,8 +2,8 @@
 // and the engine knows neither the agent's paths nor its address, so each create request is translated here.
 import { join, relative } from "node:path";
 import { formatMovedPorts, type MovedPorts } from "@steppe/model";
-import { readIfThere } from "../../durable-files.ts";
 import { isInside } from "../../inside-dir.ts";
+import { readIfThere } from "../../read-if-there.ts";
 import * as is from "../../shape.ts";
 import type { Engine } from "./engine.ts";
 import { MOVED_PORTS_LABEL } from "./moved-ports.ts";

@@ -3,8 +3,8 @@
 // 1. A container is named after its task and allocation. An existing container of that name is replaced.
 // 2. The engine stops and restarts independently of the agent, so waiting for a container survives an engine outage.
 // 3. A container is removed only after its task's exit is recorded, so that an agent crash cannot lose the exit status.
-import { type Clock, formatMovedPorts, type Logger, type MovedPorts, pause, retry } from "@steppe/model";
-import { readIfThere } from "../../durable-files.ts";
+import { type Clock, formatMovedPorts, type Logger, type MovedPorts, pause, RETRY_MS, retry } from "@steppe/model";
+import { readIfThere } from "../../read-if-there.ts";
 import {
   type Driver,
   DriverError,
@@ -52,7 +52,6 @@ interface ExitInfo {
   readonly State: { readonly Running: boolean; readonly ExitCode: number; readonly OOMKilled: boolean };
 }
 
-const RETRY_MS = 1000;
 /** The timeout of a container `wait` request. The request is then sent again. */
 const WAIT_MS = 300_000;
 

@@ -1,6 +1,7 @@
 // Records which engine runs a node's containers, so that `steppe cluster` can find them after the agent has died.
 import { join } from "node:path";
-import { readIfThere, writeAtomic } from "../../durable-files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { readIfThere } from "../../read-if-there.ts";
 import { LABELS } from "./container.ts";
 import type { DockerOptions } from "./plugin-options.ts";
 
@@ -11,5 +12,5 @@ export function recordEngine(stateDir: string, nodeId: string, { endpoint, tls }
   const flags = [`--host=${endpoint.replace(/^https?:/, "tcp:")}`, ...(isTls ? ["--tlsverify", ...files] : [])];
   const path = join(stateDir, "docker-engine.json");
   const text = JSON.stringify({ label: `${LABELS.node}=${nodeId}`, flags });
-  if (readIfThere(path) !== text) writeAtomic(path, text, { sync: false });
+  if (readIfThere(path) !== text) writeAtomic(path, text, { mkdir: true });
 }

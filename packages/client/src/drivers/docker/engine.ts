@@ -4,7 +4,7 @@ import { type ClientRequest, request as httpRequest, type IncomingMessage, type 
 import { request as httpsRequest } from "node:https";
 import type { Duplex, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { excerpt, parseJson, readBody, replyTo } from "../../http-reply.ts";
+import { excerpt, parseJson, readBody, replyTo } from "@steppe/runtime/http-reply";
 import { replyShape } from "./reply-shapes.ts";
 
 /** `status` 0: the engine cannot be reached, or its reply is unusable. */

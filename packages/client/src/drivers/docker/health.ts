@@ -1,6 +1,6 @@
 // Fingerprints the Docker engine periodically, and reports changes in its health and attributes.
 import { type Clock, pause } from "@steppe/model";
-import { excerpt } from "../../http-reply.ts";
+import { excerpt } from "@steppe/runtime/http-reply";
 import type { DriverFingerprint } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { DockerOptions } from "./plugin-options.ts";

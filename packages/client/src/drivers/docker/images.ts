@@ -5,7 +5,7 @@
 //    pulled. An image that was built or tagged locally could not be pulled again.
 import { createReadStream } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Clock, type Logger, quote } from "@steppe/model";
+import { type Clock, type Logger, orAborted, quote } from "@steppe/model";
 import { openInside } from "../../inside-dir.ts";
 import { DriverError, type StartRequest, type TaskContext } from "../driver.ts";
 import { type Engine, EngineError } from "./engine.ts";
@@ -158,13 +158,9 @@ export class Images {
     const key = JSON.stringify([name, credentials, image.podman]);
     const underway = this.#pulls.get(key) ?? this.#begin(key, image, credentials, task);
     underway.listeners.add(request.note);
-    const gone = new Promise<never>((_, reject) => {
-      const leave = () => reject(new DriverError("task was killed during the image pull", false));
-      if (request.signal.aborted) leave();
-      request.signal.addEventListener("abort", leave, { once: true });
-    });
+    const killed = () => new DriverError("task was killed during the image pull", false);
     try {
-      await Promise.race([underway.done, gone]);
+      await orAborted(underway.done, request.signal, killed);
     } finally {
       underway.listeners.delete(request.note);
       // Cancel the pull once no task waits for it.

@@ -10,8 +10,8 @@
 import { mkdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
-import { type Clock, type Logger, pause, retry } from "@steppe/model";
-import { readIfThere } from "../../durable-files.ts";
+import { type Clock, type Logger, pause, RETRY_MS, retry } from "@steppe/model";
+import { readIfThere } from "../../read-if-there.ts";
 import type { TaskContext } from "../driver.ts";
 import {
   LOG_STREAMS,
@@ -28,7 +28,6 @@ import { CheckpointedLog, type Cursor } from "./output-checkpoint.ts";
 import { copyEngineLog, readStamp } from "./output-engine-log.ts";
 import { copySpool, spoolFiles } from "./output-spool.ts";
 
-const RETRY_MS = 1000;
 /** HTTP statuses that are not retried: the container is gone, or its logging driver cannot be read. */
 const PERMANENT_STATUSES = [400, 403, 404, 409, 501];
 /** After the container exits, its remaining output is abandoned if copying makes no progress for this long. */

@@ -1,6 +1,6 @@
 // Pulls one image and reports its progress.
 import { type Clock, pause } from "@steppe/model";
-import { excerpt, parseJson } from "../../http-reply.ts";
+import { excerpt, parseJson } from "@steppe/runtime/http-reply";
 import * as is from "../../shape.ts";
 import { type Engine, EngineError } from "./engine.ts";
 import type { ImageName } from "./images.ts";

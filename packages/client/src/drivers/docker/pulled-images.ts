@@ -2,7 +2,8 @@
 // build has a repository digest just like a pulled image.
 import { join } from "node:path";
 import type { Logger } from "@steppe/model";
-import { readIfThere, writeAtomic } from "../../durable-files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
+import { readIfThere } from "../../read-if-there.ts";
 
 /** Failing to read or write the record never fails a task. It only keeps images from being garbage-collected. */
 export class PulledImages {
@@ -37,7 +38,7 @@ export class PulledImages {
 
   #save(): void {
     try {
-      if (this.#file !== undefined) writeAtomic(this.#file, JSON.stringify([...this.#names]));
+      if (this.#file !== undefined) writeAtomic(this.#file, JSON.stringify([...this.#names]), { mkdir: true });
     } catch (err) {
       this.#logger.warn({ err, file: this.#file }, "cannot write the record of pulled images");
     }

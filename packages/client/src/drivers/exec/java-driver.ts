@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { readIfThere } from "../../durable-files.ts";
+import { readIfThere } from "../../read-if-there.ts";
 import { DriverError, type DriverFingerprint, type TaskContext, type TaskHandle } from "../driver.ts";
 import { readOptions } from "../read-options.ts";
 import { ExecDriver, ISOLATED_TASK } from "./exec-driver.ts";

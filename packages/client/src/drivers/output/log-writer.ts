@@ -9,7 +9,7 @@ import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { uptime } from "node:os";
 import { join, resolve } from "node:path";
-import { readIfThere } from "../../durable-files.ts";
+import { readIfThere } from "../../read-if-there.ts";
 import type { HandleState } from "../driver.ts";
 import { recordGroupScript } from "../group-record.ts";
 import { identityOf, isOurs, isRunning, signalGroup } from "../process-table.ts";

@@ -2,10 +2,11 @@
 // The emulator acts on packets. It has far-reaching privileges, so it runs only in a cluster that uses it.
 //
 // The emulator drops the packets of Steppe's own connections between the caller and the router.
+
+import { createMutex } from "@steppe/model/mutex";
 import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
 import { onEach } from "../../process.ts";
-import { createSerial } from "../../serial.ts";
 import { wantsNetwork } from "../../topology/options.ts";
 import { EMULATOR, type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
 import type { Commands as EmulatorCommands } from "./emulator/protocol.ts";
@@ -22,7 +23,7 @@ export class ContainerLinks implements Links {
   leaks: readonly string[] = [];
   onWarning = (_text: string): void => {};
   readonly #emulator: Sidecar<EmulatorCommands>;
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
   #engine: Engine | undefined;
   /** Undefined until they are set, so that sidecars that were taken over keep their rules. */
   #rules: readonly Rule[] | undefined;

@@ -8,13 +8,14 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
+import { createMutex } from "@steppe/model/mutex";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import type { Joined, JoinedContainer, Outage } from "../../faults/joined.ts";
 import { hasManifest, readManifest, reserveEntry } from "../../folder/manifest.ts";
 import { docker, dockerLines, inspectAll, pauseContainer } from "../../host/docker.ts";
-import { readJson, replaceFile } from "../../host/files.ts";
+import { readJson } from "../../host/files.ts";
 import { PortForwards } from "../../jobs/port-forwards.ts";
 import { onEach } from "../../process.ts";
-import { createSerial } from "../../serial.ts";
 import { INSTRUMENT_LABEL, JOINED_LABELS, joinedMachine } from "./emulator/protocol.ts";
 
 const FILE = "joined-containers.json";
@@ -52,7 +53,7 @@ export class JoinedContainers implements Joined {
   readonly #warn: (text: string) => void;
   readonly #held: Map<string, Held>;
   readonly #moved: Map<string, Moved>;
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
   readonly #forwards = new PortForwards((key) => this.#connect(key));
 
   constructor(network: string, folder: string, warn: (text: string) => void) {
@@ -80,7 +81,7 @@ export class JoinedContainers implements Joined {
       const isStart = ({ container, outage }: (typeof changes)[number]): boolean =>
         held.get(container.Id)?.outage === "crashed" && outage !== "crashed";
       // In the order of their creation, since a container may use the network namespace of an earlier one.
-      const startInOrder = createSerial();
+      const startInOrder = createMutex();
       await onEach(changes, (it) => {
         const change = (): Promise<void> => this.#change(it.container, it.outage);
         return isStart(it) ? startInOrder(change) : change();
@@ -224,7 +225,8 @@ export class JoinedContainers implements Joined {
   #save(): void {
     const saved: Saved = { held: [...this.#held], moved: [...this.#moved] };
     // A test may have deleted its temporary directory already.
-    if (hasManifest(this.#folder)) replaceFile(reserveEntry(this.#folder, FILE), JSON.stringify(saved));
+    if (hasManifest(this.#folder))
+      writeAtomic(reserveEntry(this.#folder, FILE), JSON.stringify(saved), { mode: 0o666 });
   }
 }
 

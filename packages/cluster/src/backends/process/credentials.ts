@@ -3,8 +3,9 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import { reserveEntry } from "../../folder/manifest.ts";
-import { readJson, replaceFile } from "../../host/files.ts";
+import { readJson } from "../../host/files.ts";
 import type { AgentConfig } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 
@@ -25,7 +26,7 @@ export async function createCredentials(folder: string): Promise<Credentials> {
   const { cert, key } = await createAuthority("Steppe local cluster", DAYS);
   const credentials = { natsPassword: randomBytes(24).toString("hex"), authority: { cert, key } };
   reserveEntry(folder, `${FILE}.new`);
-  replaceFile(reserveEntry(folder, FILE), JSON.stringify(credentials), 0o600);
+  writeAtomic(reserveEntry(folder, FILE), JSON.stringify(credentials));
   return credentials;
 }
 

@@ -5,8 +5,8 @@ import { mkdir } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import { bundleFolder } from "../../host/command.ts";
-import { replaceFile } from "../../host/files.ts";
 import { readLine } from "../../links/listener.ts";
 import { LinkProxy, type ProxyListener } from "../../links/proxy.ts";
 
@@ -30,7 +30,7 @@ export class ProcessLinks extends LinkProxy {
     this.#listeners.set(listener.port, listener);
     this.#gateway ??= this.listen(0, (socket) => this.#accept(socket));
     const [gateway] = await Promise.all([this.#gateway, mkdir(this.#folder, { recursive: true })]);
-    replaceFile(join(this.#folder, String(listener.port)), String(gateway));
+    writeAtomic(join(this.#folder, String(listener.port)), String(gateway), { mode: 0o666 });
     return listener;
   }
 

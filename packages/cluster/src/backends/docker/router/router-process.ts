@@ -4,7 +4,7 @@
 // only users of the Docker engine can read, and its tunnels reach only containers on the cluster's network.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { replaceFile } from "../../../host/files.ts";
+import { writeAtomic } from "@steppe/runtime/atomic-write";
 import { createControlPort } from "../../../http/control-port.ts";
 import { LinkProxy, type ProxyListener } from "../../../links/proxy.ts";
 import { GOOD, type Rule } from "../../../links/rules.ts";
@@ -41,7 +41,7 @@ const commands: Commands = {
   },
   setRules: (rules) => proxy.setRules(rules.map(withRate)),
   writeFiles(name, files) {
-    for (const [file, text] of Object.entries(files)) replaceFile(join(CONFIGS, name, file), text);
+    for (const [file, text] of Object.entries(files)) writeAtomic(join(CONFIGS, name, file), text, { mode: 0o666 });
   },
   certify,
   hasData: () => disks.hasData(),

@@ -6,13 +6,13 @@ import { once } from "node:events";
 import { existsSync, writeFileSync } from "node:fs";
 import { type AddressInfo, isIPv4 } from "node:net";
 import { Worker } from "node:worker_threads";
+import { createMutex } from "@steppe/model/mutex";
 import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { Emulator, type Member } from "../../../network/emulator.ts";
 import { ipBytes } from "../../../network/forwarder.ts";
 import { andReturn, enterNewNamespace, inetSocket, inNamespace } from "../../../network/linux.ts";
-import { createSerial } from "../../../serial.ts";
 import { forwardDns, forwardTcp, type SocketSource } from "./port-forward.ts";
 import {
   AGENT_HTTP,
@@ -38,7 +38,7 @@ if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 const members = new Map<string, Member & Attached>();
 /** `namespace port` for each port of the host that is forwarded. */
 const forwarded = new Set<string>();
-const inOrder = createSerial();
+const inOrder = createMutex();
 const diskServer = new DiskServer();
 const latency = process.argv[2];
 let rules: readonly Rule[] = [];

@@ -7,13 +7,13 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
+import { createMutex } from "@steppe/model/mutex";
 import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
 import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
-import { createSerial } from "../../../serial.ts";
 import { MOUNTED_DATA } from "../../../tasks/process-groups.ts";
 import { until } from "../../../until.ts";
 import { Run, type SavedRun } from "../run.ts";
@@ -51,7 +51,7 @@ export class Hub implements Links {
   /** Called if the hub exits by itself, which cuts all processes off for good. */
   onFailure = (): void => {};
   readonly #setup: HubSetup;
-  readonly #inOrder = createSerial();
+  readonly #inOrder = createMutex();
   #current: Running | undefined;
   #rules: readonly Rule[] = [];
   #isClosed = false;

@@ -1,16 +1,20 @@
-// Atomic file writes: a file has either its old content or its new content.
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+// Atomic file writes: a file has either its old content or its new content. Servers use `replaceFile` of the log
+// package instead, which does not block, and runs on the simulator's disks.
+import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
 export interface WriteOptions {
   /** Syncs to disk, so that the write survives a power loss and not only a crash of this process. */
   readonly sync?: boolean;
+  /** Default: 0o600. */
   readonly mode?: number;
+  /** Creates the directory if it is missing. */
+  readonly mkdir?: boolean;
 }
 
-/** Throws if the write fails, as on a full disk. The file then keeps its old content. */
+/** Goes through `PATH.new`. Throws if the write fails, as on a full disk. The file then keeps its old content. */
 export function writeAtomic(path: string, content: string, options: WriteOptions = {}): void {
-  mkdirSync(dirname(path), { recursive: true });
+  if (options.mkdir) mkdirSync(dirname(path), { recursive: true });
   const temporary = `${path}.new`;
   try {
     write(temporary, content, options);
@@ -39,15 +43,5 @@ function syncFolder(path: string): void {
     fsyncSync(folder);
   } finally {
     closeSync(folder);
-  }
-}
-
-/** Undefined when there is no such file. */
-export function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
   }
 }

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { smallDisk } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
-import { writeAtomic } from "./durable-files.ts";
+import { writeAtomic } from "./atomic-write.ts";
+import { smallDisk } from "./internal.ts";
 
-describe("the node agent's files on a disk of 64 KiB", () => {
+describe("atomic writes on a disk of 64 KiB", () => {
   test.each([true, false])("that fills up (sync %s): the file is as it was, and the error says why", (sync) => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "state.json");
