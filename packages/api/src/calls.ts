@@ -4,7 +4,7 @@ import type { WatchedNodes } from "@steppe/control";
 import type { Call, CallerAccess, Clock } from "@steppe/model";
 import { type Command, type Outcome, type QueryMeta, QueryOptions, type WriteOptions } from "@steppe/proto";
 import { foundIn, inNamespace, namespaceOf, type Reader, type Writer } from "@steppe/server";
-import { AUTHORS_LOG_VERSION, type StateView, type TableName } from "@steppe/state";
+import { logSupports, type StateView, type TableName } from "@steppe/state";
 import { type Found, LIVENESS, type WatchKey } from "@steppe/watch";
 import { FoundOnce } from "./lists/found-once.ts";
 import { createPager, type Page, type Pager, type Paging } from "./lists/paging.ts";
@@ -147,7 +147,7 @@ export class WriteCall extends ReadCall {
 
   /** The accessor of the caller's token, to be stored with what it changes; empty where that cannot be. */
   get author(): string {
-    return this.view.logVersion >= AUTHORS_LOG_VERSION ? (this.access?.accessorId ?? "") : "";
+    return logSupports(this.view.logVersion, "authors") ? (this.access?.accessorId ?? "") : "";
   }
 
   /**

@@ -12,7 +12,7 @@ import {
   type Replica,
   type ServerSettings,
 } from "@steppe/server";
-import { QUEUED_WRITES_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { runAclDuties } from "./authoritative/duties.ts";
 import { type LoopContext, runFederation } from "./loop.ts";
 import { runOutbox } from "./outbox/delivery.ts";
@@ -88,7 +88,7 @@ export function federationDuties(options: DutyOptions, replica: Replica, members
       return isKnownVersion(version) ? "known" : "removed";
     },
     lastGoodRegistration: (key, name) => lastGoodRegistration(view, key, name),
-    supportsQueuedWrites: () => membership.logVersion() >= QUEUED_WRITES_LOG_VERSION,
+    supportsQueuedWrites: () => logSupports(membership.logVersion(), "queuedWrites"),
   };
   const variables = variableSender(view, options.keys?.keyring ?? IN_CLEAR, acl, membership.forward);
   return async (term, signal) => {

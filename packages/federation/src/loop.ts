@@ -8,7 +8,7 @@ import { Alarm } from "@steppe/control";
 import { pause } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, type JobKey } from "@steppe/state";
+import { type JobKey, logSupports } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import { Convergence, withdrawals } from "./convergence.ts";
 import { changedDecisions } from "./failover/decisions.ts";
@@ -60,14 +60,14 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     }
   };
   const vote = async () => {
-    for (const update of state.logVersion < FAILOVER_LOG_VERSION ? [] : voteChanges(context, peers)) {
+    for (const update of logSupports(state.logVersion, "failover") ? voteChanges(context, peers) : []) {
       await write({ $case: "UpdateRegion", value: UpdateRegion.create({ ...update, Term }) });
       alarm.ring();
     }
   };
   const failOver = async (view: FederationView, plans: ReadonlyMap<JobKey, Plan>) => {
     // A new leader would take a region that it has not polled yet for one that runs nothing.
-    if (state.logVersion < FAILOVER_LOG_VERSION || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
+    if (!logSupports(state.logVersion, "failover") || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
     const [Index, changed] = [state.index, changedDecisions(state, view, plans)];
     if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");
     while (changed.length > 0)

@@ -2,16 +2,12 @@
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
-import { LOG_VERSION } from "@steppe/state";
+import { LOG_VERSION, logSupports } from "@steppe/state";
 import { logVersionOf, type Membership } from "./membership/membership.ts";
 import type { OpenedReplica } from "./replica/open-replica.ts";
 import type { SnapshotKeeper } from "./snapshots/snapshots.ts";
 
 const PERIOD_MS = 250;
-/** Servers keep read replicas of other regions from this log version on. */
-const READ_REPLICAS_VERSION = 4;
-/** Earlier versions stop at the command `RaiseLogVersion`, whatever it names. */
-const FIRST_RAISED_VERSION = 5;
 
 export interface UpgradeDeps {
   readonly opened: OpenedReplica;
@@ -40,7 +36,7 @@ export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: Abo
       logged = waitsFor;
     }
     const knowsReaders = isNewAndAlone || (opened.oldWorkers.allHeard && !membership.known().mayBeMore);
-    if (knowsReaders && version >= FIRST_RAISED_VERSION && version > view.logVersion) {
+    if (knowsReaders && logSupports(version, "raiseCommand") && version > view.logVersion) {
       try {
         await proposer.propose({ $case: "RaiseLogVersion", value: { Version: version } }, { signal });
         logger.info({ version }, "raised the log version");
@@ -70,5 +66,5 @@ export function holdsBack(member: Member, region: string): boolean {
   if (version >= LOG_VERSION) return false;
   return member.Region === region
     ? member.Status !== LEFT
-    : member.Status === "alive" && version >= READ_REPLICAS_VERSION;
+    : member.Status === "alive" && logSupports(version, "readReplicas");
 }

@@ -42,7 +42,7 @@ import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
-import { OUTCOME_BYTES_LOG_VERSION } from "./log-version.ts";
+import { logSupports } from "./log-version.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
 import { foldTableDigests } from "./table-digests.ts";
@@ -71,7 +71,7 @@ export function apply(state: State, index: number, entry: Entry): Applied {
   const Commands = entry.Commands.map((command) => state.pieces.reassemble(command));
   const outcomes = Commands.map((command) => applyOnce(state, command, changes));
   // Fold in the table digests at each change of the lease. The next renewal compares the result with the leader's.
-  if (changes.lease && state.logVersion >= 5) foldTableDigests(state);
+  if (changes.lease && logSupports(state.logVersion, "tableDigests")) foldTableDigests(state);
   state.digest.number(index);
   state.digest.seal();
   state.digests.add(index, state.digest.value);
@@ -86,7 +86,7 @@ function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   outcome.Fingerprint = command.Fingerprint;
   const isChunk = command.Kind?.$case === "CommandPiece";
   const outcomes = command.RememberLong ? state.longOutcomes : state.outcomes;
-  const bytesMax = state.logVersion >= OUTCOME_BYTES_LOG_VERSION ? REMEMBER_BYTES_MAX : Number.POSITIVE_INFINITY;
+  const bytesMax = logSupports(state.logVersion, "outcomeBytes") ? REMEMBER_BYTES_MAX : Number.POSITIVE_INFINITY;
   if (command.RequestID !== "" && !isChunk) outcomes.remember(command.RequestID, outcome, state.time, bytesMax);
   state.digest.text(outcome.Refusal?.Code ?? "");
   return outcome;

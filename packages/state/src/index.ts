@@ -13,24 +13,7 @@ export { admissionProblem, leaseAdmitting } from "./commands/singleton-leases.ts
 export { sameLease, sameVoters } from "./commands/singleton-votes.ts";
 export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
-export {
-  AUTHORS_LOG_VERSION,
-  DRAIN_ID_LOG_VERSION,
-  EXTRA_CLAIMS_LOG_VERSION,
-  FAILOVER_HISTORY_LOG_VERSION,
-  FAILOVER_LOG_VERSION,
-  HOST_VOLUMES_LOG_VERSION,
-  INTERPOLATION_LOG_VERSION,
-  LOG_VERSION,
-  PLAN_LOG_VERSION,
-  QUEUED_WRITES_LOG_VERSION,
-  REGIONAL_JOBS_LOG_VERSION,
-  REPLICATED_VARIABLES_LOG_VERSION,
-  SCALING_INDEX_LOG_VERSION,
-  SINGLETON_LOG_VERSION,
-  STOP_REGIONS_LOG_VERSION,
-  STOP_RESCHEDULE_LOG_VERSION,
-} from "./log-version.ts";
+export { LOG_FEATURES, LOG_VERSION, logSupports } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
 export { provedVersions, provesVersion } from "./proof.ts";
 export { groupNameIn, renamed } from "./renamed-groups.ts";

@@ -28,7 +28,7 @@ import { defaultSchedulerConfiguration } from "./commands/scheduler-configuratio
 import { distrustSingletons } from "./commands/singleton-votes.ts";
 import { Digest, DigestHistory } from "./digest.ts";
 import { CHILD_BUCKETS, copySummary, countAs, groupSummary } from "./job-summary.ts";
-import { GROUP_END_LOG_VERSION, PLAN_LOG_VERSION } from "./log-version.ts";
+import { logSupports } from "./log-version.ts";
 import type { Step } from "./step.ts";
 import { AclTable } from "./tables/acl.ts";
 import { type AllocationState, AllocationTable, type Ask, groupOf } from "./tables/allocations.ts";
@@ -142,7 +142,7 @@ export class State {
     // Keep the registration's rollout number, or other regions would redeliver the job.
     const submitted = registration?.Write?.Job;
     const Write = submitted ? undefined : registration?.Write;
-    const policy = submitted && this.logVersion >= PLAN_LOG_VERSION ? singletonPolicyOf(submitted) : undefined;
+    const policy = submitted && logSupports(this.logVersion, "plan") ? singletonPolicyOf(submitted) : undefined;
     const Voters = [...(policy?.voters ?? registration?.Voters ?? [])];
     if (registration !== undefined) this.registrations.set(job.key, { ...registration, Write, Earlier: [], Voters });
     this.jobs.remove(job);
@@ -285,7 +285,7 @@ export class State {
     before: ReadonlyMap<string, ServiceRegistration> = NO_SERVICES,
   ): void {
     const all = this.#offered(allocation) ?? NO_SERVICES;
-    const isWithdrawn = all.size > 0 && this.logVersion >= GROUP_END_LOG_VERSION && isWindingDown(allocation);
+    const isWithdrawn = all.size > 0 && logSupports(this.logVersion, "groupEnd") && isWindingDown(allocation);
     const after = isWithdrawn ? NO_SERVICES : all;
     for (const [id, offered] of after) {
       if (same(offered, before.get(id))) continue;

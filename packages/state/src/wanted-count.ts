@@ -1,18 +1,18 @@
 import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
 import type { Job, TaskGroup } from "@steppe/proto";
 import { type JobKey, jobKey } from "./changes.ts";
-import { FAILOVER_LOG_VERSION, SINGLETON_LOG_VERSION } from "./log-version.ts";
+import { logSupports } from "./log-version.ts";
 import type { StateView } from "./view.ts";
 
 /** Whether the job has a failover policy or is a singleton service, and the region's log version supports that. */
 export function failsOver(view: Pick<StateView, "logVersion">, job: Job): boolean {
-  if (view.logVersion >= FAILOVER_LOG_VERSION && failoverPolicyOf(job) !== undefined) return true;
+  if (logSupports(view.logVersion, "failover") && failoverPolicyOf(job) !== undefined) return true;
   return isSingleton(view, job) && job.Type === "service";
 }
 
 /** Whether the job, or its periodic parent, runs only under a lease. Older releases ignored the singleton meta keys. */
 export function isSingleton({ logVersion }: Pick<StateView, "logVersion">, job: Job): boolean {
-  return logVersion >= SINGLETON_LOG_VERSION && singletonPolicyOf(job) !== undefined;
+  return logSupports(logVersion, "singleton") && singletonPolicyOf(job) !== undefined;
 }
 
 /** The singleton under whose lease a job runs: itself, or the periodic job that launched it. */

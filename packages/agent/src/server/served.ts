@@ -34,7 +34,7 @@ import {
   readResetIndex,
   watchCutOff,
 } from "@steppe/server";
-import { INTERPOLATION_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import type { AgentConfig } from "../config/index.ts";
 
 export interface ServedDeps {
@@ -75,7 +75,7 @@ export function createServed(
   const { directory, forward, gossip, relay } = membership;
   const { region } = config;
   const peers = () => membership.addresses();
-  const keepsWrites = () => membership.logVersion() >= 4;
+  const keepsWrites = () => logSupports(membership.logVersion(), "queuedWrites");
   const unguarded = createWriter(replica, clock, keepsWrites);
   const writer = deps.heap === undefined ? unguarded : guardHeap(unguarded, deps.heap, clock, deps.logger);
   const calls = new NodeCalls();
@@ -101,7 +101,7 @@ export function createServed(
     resetIndex: async () => (opened.local === undefined ? 0 : await readResetIndex(opened.local.files, config.dataDir)),
     keepsWrites,
     keepsInterpolation: () =>
-      replica.view.logVersion >= INTERPOLATION_LOG_VERSION || membership.logVersion() >= INTERPOLATION_LOG_VERSION,
+      logSupports(replica.view.logVersion, "interpolation") || logSupports(membership.logVersion(), "interpolation"),
     feed: createFeed({
       ...deps,
       replica,

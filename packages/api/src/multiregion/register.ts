@@ -10,7 +10,7 @@ import {
   RegisterJob,
 } from "@steppe/proto";
 import { inSlices } from "@steppe/server";
-import { type JobView, REGIONAL_JOBS_LOG_VERSION, type StateView } from "@steppe/state";
+import { type JobView, LOG_FEATURES, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
@@ -110,4 +110,4 @@ export async function receiveRegistration(
   return { ...outcome, Warnings: [...warnings, ...lowered] };
 }
 
-export const GLOBAL_PROMOTION_NEEDS = `a global promotion requires log version ${REGIONAL_JOBS_LOG_VERSION}, which is raised once all regions are upgraded`;
+export const GLOBAL_PROMOTION_NEEDS = `a global promotion requires log version ${LOG_FEATURES.regionalJobs}, which is raised once all regions are upgraded`;

@@ -17,8 +17,8 @@ import {
   isSingleton,
   type JobKey,
   jobKey,
-  PLAN_LOG_VERSION,
-  SINGLETON_LOG_VERSION,
+  LOG_FEATURES,
+  logSupports,
   sameVoters,
   singletonElsewhere,
 } from "@steppe/state";
@@ -33,10 +33,10 @@ const RAISE_TIMEOUT_MS = 3_000;
 const RAISE_POLL_MS = 200;
 
 export function requireLogVersion(region: string, version: number): void {
-  if (version >= SINGLETON_LOG_VERSION) return;
+  if (logSupports(version, "singleton")) return;
   const when = "a few seconds after its first start, or once all regions are upgraded";
   throw rejection(
-    `region ${quote(region)} has not raised its log version to ${SINGLETON_LOG_VERSION}, which happens ${when}`,
+    `region ${quote(region)} has not raised its log version to ${LOG_FEATURES.singleton}, which happens ${when}`,
   );
 }
 
@@ -50,14 +50,14 @@ export function requireLongerThanElection(job: Job, leaderLeaseMs: number): void
 
 /** Throws if an older server is alive. It might be sent the job, which it would run as an ordinary one. */
 export function requireUpgradedServers(job: Job, members: readonly Member[]): void {
-  const older = members.find((it) => it.Status === "alive" && logVersionOf(it) < SINGLETON_LOG_VERSION);
+  const older = members.find((it) => it.Status === "alive" && !logSupports(logVersionOf(it), "singleton"));
   if (older !== undefined && singletonPolicyOf(job) !== undefined)
     throw rejection(`server ${quote(older.Name)} of region ${quote(older.Region)} runs an older release`);
 }
 
 /** Throws if the job is a singleton in other regions, and would not be here. `apply` checks this once its log version allows. */
 export function requireSameKind(job: Job | undefined, { view }: Region): void {
-  const conflict = job && view.logVersion < PLAN_LOG_VERSION ? singletonElsewhere(view, job) : undefined;
+  const conflict = job && !logSupports(view.logVersion, "plan") ? singletonElsewhere(view, job) : undefined;
   if (conflict !== undefined) throw new SteppeError("refused", conflict);
 }
 
@@ -147,7 +147,7 @@ export async function singletonReports(
         ? { LogVersion: view.logVersion, Singletons: [singletons.report(key)] }
         : await reportOf(name);
     if (report === undefined) return [];
-    const isEarly = report.LogVersion < SINGLETON_LOG_VERSION && clock.monotonicMs() < untilMs;
+    const isEarly = !logSupports(report.LogVersion, "singleton") && clock.monotonicMs() < untilMs;
     if (isEarly && (await pause(clock, RAISE_POLL_MS, signal))) return await ask(name);
     requireLogVersion(name, report.LogVersion);
     return report.Singletons.map((it) => [name, it]);

@@ -207,7 +207,7 @@ export class NodeStreams {
       if (allocation.AllocModifyIndex === changes.index) this.#byNode.get(allocation.NodeID)?.change(allocation);
     }
     for (const allocation of changes.removedAllocations) this.#byNode.get(allocation.NodeID)?.remove(allocation);
-    // Below `CHECKS_LOG_VERSION`, the results that agents reported were dropped.
+    // Below `LOG_FEATURES.checks`, the results that agents reported were dropped.
     if (changes.logVersion) for (const [nodeId, stream] of this.#byNode) stream.showChecks(nodeId);
   }
 }

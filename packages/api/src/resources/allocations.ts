@@ -1,7 +1,7 @@
 import type { FilterSubject } from "@steppe/model";
 import type { AllocationListResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { type AllocationView, STOP_RESCHEDULE_LOG_VERSION, type StateView } from "@steppe/state";
+import { type AllocationView, logSupports, type StateView } from "@steppe/state";
 import type { Found } from "@steppe/watch";
 import { type AccessRule, may, ofAllocation } from "../access/rules.ts";
 import { allocationJson } from "../http/job-payload.ts";
@@ -98,7 +98,7 @@ export const allocations: Methods<"allocations"> = {
     },
     handle({ AllocID, NoShutdownDelay, Reschedule: isAsked }, call) {
       // Nomad's CLI always asks for it with batch jobs, so it is not refused during an upgrade.
-      const Reschedule = isAsked && call.view.logVersion >= STOP_RESCHEDULE_LOG_VERSION;
+      const Reschedule = isAsked && logSupports(call.view.logVersion, "stopReschedule");
       return call.write("StopAllocation", { AllocID, NoShutdownDelay, Reschedule });
     },
   },

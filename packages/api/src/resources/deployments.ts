@@ -1,7 +1,7 @@
 import { isRegionalJob, SteppeError } from "@steppe/model";
 import type { DeploymentPromoteRequest, DeploymentUpdateResponse } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { REGIONAL_JOBS_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { allOf, may, ofThing } from "../access/rules.ts";
 import type { HttpRequest } from "../http/exchange.ts";
 import { promoteJson } from "../http/job-replies.ts";
@@ -103,7 +103,7 @@ export const deployments: Methods<"deployments"> = {
         const Warnings = ["the job is not a multiregion job, so it was promoted in this region only"];
         return { ...(await promoteHere()), Warnings };
       }
-      if (view.logVersion < REGIONAL_JOBS_LOG_VERSION) {
+      if (!logSupports(view.logVersion, "regionalJobs")) {
         throw new SteppeError("refused", `${GLOBAL_PROMOTION_NEEDS}; promote the job in each region`);
       }
       const { outcome, warnings } = await globalWrites.promote(Write, call, deployment);

@@ -4,7 +4,7 @@ import { isRejection, regionReportOf, registrationsOf } from "@steppe/federation
 import { type Call, orderBy, SteppeError, toJson } from "@steppe/model";
 import { type OwedWrite, type QueuedWrite, RegionReportRequest, WriteOptions } from "@steppe/proto";
 import { refuseIfCutOff, settled } from "@steppe/server";
-import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { anybody, management } from "../access/rules.ts";
 import { textReply } from "../http/exchange.ts";
 import { noBody, returning, rows } from "../http/replies.ts";
@@ -78,7 +78,7 @@ export const federation: Methods<"federation"> = {
     http: false,
     async handle({ Digest }, call) {
       // Before that it forgets a job that it purges, which would then be delivered again and again.
-      if (call.view.logVersion < FAILOVER_LOG_VERSION)
+      if (!logSupports(call.view.logVersion, "failover"))
         throw new SteppeError("unserved", "the region is being upgraded");
       await call.catchUp();
       return registrationsOf(call.view, Digest);

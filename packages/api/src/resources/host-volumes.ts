@@ -8,7 +8,7 @@ import {
   QueryOptions,
 } from "@steppe/proto";
 import { namespaceOf } from "@steppe/server";
-import { HOST_VOLUMES_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { type AccessRule, may, requireIn } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import type { Binding } from "../http/binding.ts";
@@ -140,7 +140,7 @@ async function write(
   if (given === undefined) throw new SteppeError("refused", "missing volume definition");
   await call.catchUp();
   const { view } = call;
-  if (view.logVersion < HOST_VOLUMES_LOG_VERSION) {
+  if (!logSupports(view.logVersion, "hostVolumes")) {
     throw new SteppeError(
       "refused",
       "dynamic host volumes require all servers and workers of the region to be upgraded",

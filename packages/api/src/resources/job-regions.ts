@@ -19,7 +19,7 @@ import {
   StatusRequest,
 } from "@steppe/proto";
 import { foundIn, logVersionOf } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, jobKey, type StateView } from "@steppe/state";
+import { jobKey, logSupports, type StateView } from "@steppe/state";
 import { hashedIndex, LIVENESS } from "@steppe/watch";
 import { may } from "../access/rules.ts";
 import type { ReadCall } from "../calls.ts";
@@ -86,7 +86,7 @@ async function readAll(JobID: string, call: ReadCall, here: Region): Promise<Job
     async isOlder(name) {
       const { Members } = await here.serverCalls.members(StatusRequest.create(), call);
       const live = Members.filter(({ Region, Status }) => Region === name && Status === "alive");
-      return live.length > 0 && live.every((it) => logVersionOf(it) < FAILOVER_LOG_VERSION);
+      return live.length > 0 && live.every((it) => !logSupports(logVersionOf(it), "failover"));
     },
     ask(name, query, held) {
       const { jobs } = name === config.region ? allRegions.services : here.forward(name);

@@ -10,7 +10,7 @@ import {
   StatusRequest,
 } from "@steppe/proto";
 import { foundAt } from "@steppe/server";
-import { AUTHORS_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { management, on } from "../access/rules.ts";
 import { boolField, type Fields } from "../http/body.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -65,7 +65,7 @@ export const operator = {
     },
     handle({ Config, CheckIndex, ModifyIndex }, call) {
       if (Config === undefined) throw new SteppeError("invalid", "scheduler configuration must be specified");
-      if (call.view.logVersion < AUTHORS_LOG_VERSION) Config.NodeLimitForFeasibilityChecks = 0;
+      if (!logSupports(call.view.logVersion, "authors")) Config.NodeLimitForFeasibilityChecks = 0;
       return call.write("SetSchedulerConfiguration", { Config, CheckIndex, ModifyIndex });
     },
   },

@@ -11,7 +11,7 @@ import {
   StatusRequest,
   UpdateRegion,
 } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import { on } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import type { HttpRequest } from "../http/exchange.ts";
@@ -112,7 +112,7 @@ function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
 
 async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
   await call.catchUp();
-  if (call.view.logVersion < FAILOVER_LOG_VERSION) {
+  if (!logSupports(call.view.logVersion, "failover")) {
     const when = "a few seconds after its first start, or once all regions are upgraded";
     throw new SteppeError(
       "refused",

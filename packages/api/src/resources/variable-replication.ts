@@ -4,7 +4,7 @@ import { variableStatusOf } from "@steppe/federation";
 import { quote, SteppeError } from "@steppe/model";
 import { type Variable, type VariableInspectResponse, VariableVersion } from "@steppe/proto";
 import { namespaceOf, refuseIfCutOff } from "@steppe/server";
-import { addsTo, isNewer, REPLICATED_VARIABLES_LOG_VERSION, replicatesTo, variableKey } from "@steppe/state";
+import { addsTo, isNewer, logSupports, replicatesTo, variableKey } from "@steppe/state";
 import { management } from "../access/rules.ts";
 import type { WriteCall } from "../calls.ts";
 import { one } from "../http/replies.ts";
@@ -97,7 +97,7 @@ export const variableReplication = {
     http: false,
     async handle({ Version, Variable: given }, call, here) {
       const { view, config, logger } = here;
-      if (view.logVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(config.region, view.logVersion);
+      if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
       if (Version === undefined) throw new SteppeError("invalid", "version must be specified");
       const { Namespace, Path } = Version;
       checkPath(Path);

@@ -9,7 +9,7 @@ import { variableSender } from "@steppe/federation";
 import { own, quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Variable, WriteVariable } from "@steppe/proto";
-import { REPLICATED_VARIABLES_LOG_VERSION } from "@steppe/state";
+import { LOG_FEATURES, logSupports } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 import { briefly, type InspectedOrError, inspect } from "./ask.ts";
@@ -77,7 +77,7 @@ export async function prepareReplication(
     if (!kept.includes(it.region)) checkAdded(it, CheckIndex);
   }
   // A replica that lags may not know that the variable is replicated, so `apply` has the last word.
-  const mayReplicate = view.logVersion >= REPLICATED_VARIABLES_LOG_VERSION && !call.access?.isLocal;
+  const mayReplicate = logSupports(view.logVersion, "replicatedVariables") && !call.access?.isLocal;
   const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
   return {
     fields: { Origin: mayReplicate ? config.region : "", After },
@@ -93,7 +93,7 @@ export async function prepareReplication(
 }
 
 function checkNames(named: readonly string[], kept: readonly string[], { view, config, regions }: Region): void {
-  if (view.logVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(config.region, view.logVersion);
+  if (!logSupports(view.logVersion, "replicatedVariables")) throw tooOld(config.region, view.logVersion);
   // A removed region may stay on the list: the file that names it must keep working.
   const unknown = named.find((it) => it !== config.region && !kept.includes(it) && !regions.knows(it));
   if (unknown !== undefined)
@@ -118,7 +118,7 @@ function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
     );
   }
   const { region, found } = inspected;
-  if (found.LogVersion < REPLICATED_VARIABLES_LOG_VERSION) throw tooOld(region, found.LogVersion);
+  if (!logSupports(found.LogVersion, "replicatedVariables")) throw tooOld(region, found.LogVersion);
   // Whoever checks an index means to overwrite nothing unseen.
   if (isCheckAndSet && found.Exists) {
     const message = `region ${quote(region)} already has a variable at this path; to replace it, write with -force (without cas)`;
@@ -129,7 +129,7 @@ function checkAdded(inspected: InspectedOrError, isCheckAndSet: boolean): void {
 export function tooOld(region: string, logVersion: number): SteppeError {
   return new SteppeError(
     "refused",
-    `replicated variables require log version ${REPLICATED_VARIABLES_LOG_VERSION}, which is raised once all regions are upgraded; region ${quote(region)} is at ${logVersion}`,
+    `replicated variables require log version ${LOG_FEATURES.replicatedVariables}, which is raised once all regions are upgraded; region ${quote(region)} is at ${logVersion}`,
   );
 }
 

@@ -1,5 +1,5 @@
 import { AclSharedResponse } from "@steppe/proto";
-import { EXTRA_CLAIMS_LOG_VERSION } from "@steppe/state";
+import { LOG_FEATURES } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { namespaceAndPoolCommands } from "./namespaces-and-pools.ts";
@@ -14,6 +14,6 @@ test("a namespace's extra claims are replicated only once the region can store t
     expect(pending()).toEqual([]);
     return ledger.state.namespaces.get("shop")?.RequiredExtraClaims;
   };
-  expect(replicateAt(EXTRA_CLAIMS_LOG_VERSION - 1)).toEqual({});
-  expect(replicateAt(EXTRA_CLAIMS_LOG_VERSION)).toEqual({ team: "a" });
+  expect(replicateAt(LOG_FEATURES.extraClaims - 1)).toEqual({});
+  expect(replicateAt(LOG_FEATURES.extraClaims)).toEqual({ team: "a" });
 });

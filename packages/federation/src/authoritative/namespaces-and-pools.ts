@@ -10,7 +10,7 @@
 import { createHash } from "node:crypto";
 import { type AclRevision, type AclSharedResponse, type Command, Namespace, NodePool } from "@steppe/proto";
 import type { ServerSettings } from "@steppe/server";
-import { EXTRA_CLAIMS_LOG_VERSION, type StateView } from "@steppe/state";
+import { logSupports, type StateView } from "@steppe/state";
 import type { Codec } from "../remote-call.ts";
 
 type NamespaceOrPool = Namespace | NodePool;
@@ -98,7 +98,7 @@ export function* namespaceAndPoolCommands(
   if (NodePools.length > 0) yield { $case: "UpsertNodePools", value: { NodePools, OnlyNew: false } };
   // This region's older servers would drop the claims. The hashes differ after the upgrade, so the claims follow then.
   const storable = (it: Namespace) =>
-    hasExtraClaims(it) && view.logVersion < EXTRA_CLAIMS_LOG_VERSION
+    hasExtraClaims(it) && !logSupports(view.logVersion, "extraClaims")
       ? namespaces.asShared({ ...it, RequiredExtraClaims: {}, OptionalExtraClaims: {} })
       : it;
   const Namespaces = namespaces.toPut(there.Namespaces.map(storable));

@@ -7,7 +7,7 @@
 import type { Random } from "@steppe/model";
 import { AclNames, AclObjects, type AclRevision, ChangeAcl } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import type { StateView } from "@steppe/state";
+import { logSupports, type StateView } from "@steppe/state";
 
 /** A region that is away while this many server runs write is paused, although nothing was lost. */
 const REVISIONS_MAX = 1_000;
@@ -20,7 +20,7 @@ const NAMESPACE_AND_POOL_COMMANDS: readonly string[] = [
 
 /** Older servers know no revisions. */
 export function keepsRevisions(view: StateView): boolean {
-  return view.logVersion >= 5;
+  return logSupports(view.logVersion, "aclRevisions");
 }
 
 export function newestFirst({ revisions }: StateView["acl"]): AclRevision[] {

@@ -1,14 +1,7 @@
 // What the leader records of the plans' counts: those that differ from the recorded ones, with their history.
 import { failoverPolicyOf, sameMessage } from "@steppe/model";
 import { JobFailover, type ScaledRegion } from "@steppe/proto";
-import {
-  DRAIN_ID_LOG_VERSION,
-  FAILOVER_HISTORY_LOG_VERSION,
-  type JobKey,
-  type JobView,
-  renamed,
-  type StateView,
-} from "@steppe/state";
+import { type JobKey, type JobView, logSupports, renamed, type StateView } from "@steppe/state";
 import type { Plan } from "../plan/plan.ts";
 import { declaredCounts } from "../regional-jobs/counts.ts";
 import { isReverted } from "../regional-jobs/differences.ts";
@@ -33,9 +26,9 @@ export function changedDecisions(
       ...counts,
       Scaled: job.Stop ? recorded.Scaled : scaledRegions(state, entry, view, recorded),
     };
-    if (state.logVersion < DRAIN_ID_LOG_VERSION) decision.Covers = counts.Covers.map((it) => ({ ...it, Drain: 0 }));
+    if (!logSupports(state.logVersion, "drainId")) decision.Covers = counts.Covers.map((it) => ({ ...it, Drain: 0 }));
     if (sameMessage("JobFailover", { ...recorded, History: [] }, decision)) return [];
-    if (state.logVersion < FAILOVER_HISTORY_LOG_VERSION) return decision;
+    if (!logSupports(state.logVersion, "failoverHistory")) return decision;
     // First for the recorded decision: a cover from before this log version has no record yet, and may end now.
     return { ...decision, History: historyOf({ ...decision, History: historyOf(recorded, view) }, view) };
   });

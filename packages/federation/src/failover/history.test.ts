@@ -9,7 +9,7 @@ import {
   RegisterCopy,
   UpdateLease,
 } from "@steppe/proto";
-import { decodeSnapshot, encodeSnapshot, FAILOVER_HISTORY_LOG_VERSION } from "@steppe/state";
+import { decodeSnapshot, encodeSnapshot, LOG_FEATURES } from "@steppe/state";
 import { Ledger } from "@steppe/state/internal";
 import { expect, test } from "vitest";
 import { changedDecisions } from "./decisions.ts";
@@ -83,7 +83,7 @@ test("a region has returned when the first other sees it, unless it is lost agai
 function region() {
   const ledger = new Ledger();
   const raise = (Version: number) => ledger.run({ $case: "RaiseLogVersion", value: { Version } });
-  raise(FAILOVER_HISTORY_LOG_VERSION - 1);
+  raise(LOG_FEATURES.failoverHistory - 1);
   const Regions = ["us", "eu"].map((Name) => MultiregionRegion.create({ Name }));
   const Job = mockJob({
     ID: "web",
@@ -108,7 +108,7 @@ test("no history is written until the log version is raised, and a failover that
     return Jobs.map(({ History }) => History);
   };
   expect([cover(10, "eu"), cover(20), cover(30, "eu")]).toEqual([[[]], [[]], [[]]]);
-  raise(FAILOVER_HISTORY_LOG_VERSION);
+  raise(LOG_FEATURES.failoverHistory);
   cover(40);
   expect(cover(50), "a history alone is no reason to write").toEqual([]);
   expect([...restored().failovers.values()]).toMatchObject([{ History: [{ CoverTime: 30, EndTime: 40 }] }]);
@@ -124,7 +124,7 @@ test("a singleton's last ten leases are recorded, once the log version is raised
     return [...restored().singletons.values()].flatMap(({ History }) => History);
   };
   expect(holdAndEnd(1)).toEqual([]);
-  raise(FAILOVER_HISTORY_LOG_VERSION);
+  raise(LOG_FEATURES.failoverHistory);
   expect(holdAndEnd(2)).toEqual([{ Holder: "us", Epoch: 2, Time: ledger.now, Reason: "held", EndReason: "ended" }]);
   for (let epoch = 3; epoch < 12; epoch++) holdAndEnd(epoch);
   expect(holdAndEnd(12).map(({ Epoch }) => Epoch)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);

@@ -10,7 +10,7 @@ import {
   type RegionStatus,
 } from "@steppe/proto";
 import { logVersionOf } from "@steppe/server";
-import { FAILOVER_LOG_VERSION, jobKey, type StateView, splitJobKey } from "@steppe/state";
+import { jobKey, logSupports, type StateView, splitJobKey } from "@steppe/state";
 import { isDraining, isVote, majorityOf, PROBLEMS } from "../view/view.ts";
 
 export function regionStatusOf(
@@ -89,13 +89,13 @@ function jobsOf(name: string, reports: ReadonlyMap<string, RegionReport>): Regio
 /** Why a job's failover would not work as it asks, from what this server knows without asking anybody. */
 export function failoverWarnings(job: Job, view: StateView, members: readonly Member[]): string[] {
   const known = knownRegions(members);
-  const isOlder = (it: Member) => it.Status === "alive" && logVersionOf(it) < FAILOVER_LOG_VERSION;
+  const isOlder = (it: Member) => it.Status === "alive" && !logSupports(logVersionOf(it), "failover");
   const older = [...new Set(members.filter(isOlder).map(({ Region }) => Region))];
   const whyNot = (name: string) => {
     if (!known.includes(name)) return "no region of this name is known";
     if (older.includes(name)) return "it runs an older version";
     const problem = view.regions.get(name)?.Problem;
-    const isHeldBack = view.logVersion < FAILOVER_LOG_VERSION || problem === PROBLEMS.logVersion;
+    const isHeldBack = !logSupports(view.logVersion, "failover") || problem === PROBLEMS.logVersion;
     if (isHeldBack && older.length > 0) return `its log version cannot be raised until ${older.join(", ")} is upgraded`;
     return problem === PROBLEMS.token ? problem : undefined;
   };

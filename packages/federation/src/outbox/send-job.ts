@@ -1,6 +1,6 @@
 import { SteppeError, singletonPolicyOf } from "@steppe/model";
 import { type JobRegisterResponse, type OwedCopies, RegionReportRequest, WriteOptions } from "@steppe/proto";
-import { SINGLETON_LOG_VERSION } from "@steppe/state";
+import { logSupports } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 
 export const SEND_TIMEOUT_MS = 5_000;
@@ -27,7 +27,7 @@ export async function sendJob(
   if (job.Job !== undefined && singletonPolicyOf(job.Job) !== undefined) {
     // An older release would run it as an ordinary job, beside the holder.
     const { LogVersion } = await route(region).federation.report(RegionReportRequest.create(), call);
-    if (LogVersion < SINGLETON_LOG_VERSION)
+    if (!logSupports(LogVersion, "singleton"))
       throw new SteppeError("refused", "a singleton needs a region that is upgraded");
   }
   return await route(region).jobs.takeCopy({ Write, Owed: job }, call);

@@ -11,13 +11,7 @@ import {
   type WriteOptions,
 } from "@steppe/proto";
 import type { Writer } from "@steppe/server";
-import {
-  FAILOVER_LOG_VERSION,
-  PLAN_LOG_VERSION,
-  REGIONAL_JOBS_LOG_VERSION,
-  STOP_REGIONS_LOG_VERSION,
-  type StateView,
-} from "@steppe/state";
+import { logSupports, type StateView } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isBehindQueuedWrite } from "../outbox/order.ts";
 import { isRejection } from "../outbox/rejections.ts";
@@ -110,7 +104,7 @@ export function createGlobalWrites(
   /** Until the log version is raised, `apply` takes an ordinary job for a regional one, so no global stop may reach it. */
   function mustSpare({ Namespace, JobID }: DeregisterJob): boolean {
     const job = view.jobs.get(Namespace, JobID)?.job;
-    return view.logVersion < STOP_REGIONS_LOG_VERSION && job !== undefined && !isRegionalJob(job);
+    return !logSupports(view.logVersion, "stopRegions") && job !== undefined && !isRegionalJob(job);
   }
 
   return {
@@ -127,7 +121,7 @@ export function createGlobalWrites(
       const Regions = regionsOf(submitted).filter((name) => name !== region);
       const { EvalPriority, PreserveResources } = Register;
       const added = { Counts, PreserveResources, Submission };
-      const isStored = view.logVersion >= REGIONAL_JOBS_LOG_VERSION;
+      const isStored = logSupports(view.logVersion, "regionalJobs");
       const Owed = OwedCopies.create({
         Namespace,
         JobID,
@@ -190,8 +184,8 @@ function wordsFor({ Job, Promoted }: OwedCopies): [verb: string, noun: string] {
 /** What a region stores of a delivered write. Only a promotion is passed on, to the regions that may still lack it. */
 export function asReceived(view: StateView, sent: OwedCopies, region: string): OwedCopies | undefined {
   const entry =
-    sent.Job?.Proved && view.logVersion < PLAN_LOG_VERSION ? { ...sent, Job: { ...sent.Job, Proved: false } } : sent;
-  if (view.logVersion < FAILOVER_LOG_VERSION) return undefined;
-  if (view.logVersion < REGIONAL_JOBS_LOG_VERSION) return { ...entry, ...NOT_STORED_YET, Regions: [] };
+    sent.Job?.Proved && !logSupports(view.logVersion, "plan") ? { ...sent, Job: { ...sent.Job, Proved: false } } : sent;
+  if (!logSupports(view.logVersion, "failover")) return undefined;
+  if (!logSupports(view.logVersion, "regionalJobs")) return { ...entry, ...NOT_STORED_YET, Regions: [] };
   return { ...entry, Regions: entry.Promoted ? entry.Regions.filter((name) => name !== region) : [] };
 }

@@ -2,15 +2,7 @@
 // states and from what the deployment stores, so neither a lost report nor a new leader changes it.
 import { regionsOf, sameMessage } from "@steppe/model";
 import { type Deployment, MoveDeployment, type RolloutProgress } from "@steppe/proto";
-import {
-  FAILOVER_LOG_VERSION,
-  type JobKey,
-  type JobView,
-  jobKey,
-  PLAN_LOG_VERSION,
-  runningDescription,
-  type StateView,
-} from "@steppe/state";
+import { type JobKey, type JobView, jobKey, logSupports, runningDescription, type StateView } from "@steppe/state";
 import type { LeaderContext } from "../context.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { hasProved } from "../plan/next-step.ts";
@@ -77,8 +69,8 @@ export class Rollouts {
       strategy: job.Multiregion?.Strategy,
       progress: progressOf(state, key),
       holds: deployment.Holds.length > 0 ? deployment.Holds : holdsOfOlderLog(deployment),
-      storesHolds: state.logVersion >= PLAN_LOG_VERSION,
-      release: state.logVersion >= FAILOVER_LOG_VERSION ? "unblock" : "resume",
+      storesHolds: logSupports(state.logVersion, "plan"),
+      release: logSupports(state.logVersion, "failover") ? "unblock" : "resume",
       origin: state.registrations.get(key)?.Write?.Job?.Region,
       isOutdated: [...entry.allocations].some((it) => !it.terminal && it.Job.Version !== job.Version),
       lastSeen: open.lastSeen,
@@ -119,7 +111,7 @@ export class Rollouts {
       move.Status = step.status;
       move.StatusDescription = step.status === "running" ? runningDescription(deployment) : step.description;
     }
-    if (state.logVersion >= PLAN_LOG_VERSION) {
+    if (logSupports(state.logVersion, "plan")) {
       if (step.kind === "move") move.Holds = [...(step.holds ?? [])];
       // A write would reject the plans that a running deployment has under way, and that deployment needs no proof yet.
       move.Proved = isNewlyProved && (step.kind === "move" || From !== "running");

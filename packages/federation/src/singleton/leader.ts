@@ -11,7 +11,7 @@ import {
   isSingleton,
   type JobKey,
   type JobView,
-  PLAN_LOG_VERSION,
+  logSupports,
   type StateView,
   splitJobKey,
 } from "@steppe/state";
@@ -207,7 +207,7 @@ export class SingletonLeader {
   }
 
   #ifStored(fields: Partial<UpdateLease>): Partial<UpdateLease> {
-    return this.#context.state.logVersion >= PLAN_LOG_VERSION ? fields : {};
+    return logSupports(this.#context.state.logVersion, "plan") ? fields : {};
   }
 
   /** Nodes renew the lease while they run its tasks. Until then, and between launches, the leader does. */

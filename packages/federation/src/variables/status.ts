@@ -1,7 +1,7 @@
 // Where a version of a variable has arrived. Pure: it says only what each region has just reported.
 import { quote } from "@steppe/model";
 import type { VariableInspectResponse, VariableRegionStatus, VariableStatus, VariableVersion } from "@steppe/proto";
-import { isNewer, REPLICATED_VARIABLES_LOG_VERSION } from "@steppe/state";
+import { isNewer, logSupports } from "@steppe/state";
 
 /** A region's response, or why there is none. */
 export type Inspected =
@@ -31,7 +31,7 @@ function statusIn(
     if (!keeps || !Exists) return ["deleted", Exists ? "it has a variable of its own at this path" : ""];
     return Unreadable ? ["unreadable", "its key is lost; see `steppe operator keyring status`"] : ["current"];
   }
-  if (LogVersion < REPLICATED_VARIABLES_LOG_VERSION) return ["pending", `it is still at log version ${LogVersion}`];
+  if (!logSupports(LogVersion, "replicatedVariables")) return ["pending", `it is still at log version ${LogVersion}`];
   if (keeps && !HasNamespace) return ["pending", `it has no namespace ${quote(version.Namespace)}`];
   if (!Exists) return [keeps ? "pending" : "deleted", keeps ? "it does not have the variable" : ""];
   return ["pending", theirs?.Regions.includes(region) ? "it has an older version" : "it has a variable of its own"];

@@ -8,7 +8,7 @@ import {
   type RolloutProgress,
   type RolloutsResponse,
 } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION, type JobKey } from "@steppe/state";
+import { type JobKey, logSupports } from "@steppe/state";
 import type { RouteTo } from "../context.ts";
 import { isUnreachable } from "../remote-call.ts";
 import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
@@ -197,5 +197,5 @@ function undefinedIfUnsupported(error: unknown): undefined {
 
 function problemOf(report: RegionReport | undefined): string {
   if (report === undefined) return PROBLEMS.noReport;
-  return report.LogVersion < FAILOVER_LOG_VERSION ? PROBLEMS.logVersion : "";
+  return logSupports(report.LogVersion, "failover") ? "" : PROBLEMS.logVersion;
 }

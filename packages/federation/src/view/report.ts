@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
 import type { RegionReport, RegionReportRequest, SingletonReport } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION, type JobKey, type JobView, type StateView } from "@steppe/state";
+import { type JobKey, type JobView, logSupports, type StateView } from "@steppe/state";
 import type { Observation } from "./health.ts";
 import { jobReportOf } from "./job-report.ts";
 import { progressOf, registrationsOf } from "./progress.ts";
@@ -17,7 +17,7 @@ export function regionReportOf(
 ): RegionReport {
   const Jobs = failoverJobs(state).map((entry) => jobReportOf(state, entry, observation));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
-  const isUpgraded = state.logVersion >= FAILOVER_LOG_VERSION;
+  const isUpgraded = logSupports(state.logVersion, "failover");
   return {
     Region,
     Now: observation.now,

@@ -1,7 +1,7 @@
 // Derives each group's rollout status from the job's deployment. Nothing here modifies the state.
 import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
-import { type AllocationView, type DeploymentView, failsOver, type JobView, PLAN_LOG_VERSION } from "@steppe/state";
+import { type AllocationView, type DeploymentView, failsOver, type JobView, logSupports } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import { isRunnable } from "./runnable.ts";
 
@@ -61,7 +61,7 @@ export class JobRollout {
     // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
     // roll out the unproved registration early.
     const isUnproved =
-      this.failsOver && view.logVersion >= PLAN_LOG_VERSION && job.Rollout === jobView.rollout && !job.Proved;
+      this.failsOver && logSupports(view.logVersion, "plan") && job.Rollout === jobView.rollout && !job.Proved;
     this.regional =
       jobView.rollout !== 0 && (jobView.rolloutVersion === job.Version || isUnproved) && regionsOf(job).length > 1;
     this.#deploys = hasDeployments(job.Type);

@@ -8,7 +8,7 @@ import {
   RegisterCopy,
   type UpdateStrategy,
 } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION } from "@steppe/state";
+import { LOG_FEATURES } from "@steppe/state";
 import { World } from "./world.ts";
 
 /**
@@ -19,7 +19,7 @@ export class FailoverWorld extends World {
 
   constructor(count: number, update: Partial<UpdateStrategy> = {}, seed = 1) {
     super(seed);
-    this.run({ $case: "RaiseLogVersion", value: { Version: FAILOVER_LOG_VERSION } });
+    this.run({ $case: "RaiseLogVersion", value: { Version: LOG_FEATURES.failover } });
     this.addNodes(...Array.from({ length: 4 }, (_, i) => mockNode({}, i)));
     this.job.Multiregion = Multiregion.create({ Regions: [{ Name: "us" }, { Name: "eu" }] });
     for (const group of this.job.TaskGroups) {

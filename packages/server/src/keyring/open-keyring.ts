@@ -1,6 +1,6 @@
 import type { RegionBus } from "@steppe/log";
 import type { Clock, Logger, Random } from "@steppe/model";
-import type { StateView } from "@steppe/state";
+import { logSupports, type StateView } from "@steppe/state";
 import type { Membership } from "../membership/membership.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import type { ServerSettings } from "../settings.ts";
@@ -30,7 +30,8 @@ export function keyringPeers(membership: Membership, { oldWorkers, replica }: Op
   // A worker of log version 1 stops at the first key.
   const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
   return {
-    supportKeys: () => membership.logVersion() >= 3 && (hasKeys() || oldWorkers.running === undefined),
+    supportKeys: () =>
+      logSupports(membership.logVersion(), "rootKeys") && (hasKeys() || oldWorkers.running === undefined),
     names() {
       if (!hasKeys() && !oldWorkers.allHeard) return undefined;
       const { names, mayBeMore } = membership.known();

@@ -9,7 +9,7 @@ import {
   type ReplicatedLog,
 } from "@steppe/log";
 import { type Clock, type Logger, MILLISECOND, type Random } from "@steppe/model";
-import { type apply, type Changes, decodeSnapshot, LOG_VERSION, State } from "@steppe/state";
+import { type apply, type Changes, decodeSnapshot, LOG_VERSION, logSupports, State } from "@steppe/state";
 import { Watches } from "@steppe/watch";
 import { type Meter, NO_METER } from "../metrics/figures.ts";
 import { meteredApply, meteredProposer, meterPlans } from "../metrics/metered.ts";
@@ -101,7 +101,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     clock: stampClock(clock, replicaTime(state, applier, clock)),
     random,
     logger,
-    maySplit: () => (deps.logVersion?.() ?? LOG_VERSION) >= 2,
+    maySplit: () => logSupports(deps.logVersion?.() ?? LOG_VERSION, "chunks"),
   });
   const proposer = meteredProposer(given, meter, clock);
   // Behind the proposer: who wrote is answered before who waits.

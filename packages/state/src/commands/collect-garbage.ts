@@ -1,6 +1,6 @@
 import type { CollectGarbage, DeleteEvaluations, Evaluation, Outcome, ReconcileSummaries } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
-import { ALLOCATION_ENDS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
@@ -31,7 +31,7 @@ export function collectGarbage(state: State, step: Step, command: CollectGarbage
  */
 export function isCollectable({ logVersion }: Pick<StateView, "logVersion">, allocation: AllocationView): boolean {
   if (allocation.clientTerminal) return true;
-  return allocation.terminal && allocation.ClientStatus === "pending" && logVersion >= ALLOCATION_ENDS_LOG_VERSION;
+  return allocation.terminal && allocation.ClientStatus === "pending" && logSupports(logVersion, "allocationEnds");
 }
 
 function collectEach<T>(items: readonly T[], collect: (item: T) => boolean): number {

@@ -1,7 +1,7 @@
 // The lifecycle of a deployment: its status changes, and the counts of its task groups.
 import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
-import { PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import { provesVersion } from "../proof.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
@@ -34,7 +34,7 @@ export function markProved(state: State, { deployment }: DeploymentEntry): void 
 }
 
 function needsProof({ logVersion }: State, { rollout, job }: JobState): boolean {
-  return logVersion >= PLAN_LOG_VERSION && rollout !== 0 && !job.Proved;
+  return logSupports(logVersion, "plan") && rollout !== 0 && !job.Proved;
 }
 
 export function cancelActive(state: State, step: Step, job: JobState, StatusDescription: string): void {
@@ -106,7 +106,7 @@ export function runningDescription(deployment: Deployment): string {
  * singleton, or its voters.
  */
 export function rollbackVersion({ logVersion }: StateView, { job, versions }: JobView): Job | undefined {
-  const votersOf = (it: Job) => (logVersion < PLAN_LOG_VERSION ? undefined : singletonPolicyOf(it)?.voters.join());
+  const votersOf = (it: Job) => (logSupports(logVersion, "plan") ? singletonPolicyOf(it)?.voters.join() : undefined);
   return versions.findLast((it) => it.Stable && votersOf(it) === votersOf(job));
 }
 

@@ -1,7 +1,7 @@
 // Adjusts the targets of an active deployment when regional failover changes the job's counts.
 import { failoverSettingsChanged, groupUpdate, own, preferencesChanged } from "@steppe/model";
 import type { Deployment, DeploymentState, Job, TaskGroup } from "@steppe/proto";
-import { PLAN_LOG_VERSION, PREFERENCES_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import { groupNameIn } from "../renamed-groups.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
@@ -35,7 +35,7 @@ function adjustTargets(state: State, step: Step, job: JobState): Deployment | un
   if (entry === undefined) return undefined;
   const counted = [...job.allocations].filter((it) => isCounted(it, entry.deployment));
   const byGroup = Map.groupBy(counted, (it) =>
-    state.logVersion < PLAN_LOG_VERSION ? it.TaskGroup : groupNameIn(job.job, it),
+    logSupports(state.logVersion, "plan") ? groupNameIn(job.job, it) : it.TaskGroup,
   );
   const changed = new Map<string, Targets>();
   for (const group of job.job.TaskGroups) {
@@ -63,7 +63,7 @@ function adjustTargets(state: State, step: Step, job: JobState): Deployment | un
  */
 function keepsDeadline({ logVersion }: State, group: DeploymentState): boolean {
   const isBehind = group.HealthyAllocs < Math.min(group.PlacedAllocs, group.DesiredTotal);
-  return group.RequireProgressBy === 0 || (isBehind && logVersion >= REGIONAL_JOBS_LOG_VERSION);
+  return group.RequireProgressBy === 0 || (isBehind && logSupports(logVersion, "regionalJobs"));
 }
 
 function targetsOf(
@@ -94,9 +94,9 @@ function isCounted(allocation: AllocationState, { ID }: Deployment): boolean {
 }
 
 function needsReplacing(state: State, { Job }: AllocationState, job: Job, group: TaskGroup): boolean {
-  if (state.logVersion < REGIONAL_JOBS_LOG_VERSION && failoverSettingsChanged(Job, job)) return true;
+  if (!logSupports(state.logVersion, "regionalJobs") && failoverSettingsChanged(Job, job)) return true;
   const before = groupOf(Job, group.Name);
   if (before === undefined) return true;
-  if (state.logVersion < PREFERENCES_LOG_VERSION && preferencesChanged(before, group, Job, job)) return true;
+  if (!logSupports(state.logVersion, "preferences") && preferencesChanged(before, group, Job, job)) return true;
   return groupUpdate(before, group, Job, job) === "destructive";
 }

@@ -20,7 +20,7 @@ import type {
   SetAllocationHealth,
   UnblockDeployment,
 } from "@steppe/proto";
-import { FAILOVER_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
@@ -177,8 +177,8 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   const { entry } = found;
   const { From, Status, StatusDescription } = command;
   if (entry.deployment.Status !== From) return refuse(step, "refused", `deployment is no longer ${From}`);
-  const isExplained = state.logVersion >= FAILOVER_LOG_VERSION;
-  const storesPlan = state.logVersion >= PLAN_LOG_VERSION;
+  const isExplained = logSupports(state.logVersion, "failover");
+  const storesPlan = logSupports(state.logVersion, "plan");
   if (command.Proved) markProved(state, entry);
   if (Status === "successful") succeed(state, step, entry, isExplained ? StatusDescription : undefined);
   else decide(state, step, entry, { Status, StatusDescription, Holds: storesPlan ? command.Holds : [] });
@@ -206,8 +206,8 @@ export function unblockDeployment(state: State, step: Step, { DeploymentID }: Un
 
 /** Earlier log versions recorded a hold only in the description, and their entries must replay unchanged. */
 function isHeld({ logVersion }: State, { Status, Holds, StatusDescription }: Deployment): boolean {
-  if (logVersion >= PLAN_LOG_VERSION) return Status === "pending" && Holds.length > 0;
-  return logVersion >= FAILOVER_LOG_VERSION && StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held);
+  if (logSupports(logVersion, "plan")) return Status === "pending" && Holds.length > 0;
+  return logSupports(logVersion, "failover") && StatusDescription.startsWith(DEPLOYMENT_DESCRIPTIONS.held);
 }
 
 export function setAllocationHealth(state: State, step: Step, command: SetAllocationHealth): Outcome {

@@ -1,5 +1,5 @@
 import type { Evaluation, Node } from "@steppe/proto";
-import { NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -40,7 +40,7 @@ export class NodeEvaluations {
     if (node === undefined) return this;
     const { jobs, logVersion } = this.#state;
     for (const job of jobs.system) {
-      if (job.job.Type === "system" || logVersion < NODE_EVALUATIONS_LOG_VERSION) this.#evaluate(job, node);
+      if (job.job.Type === "system" || !logSupports(logVersion, "nodeEvaluations")) this.#evaluate(job, node);
     }
     return this;
   }

@@ -1,6 +1,6 @@
 import { isParameterized } from "@steppe/model";
 import { type EvaluateJob, Evaluation, type Job, type Outcome, type UpsertEvaluations } from "@steppe/proto";
-import { LAUNCHES_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
@@ -36,7 +36,7 @@ export function createEvaluation(
 
 /** Whether the job is a parameterized parent. Earlier log versions treated dispatched children as parents too. */
 export function isDispatchable({ logVersion }: Pick<State, "logVersion">, job: Job): boolean {
-  return logVersion >= LAUNCHES_LOG_VERSION ? isParameterized(job) : job.ParameterizedJob !== undefined;
+  return logSupports(logVersion, "launches") ? isParameterized(job) : job.ParameterizedJob !== undefined;
 }
 
 /** Makes a new evaluation of a job as it stands. */

@@ -10,7 +10,7 @@ import {
   type SetFailovers,
   type UpdateRegion,
 } from "@steppe/proto";
-import { COUNT_MOVE_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import { groupNameIn } from "../renamed-groups.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
@@ -44,7 +44,7 @@ export function setFailovers(state: State, step: Step, { Term, Jobs, Index }: Se
   for (const decision of Jobs) {
     const job = state.jobs.get(decision.Namespace, decision.JobID);
     // Skip a job that was purged or changed while the leader was deciding.
-    if (job === undefined || (state.logVersion >= PLAN_LOG_VERSION && Index > 0 && job.job.JobModifyIndex > Index))
+    if (job === undefined || (logSupports(state.logVersion, "plan") && Index > 0 && job.job.JobModifyIndex > Index))
       continue;
     const counts = () => job.job.TaskGroups.map((group) => wantedCount(state, job.job, group)).join();
     const before = counts();
@@ -63,7 +63,7 @@ export function setFailovers(state: State, step: Step, { Term, Jobs, Index }: Se
  */
 export function carryExtras(state: State, step: Step, job: JobState, next: Job): void {
   const decision = state.failovers.get(job.key);
-  if (decision === undefined || state.logVersion < PLAN_LOG_VERSION) return;
+  if (decision === undefined || !logSupports(state.logVersion, "plan")) return;
   const Extra = decision.Extra.flatMap((extra) => {
     const Name = groupNameIn(next, { Job: job.job, TaskGroup: extra.Name });
     const raised = (groupOf(next, Name)?.Count ?? 0) - (groupOf(job.job, extra.Name)?.Count ?? 0);
@@ -79,13 +79,13 @@ export function carryExtras(state: State, step: Step, job: JobState, next: Job):
  */
 export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, registration: OwedCopies): void {
   const { Write: previous, Earlier = [] } = state.registrations.get(job.key) ?? {};
-  if (state.logVersion < COUNT_MOVE_LOG_VERSION || !previous || before.Stop || !failsOver(state, job.job)) return;
+  if (!logSupports(state.logVersion, "countMove") || !previous || before.Stop || !failsOver(state, job.job)) return;
   const decision =
     state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
   const nameIn = (version: Job | undefined, TaskGroup: string) =>
-    version && state.logVersion >= PLAN_LOG_VERSION ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
+    version && logSupports(state.logVersion, "plan") ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
   // After a local revert, other regions may run the counts of the previous registration or of the revert's target.
-  const reverted = state.logVersion >= PLAN_LOG_VERSION && Earlier.find(({ Rollout }) => Rollout === before.Rollout);
+  const reverted = logSupports(state.logVersion, "plan") && Earlier.find(({ Rollout }) => Rollout === before.Rollout);
   const raisedIn = (region: string, group: string) => {
     const [was, inForce, is] = [previous, reverted || previous, registration].map((it) =>
       registeredCounts(it, region).get(nameIn(it.Job, group)),
@@ -100,7 +100,7 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
   const moves = job.job.TaskGroups.flatMap(({ Name, Count = 1 }) => {
     const raised = regionsOf(job.job).reduce((sum, region) => sum + raisedIn(region, Name), 0);
     // A raised count absorbs the extras that cover no region. In later log versions, `carryExtras` does this.
-    const kept = decision.Covers.length === 0 && state.logVersion < PLAN_LOG_VERSION ? (extras.get(Name) ?? 0) : 0;
+    const kept = decision.Covers.length === 0 && !logSupports(state.logVersion, "plan") ? (extras.get(Name) ?? 0) : 0;
     const moved = Math.max(-kept, Math.min((groupOf(before, nameIn(before, Name))?.Count ?? 0) - Count, raised));
     return moved === 0 ? [] : { Name, moved };
   });

@@ -1,5 +1,5 @@
 import type { Outcome, RevertJob, SetJobStability, TagJobVersion } from "@steppe/proto";
-import { PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
@@ -21,7 +21,7 @@ export function revertJob(state: State, step: Step, command: RevertJob): Outcome
   }
   const conflict =
     singletonConflict(state, target, job.job) ??
-    (state.logVersion < PLAN_LOG_VERSION ? undefined : singletonElsewhere(state, target));
+    (logSupports(state.logVersion, "plan") ? singletonElsewhere(state, target) : undefined);
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   const source = job.sourceOf(JobVersion);
   const stored = putJob(state, step, target, job);

@@ -1,6 +1,6 @@
 import { isPeriodicActive, periodicChild } from "@steppe/model";
 import type { LaunchPeriodic, Outcome } from "@steppe/proto";
-import { LAUNCHES_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
@@ -18,7 +18,7 @@ export function launchPeriodic(state: State, step: Step, command: LaunchPeriodic
     return refuse(step, "stale-term", "the lease term has passed");
   if (parent === undefined) return refuse(step, "refused", "job not found");
   if (parent.job.Periodic === undefined) return refuse(step, "refused", "can't force launch non-periodic job");
-  if (state.logVersion >= LAUNCHES_LOG_VERSION ? !isPeriodicActive(parent.job) : parent.job.Stop) {
+  if (logSupports(state.logVersion, "launches") ? !isPeriodicActive(parent.job) : parent.job.Stop) {
     const [id, namespace] = [JSON.stringify(parent.job.ID), parent.job.Namespace];
     return refuse(
       step,

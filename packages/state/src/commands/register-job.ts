@@ -2,7 +2,7 @@ import { DEPLOYMENT_DESCRIPTIONS, singletonPolicyOf, specChanged } from "@steppe
 import { type Job, type JobSubmission, JobSummary, type Outcome, type RegisterJob } from "@steppe/proto";
 import { jobKey } from "../changes.ts";
 import { groupSummary } from "../job-summary.ts";
-import { AUTHORS_LOG_VERSION, PLAN_LOG_VERSION, SINGLETON_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
@@ -28,7 +28,7 @@ export function registerJob(state: State, step: Step, command: RegisterJob, isDe
   const conflict =
     indexConflict(command, existing) ??
     (existing && transitionConflict(state, job, existing.job)) ??
-    (isDelivered || state.logVersion < PLAN_LOG_VERSION ? undefined : singletonElsewhere(state, job));
+    (isDelivered || !logSupports(state.logVersion, "plan") ? undefined : singletonElsewhere(state, job));
   if (conflict !== undefined) return refuse(step, "refused", conflict);
   if (existing !== undefined) preserve(job, existing.job, command);
   const stored = putJob(state, step, job, existing);
@@ -81,7 +81,7 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
 /** After a stop, scaling or revert, gives the new version the submitted source of the version it derives from. */
 export function carrySource({ logVersion }: State, job: JobState, from: JobSubmission | undefined): void {
   const { Version, JobModifyIndex } = job.job;
-  if (from !== undefined && logVersion >= AUTHORS_LOG_VERSION) job.submit({ ...from, Version, JobModifyIndex });
+  if (from !== undefined && logSupports(logVersion, "authors")) job.submit({ ...from, Version, JobModifyIndex });
 }
 
 /** The version that registering `job` at `index` would create, or `before` itself if nothing would change. */
@@ -147,7 +147,7 @@ export function transitionConflict(state: StateView, job: Job, before: Job): str
  * and must never run the job under different rules meanwhile.
  */
 export function singletonConflict({ logVersion }: StateView, job: Job, before: Job): string | undefined {
-  return logVersion < SINGLETON_LOG_VERSION || before.Stop
+  return !logSupports(logVersion, "singleton") || before.Stop
     ? undefined
     : singletonChange(job, singletonPolicyOf(before)?.voters);
 }
@@ -156,7 +156,7 @@ export function singletonConflict({ logVersion }: StateView, job: Job, before: J
 export function singletonElsewhere({ logVersion, registrations }: StateView, job: Job): string | undefined {
   const { Write, Voters = [] } = registrations.get(jobKey(job.Namespace, job.ID)) ?? {};
   const voters = Write?.Job ? (singletonPolicyOf(Write.Job)?.voters ?? []) : Voters;
-  return logVersion >= SINGLETON_LOG_VERSION && voters.length > 0 ? singletonChange(job, voters) : undefined;
+  return logSupports(logVersion, "singleton") && voters.length > 0 ? singletonChange(job, voters) : undefined;
 }
 
 function singletonChange(job: Job, votersBefore: readonly string[] | undefined): string | undefined {

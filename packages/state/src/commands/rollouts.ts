@@ -3,7 +3,7 @@
 import { DAY, isRegionalJob, regionsOf } from "@steppe/model";
 import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
-import { FAILOVER_LOG_VERSION, REGIONAL_JOBS_LOG_VERSION, STOP_REGIONS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
@@ -39,7 +39,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
-  if (state.logVersion >= REGIONAL_JOBS_LOG_VERSION) job.amend({ Rollout });
+  if (logSupports(state.logVersion, "regionalJobs")) job.amend({ Rollout });
   state.jobs.classify(job);
   state.digest.number(Rollout);
   recordAndEnqueue(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
@@ -64,7 +64,7 @@ export function stopCopy(state: State, step: Step, command: StopCopy): Outcome {
     recordAndEnqueue(state, command.Owed && { ...command.Owed, JobRegions }, Rollout);
     return { ...outcome, Rollout };
   };
-  if (state.logVersion < STOP_REGIONS_LOG_VERSION) return recorded(stopHere(), []);
+  if (!logSupports(state.logVersion, "stopRegions")) return recorded(stopHere(), []);
 
   const job = state.jobs.get(Namespace, JobID)?.job;
   const regionsHere = job !== undefined && isRegionalJob(job) ? regionsOf(job) : [];
@@ -111,7 +111,7 @@ function numberOf(
 ): number {
   if (!First) return Rollout;
   const known = [newestSeen(state, Namespace, JobID), state.owed.get(Namespace, JobID)?.Rollout ?? 0];
-  const step = state.logVersion >= FAILOVER_LOG_VERSION ? ROLLOUT_STEP : 1;
+  const step = logSupports(state.logVersion, "failover") ? ROLLOUT_STEP : 1;
   return Math.max(Rollout, ...known.map((it) => it + step));
 }
 
@@ -123,7 +123,7 @@ function newestSeen({ jobs, registrations }: State, namespace: string, id: strin
 function recordAndEnqueue(state: State, pending: OwedCopies | undefined, Rollout: number): void {
   if (pending === undefined) return;
   state.putOutboxEntry({ ...pending, Rollout });
-  if (state.logVersion < FAILOVER_LOG_VERSION) return;
+  if (!logSupports(state.logVersion, "failover")) return;
   if (pending.Job === undefined) forgetOldStops(state);
   const Key = jobKey(pending.Namespace, pending.JobID);
   const Earlier = earlierRegistrations(state, Key);
@@ -134,7 +134,7 @@ function recordAndEnqueue(state: State, pending: OwedCopies | undefined, Rollout
 function earlierRegistrations({ logVersion, jobs, registrations }: State, key: JobKey): OwedCopies[] {
   const { Earlier = [], Write } = registrations.get(key) ?? {};
   const versions = jobs.byKey.get(key)?.versions;
-  if (logVersion < REGIONAL_JOBS_LOG_VERSION || versions === undefined) return [];
+  if (!logSupports(logVersion, "regionalJobs") || versions === undefined) return [];
   // Drop the submitted source, which is already stored with the job version.
   const all = Write?.Job === undefined ? Earlier : [...Earlier, { ...Write, Submission: undefined }];
   return all.filter((it) => it === all.at(-1) || versions.some(({ Rollout }) => Rollout === it.Rollout));

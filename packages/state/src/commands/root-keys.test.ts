@@ -1,6 +1,6 @@
 import { ChangeKeys, LockVariable, MergeVariable, WriteVariable } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
-import { ROOT_KEY_CHECK_LOG_VERSION } from "../log-version.ts";
+import { LOG_FEATURES } from "../log-version.ts";
 import { Ledger } from "../testing/ledger.ts";
 
 const PLACE = { Namespace: "default", Path: "db" };
@@ -31,7 +31,7 @@ const keyOf = ({ state }: Ledger) => state.variables.get(PLACE.Namespace, PLACE.
 
 describe.each(Object.entries(WRITES))("a variable's %s under a removed root key", (_, command) => {
   test("is refused, and can be repeated under an existing key", () => {
-    const ledger = ledgerAt(ROOT_KEY_CHECK_LOG_VERSION);
+    const ledger = ledgerAt(LOG_FEATURES.rootKeyCheck);
     ledger.run(command("removed"));
     expect(keyOf(ledger)).toBeUndefined();
     ledger.run(command("kept"));
@@ -39,14 +39,14 @@ describe.each(Object.entries(WRITES))("a variable's %s under a removed root key"
   });
 
   test("is stored below that log version, as earlier releases store it", () => {
-    const ledger = ledgerAt(ROOT_KEY_CHECK_LOG_VERSION - 1);
+    const ledger = ledgerAt(LOG_FEATURES.rootKeyCheck - 1);
     ledger.run(command("removed"));
     expect(keyOf(ledger)).toBe("removed");
   });
 });
 
 test("a variable that is encrypted again under a removed root key keeps its key", () => {
-  const ledger = ledgerAt(ROOT_KEY_CHECK_LOG_VERSION);
+  const ledger = ledgerAt(LOG_FEATURES.rootKeyCheck);
   ledger.run({ $case: "WriteVariable", value: WriteVariable.create({ Variable: sealedBy("kept") }) });
   const Reseal = [{ ...sealedBy("removed"), ModifyIndex: ledger.state.index }];
   ledger.run({ $case: "Barrier", value: { Keys: ChangeKeys.create({ Reseal }) } });

@@ -1,5 +1,5 @@
 import type { ChangeKeys, Outcome, RootKey, Variable } from "@steppe/proto";
-import { ROOT_KEY_CHECK_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, type Step } from "../step.ts";
 
@@ -35,7 +35,7 @@ export function changeKeys(state: State, step: Step, { Put, Rekey, Remove, Resea
 
 /** Whether the key that encrypted a variable was removed before the write was applied, so that nobody could read it. */
 export function lacksRootKey({ logVersion, rootKeys }: State, { Sealed }: Pick<Variable, "Sealed">): boolean {
-  return logVersion >= ROOT_KEY_CHECK_LOG_VERSION && Sealed !== undefined && rootKeys.get(Sealed.KeyID) === undefined;
+  return logSupports(logVersion, "rootKeyCheck") && Sealed !== undefined && rootKeys.get(Sealed.KeyID) === undefined;
 }
 
 /** Placeholders for the `Items` of an encrypted variable. They preserve only the number of items. */

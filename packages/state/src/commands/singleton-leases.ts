@@ -13,7 +13,7 @@ import {
   type UpdateLease,
 } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
-import { DRAINED_LAUNCH_LOG_VERSION, FAILOVER_HISTORY_LOG_VERSION, PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationView, JobView, StateView } from "../view.ts";
@@ -49,7 +49,7 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
   const Missed = [...(before?.Missed ?? []), ...command.Missed, ...interrupted].slice(-MISSED_KEPT);
   const Since = same?.Status === Status ? same.Since : step.time;
   const Allocations = same?.Allocations ?? [];
-  const History = state.logVersion < FAILOVER_HISTORY_LOG_VERSION ? [] : historyAfter(before, command, step.time);
+  const History = logSupports(state.logVersion, "failoverHistory") ? historyAfter(before, command, step.time) : [];
   const launches = same ? [] : command.MadeUp;
   const outcome = {
     Short: command.Short || (same?.Short ?? false),
@@ -105,7 +105,8 @@ function stopLaunches(
   );
   return launches.map((launch) => {
     const { Namespace, ID } = launch.job;
-    const isUnstarted = state.logVersion >= PLAN_LOG_VERSION && lease?.Status === "held" && !wasAdmitted(launch, lease);
+    const isUnstarted =
+      logSupports(state.logVersion, "plan") && lease?.Status === "held" && !wasAdmitted(launch, lease);
     deregisterJob(state, step, DeregisterJob.create({ Namespace, JobID: ID }));
     const missed = interruption(ID, reason);
     return isUnstarted
@@ -155,7 +156,7 @@ export function admissionProblem(
   const { Job } = allocation;
   // An allocation of a group that this version renamed or removed may do the same work, so it must end first too.
   const isOfOtherVersion = (name: string) =>
-    logVersion >= PLAN_LOG_VERSION &&
+    logSupports(logVersion, "plan") &&
     Job.ParentID === "" &&
     !Job.TaskGroups.some((it) => name.includes(`.${it.Name}[`));
   const previous = lease.Allocations.find(({ Name }) => Name === allocation.Name || isOfOtherVersion(Name));
@@ -184,7 +185,7 @@ export function noteEnded(state: State, step: Step, id: string, clientStatus: st
 /** Records a drained launch as missed. As in Nomad, a batch allocation stopped by a node drain is not replaced. */
 function noteDrained(state: State, step: Step, job: Job): void {
   const lease = state.singletons.get(leaseKeyOf(job));
-  if (lease === undefined || job.ParentID === "" || state.logVersion < DRAINED_LAUNCH_LOG_VERSION) return;
+  if (lease === undefined || job.ParentID === "" || !logSupports(state.logVersion, "drainedLaunch")) return;
   const missed = interruption(job.ID, "its node was drained");
   if (lease.Missed.some(({ From }) => From === missed.From)) return;
   state.putSingleton(step, { ...lease, Missed: [...lease.Missed, missed].slice(-MISSED_KEPT) });

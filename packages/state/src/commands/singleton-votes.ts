@@ -1,6 +1,6 @@
 // This region as a voter on singleton leases. A voter promises one holder at a time, and never an earlier epoch.
 import type { Ballot, CastVote, Outcome, Vote } from "@steppe/proto";
-import { PLAN_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
@@ -10,7 +10,7 @@ const RESTORED = "restored";
 export function castVote(state: State, step: Step, command: CastVote): Outcome {
   const ballot = command.Ballot && {
     ...command.Ballot,
-    Paused: state.logVersion < PLAN_LOG_VERSION ? 0 : command.Ballot.Paused,
+    Paused: logSupports(state.logVersion, "plan") ? command.Ballot.Paused : 0,
   };
   if (ballot === undefined) return refuse(step, "invalid", "Ballot must be specified");
   const before = state.votes.get(ballot.Key);

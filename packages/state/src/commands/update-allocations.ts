@@ -1,6 +1,6 @@
 import { own, reportedIds, sameMessage, wasStoppedByNode } from "@steppe/model";
 import type { AllocationUpdate, Outcome, ReportAllocations, StopAllocation, UpdateAllocations } from "@steppe/proto";
-import { ALLOCATION_ENDS_LOG_VERSION, CHECKS_LOG_VERSION, NODE_EVALUATIONS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -83,7 +83,7 @@ class JobFollowUps {
 
   /** An allocation that its node stopped needs a replacement, except in a sysbatch job, which runs once per node. */
   #mustRunAgain(allocation: AllocationState): boolean {
-    const isKnown = this.#state.logVersion >= NODE_EVALUATIONS_LOG_VERSION;
+    const isKnown = logSupports(this.#state.logVersion, "nodeEvaluations");
     return isKnown && allocation.Job.Type !== "sysbatch" && wasStoppedByNode(allocation);
   }
 
@@ -98,7 +98,7 @@ function shouldApply(state: State, allocation: AllocationState, update: Allocati
   if (allocation.ClientStatus === "lost") return false;
   const ended = allocation.ClientStatus === "complete" || allocation.ClientStatus === "failed";
   if (!ended) return true;
-  if (state.logVersion >= ALLOCATION_ENDS_LOG_VERSION && repeatsEnd(allocation, update)) return false;
+  if (logSupports(state.logVersion, "allocationEnds") && repeatsEnd(allocation, update)) return false;
   return update.ClientStatus !== "pending" && update.ClientStatus !== "running";
 }
 
@@ -121,7 +121,7 @@ function applyReport(state: State, allocation: AllocationState, update: Allocati
   if (update.NetworkStatus !== undefined) allocation.amend({ NetworkStatus: update.NetworkStatus });
   const updatesServices =
     FailingChecks !== allocation.FailingChecks || Services.length + allocation.Services.length > 0;
-  if (updatesServices && logVersion >= CHECKS_LOG_VERSION) allocation.amend({ FailingChecks, Services });
+  if (updatesServices && logSupports(logVersion, "checks")) allocation.amend({ FailingChecks, Services });
 }
 
 /** Accepts a node's health report only while the health is unknown, and only for the current deployment. */

@@ -8,7 +8,7 @@ import type {
   VariableLock,
   WriteVariable,
 } from "@steppe/proto";
-import { LOCK_TERMS_LOG_VERSION } from "../log-version.ts";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { isNewer, mergeVersions, namedAt, nextVersion, replicatesTo } from "../variable-versions.ts";
@@ -97,7 +97,7 @@ export function lockVariable(state: State, step: Step, command: LockVariable): O
   if (command.Operation === "renew") {
     const Lock = { ...before.Lock, Expires: step.time + before.Lock.TTL };
     // A renewal keeps `ModifyIndex`, so that it neither fails the holder's check-and-set nor wakes blocking queries.
-    const modified = state.logVersion < LOCK_TERMS_LOG_VERSION && { ModifyIndex: step.index, ModifyTime: step.time };
+    const modified = !logSupports(state.logVersion, "lockTerms") && { ModifyIndex: step.index, ModifyTime: step.time };
     state.putVariable(step, { ...before, Lock, ...modified });
   } else state.putVariable(step, unlocked(before, step, 0));
   return done(step);
@@ -115,10 +115,9 @@ function acquire(
   if (held !== undefined && held.ID !== ID) return done(step, { Conflict: true });
   if (before !== undefined && before.LockDelayUntil > step.time) return done(step, { Conflict: true });
   const times = { TTL, LockDelay, Expires: step.time + TTL };
-  const Lock =
-    state.logVersion >= LOCK_TERMS_LOG_VERSION
-      ? { ID: ID || step.mint(), ...times }
-      : (held ?? { ID: step.mint(), ...times });
+  const Lock = logSupports(state.logVersion, "lockTerms")
+    ? { ID: ID || step.mint(), ...times }
+    : (held ?? { ID: step.mint(), ...times });
   // A lock is local to this region, so acquiring it must not change the items of a replicated variable.
   const keepsItems = before !== undefined && (Object.keys(given.Items).length === 0 || isReplica(before));
   state.putVariable(step, { ...written(keepsItems ? before : given, before, step), Lock, LockDelayUntil: 0 });
