@@ -26,7 +26,7 @@ export function addsTo(version: VariableVersion, held: VariableVersion | undefin
   return isNewer(version, held) || version.Peers.some(({ Region, Named }) => Named > namedAt(held, Region));
 }
 
-/** The time of the newest version that named the region; 0 if `version` knows of none. */
+/** When a write last listed `region` among the variable's regions, as far as `version` records; otherwise 0. */
 export function namedAt(version: VariableVersion | undefined, region: string): number {
   return version?.Peers.find(({ Region }) => Region === region)?.Named ?? 0;
 }

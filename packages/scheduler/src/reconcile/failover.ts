@@ -10,7 +10,7 @@ import { Updates } from "./updates.ts";
 export interface GroupFailover {
   /** The part of the wanted count that is this region's own. */
   readonly own: number;
-  /** Number of instances to place even while the rollout is held. */
+  /** Number of instances to place even while this region's deployment waits for other regions. */
   readonly guaranteed: number;
   /** The older version to place while the current version is not yet accepted here. See `fallbackOf`. */
   readonly fallback: Job | undefined;

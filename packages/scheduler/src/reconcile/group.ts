@@ -205,7 +205,7 @@ export function newDeploymentState(
 ): DeploymentState | undefined {
   if (!rollout.deploys) return undefined;
   const isOutdated = inPlace.length + destructive.length > 0;
-  // Instances taken over on an older version are updated, now that other regions have proved the current version.
+  // A failover has started instances of an older version. Update them, now that the current version has been healthy.
   if (failover && rollout.status === "done" && isOutdated) return beginGroup(group, failover.own, 0);
   if (rollout.status !== "none" || (count === 0 && !failover?.regional)) return undefined;
   if (!isOutdated && allocations.some((it) => updates.isCurrent(it))) return undefined;

@@ -25,8 +25,8 @@ export function decide(state: State, step: Step, entry: DeploymentEntry, fields:
 }
 
 /**
- * Marks the deployment's job version as proved (see `proof.ts`). The deployment must be active or have just ended, so
- * that its version is the job's newest.
+ * Records that the deployment's job version has run healthy in some region (see `proof.ts`). The deployment must be
+ * active or have just ended, so that its version is the job's newest.
  */
 export function markProved(state: State, { deployment }: DeploymentEntry): void {
   const job = state.jobs.get(deployment.Namespace, deployment.JobID);

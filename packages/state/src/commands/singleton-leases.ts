@@ -116,8 +116,8 @@ function stopLaunches(
 }
 
 /**
- * Whether any allocation of the launch was admitted. An admitted allocation stays in the lease's list until its node
- * reports its end. After that, the job summary counts it, even past garbage collection.
+ * Whether any allocation of this periodic launch was granted the lease. Such an allocation stays in the lease's list
+ * until its node reports its end. After that, the job summary counts it, even past garbage collection.
  */
 function wasAdmitted({ allocations, summary }: JobView, { Allocations }: SingletonLease): boolean {
   const isListed = ({ ID }: AllocationView) => Allocations.some((it) => it.ID === ID);

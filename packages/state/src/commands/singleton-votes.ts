@@ -41,7 +41,7 @@ function accepted(before: Vote | undefined, ballot: Ballot, command: CastVote, s
   return {
     Ballot: {
       ...ballot,
-      // A vote forgotten in a loss of data may have reserved any launch time up to that loss.
+      // If this region has lost its votes, assume that they had assigned every periodic launch until then to a holder.
       Reserved: Math.max(ballot.Reserved, Reserved, doubt === "" ? 0 : command.ForgottenBefore),
       Accounted: Math.max(ballot.Accounted, Accounted),
       LongestTTL: Math.max(ballot.LongestTTL, LongestTTL),

@@ -116,7 +116,7 @@ export class SharedParts {
     task.Actions = list(task.Actions);
   }
 
-  /** Skips resources with networks, devices or NUMA: they are never compared, and would displace common values. */
+  /** Resources with networks, devices or NUMA are never shared, so caching them would only evict common values. */
   #ofResources(resources: Resources): Resources {
     const { Networks, Devices, NUMA } = resources;
     const isPlain = Networks.length === 0 && Devices.length === 0 && NUMA === undefined;
