@@ -4,6 +4,8 @@
 // 2. Only an open connection counts as a working link. The member exchange dials every server again and again, and pings
 //    close a silent connection within 3 s. So no request has to wait for a bad link, or to find out that it has healed.
 // 3. Without a relay, the order is that of the region's own servers.
+// 4. The nearest region's relays are preferred. A blocking query that moves to a relay waits for the rest of its time,
+//    and an open stream stays on its relay after the link has healed.
 import type { RegionServer } from "./directory.ts";
 
 /** A server to call. It is a relay if its region is not the request's. */

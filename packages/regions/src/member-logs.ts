@@ -2,6 +2,9 @@
 //
 // Two member tags carry the evidence. `log` names the log that a server follows; older versions lack it. `rivals`
 // lists what the server saw running under its region's name with another log.
+//
+// Other regions remember a rejected log for 72 hours, in memory only. They forget it if all servers that know of it
+// restart while the servers of the chosen log are down.
 import type { Member } from "@steppe/proto";
 
 export interface MemberLog {

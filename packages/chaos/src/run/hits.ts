@@ -1,4 +1,11 @@
 // What a step hits, and whether that is under test. A run whose faults hit nothing under test has tested nothing.
+//
+// 1. A fault on machines or packets hits the tasks on its nodes, including those that start during a network fault. A
+//    drain hits the tasks of jobs with failover. In containers, a fault on a node agent hits the tasks in its
+//    container.
+// 2. A singleton's tasks depend on their lease, so a fault on their node agent or their region's servers hits them too.
+// 3. A fault that spares tasks hits the control plane of the jobs' regions. Any fault on servers does so if their
+//    region has a singleton or a batch job, or if the run tests only Steppe's API.
 import {
   counted,
   isFault,

@@ -1,4 +1,5 @@
 // A passing probe is not enough to begin: a fault that hits eu before the job in us is up would fail a sound service.
+// The run also waits for a task that keeps crashing, and until a singleton is registered in all its reachable regions.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { kindOf } from "../workloads/probe-kinds.ts";

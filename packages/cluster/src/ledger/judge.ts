@@ -1,5 +1,6 @@
 // Decides whether a region still has its acknowledged writes. The best evidence is the written object. Where that was
 // deleted or overwritten, the log decides: it loses only its tail, so a surviving write confirms all before it.
+// After a rebuild or a restore, a write whose object was removed is therefore unchecked, unless a later write survived.
 import { type Entry, isTestVariable, keyOf, type Verdict } from "./entries.ts";
 
 export interface Stored {

@@ -3,6 +3,8 @@
 // 1. Only a region's own response counts as observed. A read replica only says what was last known, except for a
 //    region whose servers say that they are too old for this query.
 // 2. The index is a hash of how each region responded, and of its own index. Any other index returns at once.
+// 3. A region that is known to be unreachable is not waited for. No read replica stands in for one that rejects the
+//    token.
 
 import { type Call, type Clock, SECOND, SteppeError } from "@steppe/model";
 import type { JobPartsResponse, QueryMeta, QueryOptions } from "@steppe/proto";

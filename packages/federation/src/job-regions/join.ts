@@ -1,4 +1,5 @@
 // Joins what each region knows of a job into one view. Pure.
+// The own count of a region that did not respond is the largest that any other region knows for it.
 
 import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
 import { jobKey, renamed } from "@steppe/state";

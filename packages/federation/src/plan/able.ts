@@ -1,4 +1,8 @@
 // Rule 1 of `plan.ts`: which regions others run instances for, and how many instances each can be counted on for. Pure.
+//
+// A region is not counted on for extra instances that it has been short of for the job's failover time. The instances
+// of a region that has returned count towards the total only after its failback. A rollback by `auto_revert` prevents a
+// failback, as an operator's revert does, only after garbage collection has removed the failed deployment.
 import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";

@@ -4,6 +4,7 @@
 // 1. The holder keeps the job until it is not able to run it, and another region is. Nothing moves back.
 // 2. The successor that the last holder named goes first, else that holder, then the job's following regions.
 // 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
+// 4. A short holder with healthy instances does not hand over to a region that was itself short in the last ten TTLs.
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";

@@ -6,6 +6,7 @@
 //
 // A turn begins with its first placement. Until then, the running deployment of a job with failover returns to `pending`
 // if rule 2 applies or its region is covered. A region in which no node responds begins no turn with an unproved version.
+// A purge leaves no record, so the later regions assume that it came during the purging region's turn.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";

@@ -1,4 +1,6 @@
 // What each region of a job runs of its own, as far as this region knows, and what a registration preserves of that.
+// A change that keeps counts registers each region's last known count. That count is used for a takeover, and by a
+// region that was wiped or has missed a change of its count.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
 import { groupNameIn, type JobView, type StateView } from "@steppe/state";

@@ -2,6 +2,9 @@
 //
 // An edit goes to where the value came from: to all regions if the job set it, and to one region if that region's block
 // or `job scale` did. Whatever was not edited is restored, including the defaults that the region filled in.
+//
+// If no region has the job, the submitted job is inferred. A group whose count equals the region's count is taken to
+// have `count = 0`, and the values that the region overrides stay in that region.
 import { isDeepStrictEqual } from "node:util";
 import { canonicalizeJob, countIn, namesRegions, own, regionsOf } from "@steppe/model";
 import type { Job, MultiregionRegion, RegionCount, TaskGroup } from "@steppe/proto";
