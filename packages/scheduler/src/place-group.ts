@@ -138,6 +138,7 @@ function createPlacer(
   // An allocation that is due for replacement occupies its node until the replacement is placed.
   const slots = [...staying, ...replacedBy(wanted)].map(({ NodeID }) => pass.view.nodes.slot(NodeID));
   const occupied = slots.filter((slot) => slot >= 0);
+  for (const slot of occupied) volumes?.add(slot);
   const distinct = version === undefined ? pass.distinct.of(group.Name) : pass.distinctOf(version).of(group.Name);
   const rules = volumes === undefined ? distinct : distinct.and(volumes);
   return new GroupPlacer(

@@ -35,7 +35,7 @@ export interface PlacedGroup {
   readonly ask: Ask;
   /** Slots of the group's running allocations. */
   readonly occupied: readonly number[];
-  /** The distinct_* and volume rules of the group. The distinct_* rules already count `occupied`. */
+  /** The distinct_* and volume rules of the group, which already count `occupied`. */
   readonly rules: DistinctRules;
   /** Assigns ports, devices and cores. */
   readonly claimant: Claimant;

@@ -37,6 +37,16 @@ test("a volume with a single writer takes one allocation, of whichever job", () 
   expect([world.live(first).length, world.live(second).length]).toEqual([2, 0]);
 });
 
+test("a later evaluation plans no second writer beside the group's own, and an update replaces that one", () => {
+  const world = worldOf(1);
+  const job = jobOf("web", 2, { AccessMode: ALONE });
+  world.process(world.register(job));
+  expect(world.plan(world.evaluate(job)).Placements).toEqual([]);
+  const [before] = world.live(job);
+  world.process(world.register({ ...jobOf("web", 1, { AccessMode: ALONE }), Meta: { version: "2" } }));
+  expect(world.live(job).map(({ ID }) => ID === before?.ID)).toEqual([false]);
+});
+
 test("of two plans for the same single writer's place, the log takes one", () => {
   const world = worldOf(1);
   const jobs = ["first", "second"].map((id) => jobOf(id, 1, { AccessMode: ALONE }));

@@ -23,7 +23,7 @@ export class VolumeRule implements DistinctRule {
   readonly #requests: readonly VolumeRequest[];
   readonly #view: StateView;
   readonly #slots: Int32Array;
-  /** By slot: the number of the group's allocations that this plan places, minus the number that it replaces. */
+  /** By slot: the number of the group's allocations, including the changes of this plan. */
   readonly #own = new Map<number, number>();
   /** By name index: the ID of the node that holds the allocation's sticky volumes. */
   readonly #homes = new Map<number, string>();
