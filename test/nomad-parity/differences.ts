@@ -51,7 +51,7 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
     },
     {
       subject: "`X-Nomad-Index`",
-      steppe: "the index of the requested object; never 0, and never decreases",
+      steppe: "the index of the requested object; never 0",
       nomad: "often the index of the whole table",
       reason: "A blocking query returns only when its own result changes.",
       evidence: [],

@@ -3,6 +3,7 @@
 // No program or image of the author runs. The job keeps what decides a task's values: its arguments, `env`, `meta`,
 // ports, templates, identities and user. It loses what ties it to its author's machines or could harm this one: host
 // paths, volumes, devices, privileges, checks and constraints. Driver options are kept by a list, not removed by one.
+// Lifecycles are removed, so that all tasks run at once.
 import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Json } from "../../test/support/api.ts";
