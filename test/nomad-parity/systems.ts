@@ -131,7 +131,11 @@ export async function steppeFrom(file: string): Promise<Process> {
 }
 
 /** `removeFolder` of the file's folder ends the agent and all that it started. */
-function agentFrom([program = "", ...first]: readonly string[], file: string, flags: readonly string[] = []): Process {
+export function agentFrom(
+  [program = "", ...first]: readonly string[],
+  file: string,
+  flags: readonly string[] = [],
+): Process {
   // Steppe's servers on loopback keep their shared key in the state folder.
   const env = { ...ENVIRONMENT, [FOLDER_VARIABLE]: dirname(file), XDG_STATE_HOME: dirname(file) };
   return new Process(basename(file, ".hcl"), program, [...first, "agent", "-config", file, ...flags], { env });

@@ -54,7 +54,7 @@ export const against: Scenario = {
   },
 };
 
-function commandOf(commit: string): readonly string[] {
+export function commandOf(commit: string): readonly string[] {
   const hash = execFileSync("git", ["-C", ROOT, "rev-parse", commit], { encoding: "utf8" }).trim();
   const folder = join(tmpdir(), `steppe-against-${hash}`);
   // Release 5c748c9 has the second layout.

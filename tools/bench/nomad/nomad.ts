@@ -1,5 +1,6 @@
 // Steppe beside Nomad: the same files and the same load for each in turn, so that the machine drops out of the ratio.
-import { NOMAD_VERSION, needNomad } from "../../../test/nomad-parity/systems.ts";
+import { agentFrom, NOMAD_VERSION, needNomad } from "../../../test/nomad-parity/systems.ts";
+import { commandOf } from "../against.ts";
 import { needWrk } from "../live/wrk.ts";
 import { figure, median, type Scenario, type Table } from "../scenario.ts";
 import { CONNECTIONS, STAGES, type Stage } from "./cases.ts";
@@ -9,12 +10,17 @@ import { NOMAD, Region, STEPPE, type System } from "./region.ts";
 const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3);
 /** Rows whose title matches are measured, with those that come of the same measurement. */
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
+/** A commit that takes Nomad's place, to tell a regression from a difference between machines. */
+const COMMIT = process.env.BENCH_AGAINST;
+const OTHER: System = COMMIT
+  ? { ...STEPPE, name: COMMIT, launch: (file) => agentFrom(commandOf(COMMIT), file) }
+  : NOMAD;
 
 export const nomad: Scenario = {
   name: "nomad",
-  summary: `in turns with Nomad ${NOMAD_VERSION}, one server and three; BENCH_CASE (a regular expression) chooses rows`,
+  summary: `in turns with Nomad ${NOMAD_VERSION} or the commit BENCH_AGAINST, one server and three; BENCH_CASE (a regular expression) chooses rows`,
   async run() {
-    needNomad();
+    if (OTHER === NOMAD) needNomad();
     needWrk();
     const tables = [await sideBySide(), await floors()].filter(({ rows }) => rows.length > 0);
     if (tables.length === 0) throw new Error(`no row matches BENCH_CASE=${WANTED.source}`);
@@ -29,15 +35,15 @@ async function sideBySide(): Promise<Table> {
     const cases = titled.filter((it) => it.rows.some((row) => WANTED.test(row)));
     if (cases.length > 0) rows.push(...(await compare({ name, prepare, cases })));
   }
-  const title = `Steppe beside Nomad; ${CONNECTIONS} connections unless one client is named`;
-  return { title, columns: ["what", `Nomad ${NOMAD_VERSION}`, "Steppe", "Steppe ÷ Nomad"], rows };
+  const title = `Steppe beside ${OTHER.name}; ${CONNECTIONS} connections unless one client is named`;
+  return { title, columns: ["what", COMMIT || `Nomad ${NOMAD_VERSION}`, "Steppe", `Steppe ÷ ${OTHER.name}`], rows };
 }
 
 async function compare(stage: Stage): Promise<Table["rows"]> {
   const turns: (readonly [number[], number[]])[] = [];
   for (let round = 1; round <= ROUNDS; round++) {
     console.error(`${stage.name}, round ${round} of ${ROUNDS}`);
-    turns.push([await figuresOf(NOMAD, stage), await figuresOf(STEPPE, stage)]);
+    turns.push([await figuresOf(OTHER, stage), await figuresOf(STEPPE, stage)]);
   }
   return stage.cases
     .flatMap(({ rows }) => rows)
