@@ -1,5 +1,4 @@
 // Limits in bytes for what a process keeps: an estimate of a value's size, and a cache that counts by that estimate.
-import { own } from "@steppe/proto";
 import { LRUCache } from "lru-cache";
 
 /** V8's header of a string, an array or an object, with room for a backing store. */
@@ -21,7 +20,9 @@ export function heapBytes(value: unknown): number {
     bytes += value.byteLength;
   } else {
     // The names of a message's fields are shared, but the keys of a map, such as `Meta`, may be as long as its values.
-    for (const key in value) bytes += SLOT_BYTES + key.length + heapBytes(own(value as Record<string, unknown>, key));
+    for (const key in value) bytes += SLOT_BYTES + key.length;
+    // Every write is measured for the event buffer, and a lookup by key would take almost twice as long.
+    for (const field of Object.values(value)) bytes += heapBytes(field);
   }
   return bytes;
 }
