@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "@steppe/runtime/internal";
 import type { Json } from "../support/api.ts";
 import { Session } from "./session.ts";
 import type { System } from "./systems.ts";
@@ -34,9 +35,19 @@ export async function play(name: string, scenario: Scenario, system: System): Pr
 }
 
 async function stopJobs(session: Session): Promise<void> {
-  for (const { ID, Status } of await session.api("GET", "/v1/jobs")) {
-    if (Status !== "dead") await session.api("DELETE", `/v1/job/${encodeURIComponent(ID)}?global=true`);
-  }
+  const stop = (id: string) => session.api("DELETE", `/v1/job/${encodeURIComponent(id)}?global=true`);
+  for (const { ID, Status } of await session.api("GET", "/v1/jobs")) if (Status !== "dead") await stop(ID);
   const isLive = ({ ClientStatus }: Json) => ClientStatus === "pending" || ClientStatus === "running";
+  // Nomad can miss a stop that arrives just as an allocation becomes healthy. Steppe gets no second request.
+  if (session.system.name === "Nomad") {
+    await until("Nomad has stopped all allocations", async () => {
+      const all: Json[] = await session.api("GET", "/v1/allocations");
+      const missed = all.find((it) => isLive(it) && it.DesiredStatus === "run");
+      if (missed === undefined) return true;
+      const evaluations: Json[] = await session.api("GET", "/v1/evaluations");
+      if (evaluations.every(({ Status }) => Status !== "pending")) await stop(missed.JobID);
+      return false;
+    });
+  }
   await session.until("/v1/allocations", (all) => !all.some(isLive));
 }
