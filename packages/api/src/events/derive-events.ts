@@ -20,6 +20,8 @@ import { failoverEvents } from "./failover-events.ts";
 
 /** The copy of an allocation, with its ID, its times and its ports. */
 const ALLOCATION_BYTES = 512;
+/** The fields of a job or an evaluation, with its IDs. Measuring them would slow every registration down. */
+const FIELDS_BYTES = 1_500;
 
 /** An allocation as an entry left it, with the node it was on. */
 interface AllocationThen {
@@ -111,16 +113,27 @@ function laterEvents(index: number, typeOf: ReturnType<typeof eventTypes>, chang
  * Counts what the entry wrote or removed. What it only refers to, such as an allocation's job and node, is part of the
  * state until a later entry replaces or removes it, and that entry stays in the buffer for longer.
  */
-function bytesOf(index: number, { jobs, purged, allocations, ...rest }: Changed): number {
-  const written = jobs.map((job) =>
-    job.JobModifyIndex === index || purged.has(job) ? job : { ...job, TaskGroups: [] },
-  );
+function bytesOf(index: number, { jobs, purged, allocations, evaluations, ...rest }: Changed): number {
+  // A job whose status has changed is a shallow copy.
+  const written = jobs.filter((job) => job.JobModifyIndex === index || purged.has(job));
+  let bytes = FIELDS_BYTES * (jobs.length - written.length + evaluations.length);
+  for (const it of evaluations) {
+    const { JobID, StatusDescription, FailedTGAllocs, ClassEligibility, QueuedAllocations, PlanAnnotations } = it;
+    bytes += heapBytes([
+      JobID,
+      StatusDescription,
+      FailedTGAllocs,
+      ClassEligibility,
+      QueuedAllocations,
+      PlanAnnotations,
+    ]);
+  }
   // The allocations of a plan or a report mostly share these.
   const parts = new Set<unknown>();
   for (const { allocation: it } of allocations) {
     parts.add(it.TaskForms).add(it.Metrics).add(it.Services).add(it.FailingChecks).add(it.ClientDescription);
   }
-  return heapBytes([written, parts, rest]) + ALLOCATION_BYTES * allocations.length;
+  return bytes + heapBytes([written, parts, rest]) + ALLOCATION_BYTES * allocations.length;
 }
 
 function eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed: Changed): Event[] {
