@@ -200,7 +200,7 @@ export class AllocRunner implements Allocation {
   }
 
   fail(reason: string): void {
-    for (const task of this.#tasks) void task.kill(setupFailure(reason), true, true);
+    for (const task of this.#tasks) task.kill(setupFailure(reason), true, true);
   }
 
   /** Stops supervising the tasks, and leaves them running. */
@@ -246,7 +246,7 @@ export class AllocRunner implements Allocation {
         task?.emitEvent(effect.event);
         break;
       case "kill":
-        void task?.kill(effect.reason, this.assigned.NoShutdownDelay);
+        task?.kill(effect.reason, this.assigned.NoShutdownDelay);
         break;
       case "kill-now":
         task?.killNow(effect.reason);

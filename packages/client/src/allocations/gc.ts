@@ -82,8 +82,10 @@ export class GarbageCollector {
 
   async #collectOldest(): Promise<boolean> {
     const [oldest] = this.#eligible();
-    if (oldest !== undefined) await this.collect(oldest.id);
-    return oldest !== undefined;
+    if (oldest === undefined) return false;
+    this.#collect(oldest);
+    await this.finished();
+    return true;
   }
 
   #collect(runner: AllocRunner): void {

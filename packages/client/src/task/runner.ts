@@ -93,7 +93,6 @@ export class TaskRunner {
   readonly #killed = new AbortController();
   /** Aborted to cut a shutdown delay short. */
   readonly #hurried = new AbortController();
-  readonly #dead = Promise.withResolvers<void>();
   readonly #prestart: Prestart;
   #phase: Phase = { kind: "waiting" };
   #state: TaskState = TaskState.create({ State: "pending" });
@@ -126,11 +125,6 @@ export class TaskRunner {
 
   get released(): boolean {
     return this.#phase.kind !== "waiting";
-  }
-
-  /** Resolves once the task is dead. */
-  get dead(): Promise<void> {
-    return this.#dead.promise;
   }
 
   /** The variables from prestart steps that the task's services refer to. */
@@ -188,21 +182,20 @@ export class TaskRunner {
     this.#released.resolve();
   }
 
-  /** Resolves once the task is dead. If called repeatedly, only the first call's reason becomes a task event. */
-  async kill(because?: taskEvents.TaskEventFactory, noShutdownDelay = false, fails = false): Promise<void> {
+  /** Begins to kill the task. If called repeatedly, only the first call's reason becomes a task event. */
+  kill(because?: taskEvents.TaskEventFactory, noShutdownDelay = false, fails = false): void {
     if (this.#phase.kind !== "dead" && this.#kill === undefined) {
       this.#kill = { because, noShutdownDelay, fails };
       this.#killed.abort();
       this.#released.resolve();
     }
-    await this.dead;
   }
 
   /** Like `kill`, but skips the shutdown delay, even one that has already begun. */
   killNow(because?: taskEvents.TaskEventFactory): void {
     if (because !== undefined && this.#phase.kind === "killing") this.#emit(because);
     this.#hurried.abort();
-    void this.kill(because, true);
+    this.kill(because, true);
   }
 
   /** Escalates `killNow` to SIGKILL, without waiting for the rest of the kill timeout. */
@@ -322,7 +315,7 @@ export class TaskRunner {
       restart: (reason) => this.restart(reason),
       signal: (name, reason) => this.signal(name, reason),
       run: async (command, timeoutMs) => runWithTimeout(this.exec(command, false), timeoutMs, this.#deps.clock),
-      fail: (because) => void this.kill(because, false, true),
+      fail: (because) => this.kill(because, false, true),
     };
   }
 
@@ -513,7 +506,6 @@ export class TaskRunner {
     this.#state = { ...this.#state, State: "dead", Failed: failed, FinishedAt: finished };
     this.#become({ kind: "dead" });
     this.#prestart.close();
-    this.#dead.resolve();
     this.#deps.changed();
   }
 
