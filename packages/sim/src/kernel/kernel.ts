@@ -64,7 +64,7 @@ export class Kernel {
       event.run = undefined;
       this.#nowMs = event.atMs;
       this.#events += 1;
-      this.#digest = hash(`${event.atMs} ${event.label}`, this.#digest);
+      this.#digest = hash(event.label, this.#digest ^ (event.atMs * 1e6));
       run();
       await settled();
       this.afterEvent();

@@ -38,7 +38,7 @@ export class Life {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly #skew: Skew;
-  readonly #ends: (() => void)[] = [];
+  readonly #ends: Set<() => void> = new Set();
   #isAlive = true;
   #pausedUntilMs = 0;
   #slowUntilMs = 0;
@@ -128,12 +128,15 @@ export class Life {
   end(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
-    for (const tell of this.#ends.splice(0)) tell();
+    for (const tell of this.#ends) tell();
+    this.#ends.clear();
   }
 
-  onEnd(tell: () => void): void {
-    if (this.#isAlive) this.#ends.push(tell);
+  /** Returns a function that removes the listener. */
+  onEnd(tell: () => void): () => void {
+    if (this.#isAlive) this.#ends.add(tell);
     else tell();
+    return () => this.#ends.delete(tell);
   }
 
   #timer(ms: number, signal: AbortSignal | undefined): Promise<void> {

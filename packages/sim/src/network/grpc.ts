@@ -239,7 +239,7 @@ export class GrpcNet {
         }
         // The connection is made by the machine, whether or not the process runs.
         exchange.connected = true;
-        listener.life.onEnd(() =>
+        exchange.onEndOf(listener.life, () =>
           this.#refuse(
             place,
             life,
@@ -311,6 +311,7 @@ class Exchange {
   readonly #abort = () => this.fail(this.#signal.reason);
   readonly #startedMs: number;
   readonly #done = new AbortController();
+  readonly #cleanups: (() => void)[] = [];
 
   constructor(life: Life, signal: AbortSignal, reject: (error: unknown) => void) {
     this.life = life;
@@ -319,10 +320,15 @@ class Exchange {
     this.#startedMs = life.clock.monotonicMs();
     this.silentSinceMs = this.#startedMs;
     signal.addEventListener("abort", this.#abort, { once: true });
-    life.onEnd(() => {
+    this.onEndOf(life, () => {
       this.end(() => undefined);
       this.gone();
     });
+  }
+
+  /** Listens only while the call is open, so that a process does not retain every call that it has served. */
+  onEndOf(life: Life, listener: () => void): void {
+    this.#cleanups.push(life.onEnd(listener));
   }
 
   deadline(timeoutMs: number): void {
@@ -342,6 +348,7 @@ class Exchange {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.#done.abort(SETTLED);
+    for (const cleanup of this.#cleanups) cleanup();
     this.#signal.removeEventListener("abort", this.#abort);
     how();
   }

@@ -56,10 +56,11 @@ export function* total(history: History): Iterable<string> {
     const moved = sum(history.now.filter(moves), (it) => ownOf(it) - kept(it));
     const takers = members.filter(({ name }) => members.every(({ asked }) => name in asked.spec.counts));
     const spare = sum(takers, (it) => capacityOf(it) - kept(it));
-    const isCovering = history.now.some((it) => isDown(it) && ownOf(it) > 0) && members.every((it) => it.hasFallback);
-    const owed = isCovering ? Infinity : Math.min(...members.map((it) => totalBeforeUpdate(history, it)));
-    const expected = Math.min(owed, sum(reached, kept) + Math.min(moved, spare));
+    const possible = sum(reached, kept) + Math.min(moved, spare);
     const healthy = sum(reached, (it) => it.healthy + onTrial(it));
+    if (healthy >= possible) continue;
+    const isCovering = history.now.some((it) => isDown(it) && ownOf(it) > 0) && members.every((it) => it.hasFallback);
+    const expected = Math.min(possible, ...(isCovering ? [] : members.map((it) => totalBeforeUpdate(history, it))));
     if (healthy < expected) yield `${reached.map((it) => it.name)} run ${healthy} healthy, and could run ${expected}`;
   }
 }
