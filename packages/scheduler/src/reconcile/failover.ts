@@ -1,7 +1,15 @@
 // Reconciliation of jobs with regional failover, whose count changes without a new version.
 // A version is proved once its instances have been healthy in some region.
 import type { Job, TaskGroup } from "@steppe/proto";
-import { type AllocationView, groupNameIn, groupOf, isSingleton, type JobView, provedVersions } from "@steppe/state";
+import {
+  type AllocationView,
+  groupNameIn,
+  groupOf,
+  isSingleton,
+  type JobView,
+  provedVersions,
+  renamed,
+} from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { Wanted } from "./changes.ts";
 import { isCanarying, type JobRollout } from "./rollout.ts";
@@ -44,7 +52,8 @@ export function failoverOf(
   const before = fallback && groupOf(fallback, groupNameIn(fallback, { Job: job, TaskGroup: group.Name }));
   if (fallback === undefined || before === undefined) {
     // A new group that replaces none of the fallback version's groups has no instances to take over.
-    if (fallback?.TaskGroups.every(({ Name }) => groupOf(job, Name))) return { ...current, guaranteed: 0 };
+    if (fallback?.TaskGroups.every(({ Name }) => groupOf(job, renamed(Name, fallback.TaskGroups, job.TaskGroups))))
+      return { ...current, guaranteed: 0 };
     // With no fallback, only the current version can run. It starts before the region's turn only during a takeover, or
     // in the region that holds a singleton's lease.
     const takesOver = count > own && (pass.view.failovers.get(jobView.key)?.Covers.length ?? 0) > 0;
