@@ -38,7 +38,14 @@ const ofVersion5 = Buffer.concat([...encodeSnapshot(whole)]);
 run(whole, { $case: "RaiseLogVersion", value: { Version: 6 } });
 run(whole, { $case: "UpdateRegion", value: UpdateRegion.create({ Region: "eu", Unreachable: true }) });
 whole.failovers.set("default/web", JobFailover.create({ Namespace: "default", JobID: "web" }));
-whole.registrations.set("default/web", { Key: "default/web", Rollout: 1, Write: undefined, Earlier: [], Voters: [] });
+whole.registrations.set("default/web", {
+  Key: "default/web",
+  Rollout: 1,
+  Write: undefined,
+  Earlier: [],
+  Voters: [],
+  GivenUpAs: "",
+});
 whole.variables.putVersion(VariableVersion.create({ Namespace: "default", Path: "deleted" }));
 whole.votes.set("default/db", Vote.create({ Ballot: { Key: "default/db" } }));
 whole.singletons.set("default/db", SingletonLease.create({ Namespace: "default", JobID: "db" }));

@@ -7,7 +7,7 @@ import { regionsOf } from "@steppe/model";
 import type { OweAgain, OwedCopies } from "@steppe/proto";
 import { type JobKey, type StateView, stopCovers } from "@steppe/state";
 import { isReverted } from "./regional-jobs/differences.ts";
-import { lastGoodRegistration, storedRegistrations } from "./regional-jobs/registrations.ts";
+import { isRegistration, lastGoodRegistration } from "./regional-jobs/registrations.ts";
 import type { FederationView } from "./view/view.ts";
 
 type Registrations = ReadonlyMap<JobKey, number>;
@@ -60,7 +60,7 @@ export function standInsFor(region: string, there: Registrations, state: StateVi
     if (!good) return [];
     if (has < good.Rollout) return good;
     // The region has a later global stop, and takes only what is later than that.
-    const isStopped = has < Rollout - JUST_BEFORE && storedRegistrations(state, key).every((it) => it.Rollout !== has);
+    const isStopped = has < Rollout - JUST_BEFORE && !isRegistration(state, key, has);
     return isStopped ? { ...good, Rollout: Rollout - JUST_BEFORE } : [];
   });
 }

@@ -6,7 +6,7 @@ import type { LeaderContext } from "./context.ts";
 import type { Plan, planJob } from "./plan/plan.ts";
 import type { NamedRegion, WholeJob } from "./plan/whole-job.ts";
 import { ownCounts, standbyWeightOf } from "./regional-jobs/counts.ts";
-import { isRolledBack } from "./regional-jobs/differences.ts";
+import { revertedRollouts, rolloutInForce } from "./regional-jobs/differences.ts";
 import { jobsInForce } from "./regional-jobs/registrations.ts";
 import type { Rollouts } from "./rollouts/rollouts.ts";
 import type { SingletonLeader } from "./singleton/leader.ts";
@@ -63,9 +63,10 @@ export class Planner {
       regions: this.#regionsOf(entry),
       submitTime: job.SubmitTime,
       here,
+      inForce: rolloutInForce(state, entry),
       isProved: proved.includes(job),
       fallbackGroups: fallback?.TaskGroups.map(({ Name }) => renamed(Name, fallback.TaskGroups, job.TaskGroups)) ?? [],
-      isRolledBack: isRolledBack(state, entry),
+      reverted: revertedRollouts(state, entry),
       failover: failoverPolicyOf(job),
       decided: state.failovers.get(key) ?? NOTHING_DECIDED,
       rollout: this.#rollouts.of(view, entry),

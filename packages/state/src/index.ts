@@ -15,7 +15,7 @@ export { decodeSnapshot, SnapshotDecoder } from "./decode-snapshot.ts";
 export { encodeSnapshot, SNAPSHOT_FORMAT } from "./encode-snapshot.ts";
 export { LOG_FEATURES, LOG_VERSION, logSupports } from "./log-version.ts";
 export { withJob } from "./overlay.ts";
-export { provedVersions, provesVersion } from "./proof.ts";
+export { deploysRegistration, provedVersions, provesVersion } from "./proof.ts";
 export { groupNameIn, renamed } from "./renamed-groups.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { State } from "./state.ts";

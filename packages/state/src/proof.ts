@@ -15,6 +15,16 @@ export function provedVersions({ versions }: Pick<JobView, "versions">): Job[] {
 }
 
 /**
+ * Whether the deployment rolls out the job's newest multiregion registration. A scaling or a local start of an unproved
+ * version has a multiregion deployment of its own.
+ */
+export function deploysRegistration({ job, rolloutVersion }: JobView, deployment: Deployment): boolean {
+  const { JobCreateIndex, JobVersion, IsMultiregion } = deployment;
+  const isOfVersion = JobVersion === rolloutVersion || (JobVersion > rolloutVersion && IsMultiregion);
+  return JobCreateIndex === job.CreateIndex && isOfVersion;
+}
+
+/**
  * Whether the deployment completed with healthy instances. Completion alone is not enough: a deployment also completes
  * when a drain or a handover leaves it nothing to run.
  */

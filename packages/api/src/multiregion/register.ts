@@ -10,7 +10,7 @@ import {
   RegisterJob,
 } from "@steppe/proto";
 import { inSlices } from "@steppe/server";
-import { type JobView, LOG_FEATURES, type StateView } from "@steppe/state";
+import { type JobView, jobKey, LOG_FEATURES, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import { admitJob, keptSource } from "../jobs/admit.ts";
 import { chooseInterpolation } from "../jobs/interpolation.ts";
@@ -107,6 +107,10 @@ export async function receiveRegistration(
     Owed?.Promoted && options?.RequestID ? { ...options, RequestID: `${options.RequestID}/promoted` } : options;
   const outcome = await call.write("RegisterCopy", { Register, Rollout, First: false, Owed }, write);
   if (Promoted && !Owed?.Promoted) throw new SteppeError("refused", GLOBAL_PROMOTION_NEEDS);
+  if ((view.registrations.get(jobKey(job.Namespace, job.ID))?.Rollout ?? 0) > Rollout) {
+    const ignored = `region "${config.region}" ignored the job, because it has a registration or stop with a later timestamp; run the job again to replace that one`;
+    return { ...outcome, Warnings: [ignored] };
+  }
   return { ...outcome, Warnings: [...warnings, ...lowered] };
 }
 

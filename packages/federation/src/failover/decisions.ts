@@ -4,7 +4,8 @@ import { JobFailover, type ScaledRegion } from "@steppe/proto";
 import { type JobKey, type JobView, logSupports, renamed, type StateView } from "@steppe/state";
 import type { Plan } from "../plan/plan.ts";
 import { declaredCounts } from "../regional-jobs/counts.ts";
-import { isReverted } from "../regional-jobs/differences.ts";
+import { isReverted, rolloutInForce } from "../regional-jobs/differences.ts";
+import { isRegistration } from "../regional-jobs/registrations.ts";
 import { type FederationView, hasPurged } from "../view/view.ts";
 import { historyOf } from "./history.ts";
 
@@ -37,7 +38,8 @@ export function changedDecisions(
 /** The regions that report other counts than the job gives them. */
 function scaledRegions(state: StateView, entry: JobView, view: FederationView, recorded: JobFailover): ScaledRegion[] {
   const { key, job, rollout: Rollout } = entry;
-  return [...view.peers].flatMap(([Region, peer]) => {
+  const removed = recorded.Scaled.filter(({ Region }) => !view.peers.has(Region));
+  const known = [...view.peers].flatMap(([Region, peer]) => {
     const declared = declaredCounts(state, entry, Region);
     const report = peer.job(key)?.report;
     const ifDiffering = (reported: ScaledRegion["Counts"]) => {
@@ -46,11 +48,12 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
       const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
-      return isAsDeclared ? [] : { Region, Rollout, Counts };
+      const Stopped = logSupports(state.logVersion, "plan") && (report?.Stopped ?? true);
+      return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
-    if (hasPurged(peer, key, Rollout)) return ifDiffering([]);
-    // A stop that is not of a registration in force here is a global one, which keeps the counts for the next start.
-    const isStop = report?.Stopped && report.Rollout !== Rollout && report.Rollout !== job.Rollout;
+    if (hasPurged(peer, key, rolloutInForce(state, entry))) return ifDiffering([]);
+    // A stop under a number of its own is a global one, which keeps the counts for the next start.
+    const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
     // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.
     const isBehind = report !== undefined && report.Rollout < Rollout && !isReverted(entry);
     // `ownCounts` knows whether an earlier report still holds, unless the region has since lost its data.
@@ -60,4 +63,5 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       report.Groups.map(({ Name, Own }) => ({ Name: renamed(Name, report.Groups, job.TaskGroups), Count: Own })),
     );
   });
+  return [...removed, ...known];
 }

@@ -1,8 +1,7 @@
 // Rule 1 of `plan.ts`: which regions others run instances for, and how many instances each can be counted on for. Pure.
 //
 // A region is not counted on for extra instances that it has been short of for the job's failover time. The instances
-// of a region that has returned count towards the total only after its failback. A rollback by `auto_revert` prevents a
-// failback, as an operator's revert does, only after garbage collection has removed the failed deployment.
+// of a region that has returned count towards the total only after its failback.
 import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";
@@ -113,8 +112,7 @@ function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolic
   if ((lostForMs(view, name) ?? -1) >= afterMs) return "unreachable";
   if (isDraining(peer?.report)) return "draining";
   if ((there?.noNodesForMs ?? -1) >= afterMs) return "no-nodes";
-  const lacksJob =
-    there === undefined && peer?.report && peer.registrations && !hasPurged(peer, job.key, job.here.report.Rollout);
+  const lacksJob = there === undefined && peer?.report && peer.registrations && !hasPurged(peer, job.key, job.inForce);
   return lacksJob && awaitedForMs(view, job, peer) >= Math.max(afterMs, DELIVERED_WITHIN_MS) ? "no-job" : undefined;
 }
 
@@ -123,17 +121,17 @@ function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolic
  * registration that an operator has reverted.
  */
 function failsBack(
-  { key, here, isRolledBack }: WholeJob,
+  { key, here, inForce, reverted }: WholeJob,
   { failbackMs }: FailoverPolicy,
   { job }: Seen,
   peer: Peer | undefined,
 ): boolean {
   const { Rollout, Reverted } = here.report;
-  if (job === undefined) return hasPurged(peer, key, Rollout);
+  if (job === undefined) return hasPurged(peer, key, inForce);
   if ((job.healthyForMs ?? -1) < failbackMs) return false;
-  if (job.report.Rollout !== Rollout) return job.report.Rollout > Rollout || Reverted === true;
   // Older releases do not report a revert.
-  return !Reverted || isRolledBack || job.report.Stopped || job.report.Reverted !== false;
+  if (reverted.includes(job.report.Rollout)) return job.report.Stopped || job.report.Reverted !== false;
+  return job.report.Rollout >= Rollout || Reverted === true;
 }
 
 /** Whether the region has been short of its own instances. What it lacks of its extras passes on without a cover. */

@@ -33,6 +33,7 @@ const situation = (given: Partial<Situation>): Situation => ({
   storesHolds: true,
   isOutdated: false,
   isCovered: false,
+  isOrderNew: false,
   needsProof: true,
   awaitsLease: false,
   lacksNodes: false,

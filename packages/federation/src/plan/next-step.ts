@@ -6,7 +6,6 @@
 //
 // A turn begins with its first placement. Until then, the running deployment of a job with failover returns to `pending`
 // if rule 2 applies or its region is covered. A region in which no node responds begins no turn with an unproved version.
-// A purge leaves no record, so the later regions assume that it came during the purging region's turn.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";
@@ -67,6 +66,8 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   readonly submitTime: number;
   /** Other regions run this one's instances, and skip it. */
   readonly isCovered: boolean;
+  /** The covers, and so the order of turns, have just changed. Another region may be starting by the old order. */
+  readonly isOrderNew: boolean;
   /** The job's instances move between regions, and it has any. */
   readonly needsProof: boolean;
   readonly awaitsLease: boolean;
@@ -112,8 +113,9 @@ export function nextStep(situation: Situation): RolloutStep {
     const remedy = `${release} the deployment to continue, or register another version`;
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
     // A region that was skipped, or has a new leader, must first learn what the later ones have made of the version.
-    const waits = step.kind === "wait" || situation.awaitsLease || others.some((it) => it.isAwaited);
-    if (waits) return stay("pending", [pendingForPeer]);
+    const awaitsReports =
+      others.some((it) => it.isAwaited) || (situation.isOrderNew && !isProved && !!strategy?.MaxParallel);
+    if (step.kind === "wait" || situation.awaitsLease || awaitsReports) return stay("pending", [pendingForPeer]);
     // A placement on a dead node proves nothing, and would count as a turn that the region has begun.
     return situation.lacksNodes && !isProved
       ? stay("pending", [pendingForPeer, "no node of this region responds"])

@@ -9,16 +9,7 @@
 // region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
 // regions wait as long for its report.
 import { MILLISECOND } from "@steppe/model";
-import { RolloutProgress } from "@steppe/proto";
-import {
-  type FederationView,
-  hasPurged,
-  isDraining,
-  isFailed,
-  isOlderRelease,
-  lostForMs,
-  witnessesOf,
-} from "../view/view.ts";
+import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, witnessesOf } from "../view/view.ts";
 import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
 import type { OtherRegion, Situation } from "./next-step.ts";
 import { phaseOf } from "./turns.ts";
@@ -26,6 +17,8 @@ import type { NamedRegion, Rollout, WholeJob } from "./whole-job.ts";
 
 /** A region that has been silent for so long is no longer waited for. */
 const AWAY_AFTER_MS = 15_000;
+/** By then the other regions have heard of a change of covers, and this one of any turn that began before it. */
+const ORDER_KNOWN_AFTER_MS = 2_000;
 
 type Cover = OtherRegion["cover"];
 
@@ -46,11 +39,13 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
   const { Vote, Lease } = job.singleton?.report ?? {};
   const { Released = true, Holder } = Vote?.Ballot ?? {};
   const isUnheld = job.singleton !== undefined && (Released || (Holder === view.region && Lease?.Status !== "held"));
+  const observed = [job.here, ...job.regions.map(({ name }) => view.peers.get(name)?.job(job.key))];
   const needsProof = isWanted && (job.failover ?? job.singleton) !== undefined;
   return {
     ...rollout,
     submitTime: job.submitTime,
     isCovered: covered.has(view.region),
+    isOrderNew: observed.some((it) => (it?.sameCoversForMs ?? Infinity) < ORDER_KNOWN_AFTER_MS),
     needsProof,
     awaitsLease: isWanted && isUnheld,
     lacksNodes: job.failover !== undefined && job.here.report.NoNodes && !rollout.progress.Idle,
@@ -106,17 +101,6 @@ function hasBadVersion(
   return lastStable < lastPlaced && lastPlaced < progress.Rollout;
 }
 
-/**
- * A purge ends a region's turn as a stop does, but leaves no deployment to say so. An earlier region may have
- * begun its turn since it was last seen. Without failover, a job may also be gone because it has run to its end.
- */
-function afterPurge(view: FederationView, job: WholeJob, name: string, seen: OtherRegion["last"]): OtherRegion["last"] {
-  const phase = phaseOf(seen?.Status ?? "pending");
-  const isEarlier = job.regions.find((it) => it.name === name || it.name === view.region)?.name === name;
-  const mayHaveBegun = phase === "running" || (phase === "waiting" && isEarlier && job.failover !== undefined);
-  return mayHaveBegun ? RolloutProgress.create({ ...seen, Status: "cancelled", Placed: !seen?.Idle }) : seen;
-}
-
 function otherRegionOf(
   view: FederationView,
   job: WholeJob,
@@ -129,11 +113,10 @@ function otherRegionOf(
   const there = peer?.progress(job.key);
   const isSilent = there === undefined || there.Rollout < Rollout;
   // A wiped region rejects every request, and says nothing about the job.
-  const isReplaced = membership === "removed" || (job.failover !== undefined && lostForMs(view, name) !== undefined);
+  const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
   const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
   const seen = lastSeen.get(name);
-  const isPurged = there?.Rollout === 0 && hasPurged(peer, job.key, Rollout);
-  const known = { name, membership, isSilent, last: isPurged ? afterPurge(view, job, name, seen) : seen, rejection };
+  const known = { name, membership, isSilent, last: seen, rejection };
 
   if (peer?.silentForMs !== undefined) {
     const isLost = isFailed(view, name) || lostForMs(view, name) !== undefined;

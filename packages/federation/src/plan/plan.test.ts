@@ -119,8 +119,9 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       })),
       submitTime: 0,
       here: observed("us", us),
+      inForce: us.rollout ?? 2,
       isProved: !world.unproved,
-      isRolledBack: world.rolledBack ?? false,
+      reverted: us.reverted && !world.rolledBack ? [us.rollout ?? 2] : [],
       fallbackGroups: world.hasFallback ? ["web"] : [],
       failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
       decided: {

@@ -46,9 +46,11 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
 
   const drain = regions.find(({ isHere }) => isHere)?.cover?.Drain;
   const healthyElsewhere = parts.map(({ region, own }) => {
-    // The extras of a region that has not heard of this drain may be left from an earlier loss, and about to stop.
-    const knowsDrain = drain === undefined || drainIn(region.job?.report, view.region) === drain;
-    return Math.min(reliableIn(job, region, Name), knowsDrain ? (targets.get(region.name) ?? 0) : own);
+    // The extras of a region that has not heard of this drain, or of this registration, may be about to stop.
+    const { report } = region.job ?? {};
+    const knowsDrain = drain === undefined || drainIn(report, view.region) === drain;
+    const isInformed = knowsDrain && (report?.Rollout ?? 0) >= job.inForce;
+    return Math.min(reliableIn(job, region, Name), isInformed ? (targets.get(region.name) ?? 0) : own);
   });
   // An instance that a rollout holds back has never run, so there is nothing to keep.
   return Math.max(share, Math.min(Wanted - Held, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));

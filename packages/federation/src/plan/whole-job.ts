@@ -21,12 +21,14 @@ export interface WholeJob {
   readonly submitTime: number;
   /** The job in this region, observed like any other. */
   readonly here: ObservedJob;
+  /** The number of the registration that this region passes on to the others; 0 if there is none. */
+  readonly inForce: number;
+  /** The numbers of the registrations that an operator has reverted here. */
+  readonly reverted: readonly number[];
   /** Of the newest version here. */
   readonly isProved: boolean;
   /** The groups that an earlier, proved version can start in place of the newest. An added group is not among them. */
   readonly fallbackGroups: readonly string[];
-  /** `auto_revert` has left the newest registration here. The cause may lie in this region, and not in the version. */
-  readonly isRolledBack: boolean;
   readonly failover: FailoverPolicy | undefined;
   /** The last plan's counts. They delay a failback, and decide no share. */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;

@@ -3,7 +3,8 @@
 // region that was wiped or has missed a change of its count.
 import { countIn, failoverPolicyOf, regionsOf, registeredCounts } from "@steppe/model";
 import type { GroupCount, Job, RegionCount } from "@steppe/proto";
-import { groupNameIn, type JobView, type StateView } from "@steppe/state";
+import { groupNameIn, type JobView, renamed, type StateView } from "@steppe/state";
+import { rolloutInForce } from "./differences.ts";
 import { newestRegistration, type Registration, registrationsInForce } from "./registrations.ts";
 import { inferGroup } from "./submitted.ts";
 
@@ -14,13 +15,15 @@ export type Counts = ReadonlyMap<string, number>;
 export function ownCounts(view: StateView, entry: JobView, region: string): Counts {
   const registered = registeredIn(view, entry, region);
   const scaled = view.failovers.get(entry.key)?.Scaled.find((it) => it.Region === region);
-  const reported = countsOf(scaled?.Counts ?? []);
-  return new Map(
-    [...registered].map(([group, { Count, Since = entry.rollout }]) => {
-      // A report from before the newest registration still holds if that preserved the count.
-      return [group, scaled !== undefined && scaled.Rollout >= Since ? (reported.get(group) ?? Count) : Count];
-    }),
-  );
+  const counts = new Map([...registered].map(([group, { Count }]) => [group, Count]));
+  if (scaled === undefined || counts.size === 0) return counts;
+  for (const { Name, Count } of scaled.Counts) {
+    const group = renamed(Name, scaled.Counts, entry.job.TaskGroups);
+    // A report from before the newest registration still holds if that preserved the count. A stop is never preserved.
+    const since = scaled.Stopped ? rolloutInForce(view, entry) : (registered.get(group)?.Since ?? entry.rollout);
+    if (scaled.Rollout >= since) counts.set(group, Count);
+  }
+  return counts;
 }
 
 export function declaredCounts(view: StateView, entry: JobView, region: string): Counts {

@@ -7,15 +7,25 @@ export function isReverted(entry: JobView): boolean {
   return localChange(entry) === "reverted or changed";
 }
 
-/** Whether `auto_revert` did that. It is known until garbage collection removes the failed deployment. */
-export function isRolledBack({ deployments }: StateView, entry: JobView): boolean {
-  const all = isReverted(entry) ? deployments.ofJob(entry.job.Namespace, entry.job.ID)?.entries : undefined;
-  return [...(all ?? [])].some(
-    ({ deployment: { JobVersion, Status, TaskGroups } }) =>
-      JobVersion === entry.rolloutVersion &&
-      Status === "failed" &&
-      Object.values(TaskGroups).some((it) => it.AutoRevert),
-  );
+/**
+ * The numbers of the registrations that an operator has reverted here since the newest one arrived. A rollback by
+ * `auto_revert` does not count, because its cause may lie in this region.
+ */
+export function revertedRollouts({ registrations }: StateView, entry: JobView): number[] {
+  if (!isReverted(entry)) return [];
+  const later = entry.versions.flatMap(({ Version, Rollout }) => (Version > entry.rolloutVersion ? Rollout : []));
+  const left = later.filter((it) => it !== entry.job.Rollout && it !== entry.rollout);
+  return registrations.get(entry.key)?.GivenUpAs === "failed" ? left : [entry.rollout, ...left];
+}
+
+/**
+ * The number of the registration that this region passes on: the newest, or the one that it has reverted to. After a
+ * global stop it is 0, even if a revert has started the job here again.
+ */
+export function rolloutInForce({ registrations }: StateView, entry: JobView): number {
+  const newest = registrations.get(entry.key)?.Write;
+  if (newest !== undefined && newest.Job === undefined) return 0;
+  return (isReverted(entry) && entry.job.Rollout) || entry.rollout;
 }
 
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */

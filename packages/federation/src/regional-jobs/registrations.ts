@@ -13,6 +13,11 @@ export function storedRegistrations({ registrations, owed }: StateView, key: Job
   return [...Earlier, Write].filter((it): it is Registration => it?.Job !== undefined);
 }
 
+/** Whether the number is that of a registration that this region has stored. */
+export function isRegistration(view: StateView, key: JobKey, rollout: number): boolean {
+  return storedRegistrations(view, key).some(({ Rollout }) => Rollout === rollout);
+}
+
 /** From log version 9, it is known after a global stop too. */
 export function newestRegistration(view: StateView, key: JobKey): Registration | undefined {
   return storedRegistrations(view, key).at(-1);

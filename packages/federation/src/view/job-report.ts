@@ -11,6 +11,7 @@ import { heldIn } from "./progress.ts";
 export function jobReportOf(view: StateView, entry: JobView, observed: Observation): JobReport {
   const { job } = entry;
   const live = Map.groupBy([...entry.allocations].filter(isPlaced), (it) => groupNameIn(job, it));
+  const isStandby = !job.Stop && job.TaskGroups.every(({ Count }) => Count === 0);
   let NoNodes = false;
   const Groups = job.TaskGroups.map((group): GroupReport => {
     const placed = live.get(group.Name) ?? [];
@@ -23,6 +24,8 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     if (Own > 0 && present.length === 0) {
       NoNodes ||= (placed.length === 0 && failure?.NodesExhausted === 0) || !hasNodeFor(view, job, group, observed);
     }
+    // A standby needs no node, but its scheduler would place its share on a silent one.
+    NoNodes ||= isStandby && !hasNodeFor(view, job, group, observed) && hasFeasibleNode(view, job, group, () => true);
     const Blocked = placed.length < Wanted && failure !== undefined;
     return {
       Name: group.Name,

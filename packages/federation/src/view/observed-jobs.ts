@@ -9,6 +9,8 @@ export interface ObservedJob {
   readonly noNodesForMs: number | undefined;
   /** The same for running its own count, healthy, on the registration that it reports. */
   readonly healthyForMs: number | undefined;
+  /** For how long it has covered the same regions; undefined if it has covered none since it is heard. */
+  readonly sameCoversForMs?: number | undefined;
   /** How many of the group's instances it has lacked for at least so long. 0 if it is not heard. */
   shortfall(group: string, forMs: number): number;
 }
@@ -17,6 +19,7 @@ interface Streaks {
   readonly report: JobReport;
   readonly noNodesSinceMs?: number | undefined;
   readonly healthySinceMs?: number | undefined;
+  readonly sameCoversSinceMs?: number | undefined;
   /** By group: since when it has lacked at least one instance, at least two, and so on. */
   readonly shortSinceMs?: ReadonlyMap<string, readonly number[]>;
 }
@@ -37,6 +40,7 @@ export class ObservedJobs {
       report: job.report,
       noNodesForMs: ageOf(job.noNodesSinceMs),
       healthyForMs: ageOf(job.healthySinceMs, this.#healthRestartedMs),
+      sameCoversForMs: ageOf(job.sameCoversSinceMs),
       shortfall: (group, forMs) =>
         (job.shortSinceMs?.get(group)?.findLastIndex((sinceMs) => this.#observedMs - sinceMs >= forMs) ?? -1) + 1,
     };
@@ -68,7 +72,7 @@ export class ObservedJobs {
 }
 
 function continued(last: Streaks | undefined, report: JobReport, isDraining: boolean, nowMs: number): Streaks {
-  const isHealthy = !isDraining && report.Groups.every(({ Own, Current }) => Current >= Own);
+  const isHealthy = !isDraining && !report.NoNodes && report.Groups.every(({ Own, Current }) => Current >= Own);
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
@@ -81,6 +85,7 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
     report,
     noNodesSinceMs: report.NoNodes ? (last?.noNodesSinceMs ?? nowMs) : undefined,
     healthySinceMs: isHealthy ? (healthySinceMs ?? nowMs) : undefined,
+    sameCoversSinceMs: report.Covers.join() === (last?.report.Covers.join() ?? "") ? last?.sameCoversSinceMs : nowMs,
     shortSinceMs: new Map(report.Groups.map((group) => [group.Name, shortSince(group)])),
   };
 }

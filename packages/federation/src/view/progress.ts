@@ -2,7 +2,16 @@
 import { hash } from "node:crypto";
 import { own } from "@steppe/model";
 import { type Deployment, RolloutProgress, type RolloutsResponse } from "@steppe/proto";
-import { groupNameIn, type JobKey, type JobView, provesVersion, type StateView } from "@steppe/state";
+import {
+  type DeploymentView,
+  deploysRegistration,
+  groupNameIn,
+  type JobKey,
+  type JobView,
+  logSupports,
+  provesVersion,
+  type StateView,
+} from "@steppe/state";
 import { isReverted } from "../regional-jobs/differences.ts";
 
 /** The newest registration or global stop that this region has seen of each multiregion job. */
@@ -18,15 +27,14 @@ export function registrationsOf(state: StateView, knownDigest: string): Rollouts
 /** How far this region is with the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
-  if (entry === undefined) return RolloutProgress.create({ Key, Status: "none", Idle: true, Proved: false });
+  const stored = logSupports(state.logVersion, "plan") ? state.registrations.get(Key) : undefined;
+  const givenUp = stored?.GivenUpAs ? { Status: stored.GivenUpAs, Placed: true, Idle: false } : undefined;
+  if (entry === undefined) {
+    const Rollout = stored?.Rollout ?? 0;
+    return RolloutProgress.create({ Key, Rollout, Status: "none", Idle: true, Proved: false, ...givenUp });
+  }
   const { job, rollout: Rollout, rolloutVersion } = entry;
-  const deployments = [...(state.deployments.ofJob(job.Namespace, job.ID)?.entries ?? [])];
-  // A scaling or a local start of an unproved version has a multiregion deployment of its own.
-  const own = deployments.findLast(
-    ({ deployment: it }) =>
-      it.JobCreateIndex === job.CreateIndex &&
-      (it.JobVersion === rolloutVersion || (it.JobVersion > rolloutVersion && it.IsMultiregion)),
-  );
+  const own = reportedDeployment(state, entry);
   const versions = entry.versions.filter(
     (it) => it.Version === rolloutVersion || (it.Version > rolloutVersion && it.Rollout === Rollout),
   );
@@ -36,7 +44,8 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const registration = {
     Key,
     Rollout,
-    Reverted: isReverted(entry),
+    // A stop after the revert does not end the hold.
+    Reverted: job.Stop ? job.Rollout !== 0 && job.Rollout !== Rollout : isReverted(entry),
     Placed: false,
     LostInTurn: [],
     Proved,
@@ -56,7 +65,22 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   }
   const isCurrent = job.Version === rolloutVersion;
   if (isCurrent && hasPendingEvaluation(state, entry)) return { ...registration, Status: "initializing", Idle: false };
-  return { ...registration, Status: "none", Idle: !isCurrent || entry.liveAllocations === 0 };
+  return { ...registration, Status: "none", Idle: !isCurrent || entry.liveAllocations === 0, ...givenUp };
+}
+
+/**
+ * The last deployment of the newest registration. A scaling or a start that waits for another turn does not hide that the
+ * unproved version has failed here, or was stopped.
+ */
+function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
+  const { Namespace, ID, Proved } = entry.job;
+  const all = [...(deployments.ofJob(Namespace, ID)?.entries ?? [])].filter((it) =>
+    deploysRegistration(entry, it.deployment),
+  );
+  const last = all.at(-1);
+  return last?.deployment.Status === "pending" && !Proved
+    ? (all.findLast((it) => it.allocations.size > 0) ?? last)
+    : last;
 }
 
 function lastRegistrations({ allocations, versions }: JobView): Pick<RolloutProgress, "LastPlaced" | "LastStable"> {

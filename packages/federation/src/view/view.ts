@@ -73,10 +73,14 @@ export function isFailed(view: FederationView, region: string): boolean {
 export function lostForMs(view: FederationView, region: string): number | undefined {
   const { now, records, peers, majority } = view;
   const ageOf = (vote: RegionRecord | undefined, voterNow: number): number[] => {
-    if (vote?.Unreachable) return [(voterNow - vote.Since) / MILLISECOND];
-    // A record does not say since when the token is rejected, so this region's own observation stands in.
-    const silentForMs = isVote(vote) ? peers.get(region)?.silentForMs : undefined;
-    return silentForMs === undefined ? [] : [silentForMs];
+    if (vote === undefined || !isVote(vote)) return [];
+    const recordedMs = (voterNow - vote.Since) / MILLISECOND;
+    if (vote.Unreachable) return [recordedMs];
+    // A record does not say since when the token is rejected, so this region's own observation stands in. A broken link
+    // may have caused that silence earlier.
+    const silentForMs = peers.get(region)?.silentForMs;
+    if (silentForMs === undefined) return [];
+    return [records.get(region)?.Unreachable ? Math.min(silentForMs, recordedMs) : silentForMs];
   };
   const votes = ageOf(records.get(region), now);
   const voters = new Map(votersOf(view));

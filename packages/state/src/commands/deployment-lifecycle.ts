@@ -2,7 +2,7 @@
 import { DEPLOYMENT_DESCRIPTIONS, own, recordOf, singletonPolicyOf } from "@steppe/model";
 import type { Deployment, DeploymentState, Job } from "@steppe/proto";
 import { logSupports } from "../log-version.ts";
-import { provesVersion } from "../proof.ts";
+import { deploysRegistration, provesVersion } from "../proof.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
 import type { AllocationState } from "../tables/allocations.ts";
@@ -35,6 +35,15 @@ export function markProved(state: State, { deployment }: DeploymentEntry): void 
 
 function needsProof({ logVersion }: State, { rollout, job }: JobState): boolean {
   return logSupports(logVersion, "plan") && rollout !== 0 && !job.Proved;
+}
+
+/** Records that this region has given up the job's newest registration, if the deployment belongs to that one. */
+export function markGivenUp(state: State, job: JobState, { deployment }: DeploymentEntry): void {
+  const registration = state.registrations.get(job.key);
+  if (registration === undefined || !logSupports(state.logVersion, "plan") || !deploysRegistration(job, deployment))
+    return;
+  const GivenUpAs = deployment.Status === "failed" ? "failed" : "cancelled";
+  state.registrations.set(job.key, { ...registration, GivenUpAs });
 }
 
 export function cancelActive(state: State, step: Step, job: JobState, StatusDescription: string): void {

@@ -29,6 +29,7 @@ import {
   awaitsPromotion,
   deadlineFrom,
   decide,
+  markGivenUp,
   markProved,
   rollbackVersion,
   runningDescription,
@@ -160,6 +161,7 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
     StatusDescription: rollbackText(description, stable?.Version, differs),
   });
   if (stable === undefined || !differs) return evaluated(state, step, entry);
+  markGivenUp(state, job, entry);
   const source = job.sourceOf(stable.Version);
   carrySource(state, putJob(state, step, stable, job), source);
   return { ...evaluated(state, step, entry), RevertedJobVersion: stable.Version };

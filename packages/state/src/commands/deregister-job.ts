@@ -5,7 +5,7 @@ import { done, type Step } from "../step.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
-import { cancelActive } from "./deployment-lifecycle.ts";
+import { cancelActive, markGivenUp } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carrySource } from "./register-job.ts";
 
@@ -16,7 +16,7 @@ export function deregisterJob(state: State, step: Step, command: DeregisterJob):
   if (command.Purge) closeEvaluations(state, step, job);
   const spec = job.job;
   if (command.NoShutdownDelay) skipShutdownDelay(job);
-  if (command.Purge) state.removeJob(step, job);
+  if (command.Purge) purge(state, step, job);
   else stop(state, step, job);
   // A blocked or delayed evaluation would keep the stopped job from becoming dead.
   cancelWaiting(state, step, command, `job ${command.JobID} stopped`);
@@ -31,6 +31,14 @@ export function deregisterJob(state: State, step: Step, command: DeregisterJob):
     EvalCreateIndex: step.index,
     JobModifyIndex: step.index,
   });
+}
+
+/** The other regions of a rollout must still learn that an unproved version was tried here. */
+function purge(state: State, step: Step, job: JobState): void {
+  for (const entry of state.deployments.ofJob(job.job.Namespace, job.job.ID)?.entries ?? []) {
+    if (entry.allocations.size > 0 && !job.version(entry.deployment.JobVersion)?.Proved) markGivenUp(state, job, entry);
+  }
+  state.removeJob(step, job);
 }
 
 function stop(state: State, step: Step, job: JobState): void {

@@ -90,7 +90,9 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
     const [was, inForce, is] = [previous, reverted || previous, registration].map((it) =>
       registeredCounts(it, region).get(nameIn(it.Job, group)),
     );
-    if (is === undefined || is.Since !== undefined) return 0;
+    // A preserved count is raised too, if this region has missed the registration that set it.
+    const isMissed = logSupports(state.logVersion, "plan") && (is?.Since ?? 0) > previous.Rollout;
+    if (is === undefined || (is.Since !== undefined && !isMissed)) return 0;
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
     const reported = scaled?.Counts.find(({ Name }) => Name === group)?.Count ?? Infinity;
     // A region that got this registration first has reported its new count already, but need not run it yet.

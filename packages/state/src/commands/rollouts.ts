@@ -127,7 +127,8 @@ function recordAndEnqueue(state: State, pending: OwedCopies | undefined, Rollout
   if (pending.Job === undefined) forgetOldStops(state);
   const Key = jobKey(pending.Namespace, pending.JobID);
   const Earlier = earlierRegistrations(state, Key);
-  state.registrations.set(Key, { Key, Rollout, Write: { ...pending, Rollout, Regions: [] }, Earlier, Voters: [] });
+  const Write = { ...pending, Rollout, Regions: [] };
+  state.registrations.set(Key, { Key, Rollout, Write, Earlier, Voters: [], GivenUpAs: "" });
 }
 
 /** The superseded registrations to keep for a global revert, or for a start after a global stop. */
