@@ -151,6 +151,7 @@ function stop(at: Session, Global: boolean, Purge = false): Promise<void> {
     (before) => ({
       ...before,
       isStopped: true,
+      revertedFrom: Purge ? undefined : before.revertedFrom,
       isPurged: Purge || before.isPurged === true,
       isStoppedGlobally: Global || before.isStoppedGlobally === true,
     }),

@@ -7,7 +7,8 @@ import { type AllocationView, jobKey } from "@steppe/state";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
 import { type Group, JOB_ID, kindOf, revisionOf, TASK_CPU } from "./job.ts";
-import type { Asked, Model } from "./model.ts";
+import { type Known, learn } from "./knowledge.ts";
+import type { Asked } from "./model.ts";
 import type { Operator } from "./operator.ts";
 
 export interface Instance {
@@ -31,15 +32,6 @@ export interface Instance {
   /** It is so, or its servers cannot know yet that it no longer is. */
   readonly seemsHealthy: boolean;
   readonly seemsPassing: boolean;
-}
-
-/** What one region knows of another. */
-export interface Known {
-  /** As of their last contact. */
-  readonly heard: Asked;
-  /** With the writes since then. */
-  readonly asked: Asked;
-  readonly own: number;
 }
 
 export interface Facts {
@@ -71,7 +63,7 @@ export interface Facts {
   /** Those, and the ones that they reach. */
   readonly hears: readonly string[];
   readonly job: Job | undefined;
-  /** The index of its last stopped version. A stop and a start can fall between two samples. */
+  /** The index of its last stopped version, or of its creation. A stop or a purge, and a start, can fall between two samples. */
   readonly lastStop: number | undefined;
   /** The revisions that it has marked as stable or proved. */
   readonly trusts: readonly number[];
@@ -80,6 +72,7 @@ export interface Facts {
   /** The newest. */
   readonly deployment: Deployment | undefined;
   readonly hasFailedDeployment: boolean;
+  readonly failedDeployments: number;
   /** Its deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
   /** The last write that it has had no turn to wait for. */
@@ -92,6 +85,8 @@ export interface Facts {
   readonly healthy: number;
   /** The regions whose count it has decided to run elsewhere. */
   readonly covers: readonly string[];
+  /** Those that it covers because an operator has failed them. A response can undo that between two samples. */
+  readonly coversAsFailed: readonly string[];
 }
 
 const KEY = jobKey("default", JOB_ID);
@@ -119,9 +114,16 @@ export function factsOf(
     const reaches = links.get(name) ?? [];
     const hears = [...new Set(reaches.flatMap((it) => links.get(it) ?? []))];
     const asked = model.askedOf(name);
-    const lastOf = (other: string) =>
-      other === name || hears.includes(other) ? undefined : before[n]?.known.get(other);
-    const known = new Map(regions.map((it) => [it.name, knownOf(model, asked, it.name, lastOf(it.name), group)]));
+    const knownOf = (other: string) =>
+      learn(
+        model,
+        asked,
+        { name: other, isHeard: other === name || hears.includes(other) },
+        before[n]?.known.get(other),
+        group,
+      );
+    const known = new Map(regions.map((it) => [it.name, knownOf(it.name)]));
+    const covers = failovers.get(KEY)?.Covers ?? [];
     const versions = entry?.versions ?? [];
     const stoppedAt = versions.findLastIndex(({ Stop }) => Stop);
     const hasFallback = versions
@@ -139,6 +141,7 @@ export function factsOf(
       (asked.spec.flaw !== "" && !(hasFallback && model.scenario.rollout !== "at once")) ||
       isRecovering;
     const deployment = deployments.latest("default", JOB_ID)?.deployment;
+    const allDeployments = [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].map((it) => it.deployment);
     const isCanarying = Object.values(deployment?.TaskGroups ?? {}).some(
       (it) => it.DesiredCanaries > 0 && !it.Promoted,
     );
@@ -152,7 +155,7 @@ export function factsOf(
       asked,
       own: model.countOf(asked, name, group),
       known,
-      total: sum([...known.values()], ({ own }) => own),
+      total: sum([...known.values()], ({ least }) => least),
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
@@ -166,39 +169,24 @@ export function factsOf(
       reaches,
       hears,
       job: entry?.job,
-      lastStop: versions[stoppedAt]?.JobModifyIndex,
+      lastStop: versions[stoppedAt]?.JobModifyIndex ?? entry?.job.CreateIndex,
       trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),
       hasFallback,
       deployment,
       hasFailedDeployment: deployment?.Status === "failed",
+      failedDeployments: allDeployments.filter(({ Status }) => Status === "failed").length,
       awaitsTurn,
       deployedWrite: isDeployed ? asked.write : (before[n]?.deployedWrite ?? 0),
       hasLeftRollout:
         asked.isPurged === true ||
-        [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].some(
-          ({ deployment: it }) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled",
-        ),
+        allDeployments.some((it) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled"),
       instances,
       placed,
       healthy: placed.filter(({ isHealthy }) => isHealthy).length,
-      covers: failovers.get(KEY)?.Covers.map((it) => it.Region) ?? [],
+      covers: covers.map((it) => it.Region),
+      coversAsFailed: covers.flatMap((it) => (it.Reason === "failed" && failed.has(it.Region) ? it.Region : [])),
     };
   });
-}
-
-/** What a region of which `here` is asked knows of `other`. `last` is what it knew before, unless it hears that region. */
-function knownOf(model: Model, here: Asked, other: string, last: Known | undefined, group: Group): Known {
-  const { asked: there = model.askedOf(other), heard = there } = last ?? {};
-  const lacksVersion = ({ write, isStoppedGlobally }: Asked) => write === 0 || isStoppedGlobally;
-  // In place of a reverted write, a region that has no version gets the one that was reverted to.
-  const standIn = lacksVersion(there) && there.write < here.write ? { write: there.write, spec: here.spec } : there;
-  const isReverted = here.revertedFrom !== undefined;
-  const asked = isReverted ? standIn : model.after(here.write, there, other);
-  // Of the counts that a region may have, only the lowest is owed. It may choose one, or never get a reverted write.
-  const choices = [asked];
-  if (asked.isCountOpen) choices.push({ ...asked, scaled: undefined });
-  if (isReverted && !lacksVersion(heard)) choices.push(heard);
-  return { heard, asked, own: Math.min(...choices.map((it) => model.countOf(it, other, group))) };
 }
 
 function leads({ server }: Region["servers"][number]): boolean {

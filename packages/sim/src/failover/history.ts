@@ -1,5 +1,5 @@
 // The samples of the facts so far, which the checks ask about.
-import type { Facts, Known } from "./facts.ts";
+import type { Facts } from "./facts.ts";
 import type { Model } from "./model.ts";
 import { BEGIN_MS, type Scenario } from "./plan.ts";
 
@@ -19,8 +19,6 @@ export class History {
   /** For how long nothing has changed that the regions must react to, and no rollout has made progress. */
   stableForMs = 0;
   readonly #samples: (readonly Facts[])[] = [];
-  /** By two regions' names. */
-  readonly #lastHeard: Map<string, Known[]> = new Map();
   #conditions = "";
 
   constructor(scenario: Scenario, model: Model) {
@@ -43,13 +41,6 @@ export class History {
 
   add(all: readonly Facts[]): void {
     this.#samples.push(all);
-    for (const { name, hears, known } of all) {
-      for (const other of hears) {
-        const heard = this.lastHeard(name, other);
-        if (heard.length === 0) this.#lastHeard.set(`${name} ${other}`, heard);
-        if (heard.push(known.get(other) as Known) > NOTICE_MS / SAMPLE_MS) heard.shift();
-      }
-    }
     const conditions = JSON.stringify(
       all.map((it) => [
         it.reaches,
@@ -60,6 +51,7 @@ export class History {
         it.asked,
         it.awaitsTurn,
         outdated(it),
+        Object.values(it.deployment?.TaskGroups ?? {}).map(({ HealthyAllocs }) => HealthyAllocs),
       ]),
     );
     this.stableForMs = conditions === this.#conditions ? this.stableForMs + SAMPLE_MS : 0;
@@ -77,11 +69,6 @@ export class History {
     const all = this.of(name);
     const intact = all.flatMap(({ isIntact }, n) => (isIntact ? n : []));
     return all.slice(intact.at(-1 - Math.ceil(forMs / SAMPLE_MS)) ?? 0);
-  }
-
-  /** What a region knew of another during their last `NOTICE_MS` of contact. */
-  lastHeard(name: string, other: string): Known[] {
-    return this.#lastHeard.get(`${name} ${other}`) ?? [];
   }
 
   /** Whether it has held for so long, as far as anybody need have noticed: a short break, or its end, does not count. */

@@ -45,6 +45,7 @@ export class Model {
   readonly #world: World;
   readonly scenario: Scenario;
   readonly #asked: Map<string, Asked> = new Map();
+  readonly #scalings: Map<string, Set<number>> = new Map();
   /** By region, the job's version when it was last observed. */
   readonly #versions: Map<string, number | undefined> = new Map();
 
@@ -57,6 +58,11 @@ export class Model {
     return this.#asked.get(region) ?? { write: 0, spec: this.scenario.spec, isStopped: true };
   }
 
+  /** The counts that the region has been scaled to. A revert may restore any of them. */
+  scalingsOf(region: string): Set<number> {
+    return this.#scalings.get(region) ?? new Set();
+  }
+
   countOf({ spec, scaled, isStopped }: Asked, region: string, group: Group = "main"): number {
     if (isStopped || spec.counts[region] === undefined || !spec.groups.some((name) => kindOf(name) === group)) return 0;
     return (group === "main" ? scaled : undefined) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
@@ -66,6 +72,10 @@ export class Model {
   after(write: number, before: Asked, region: string): Asked {
     const effect = write > before.write ? this.writes.get(write)?.effect : undefined;
     return effect === undefined ? before : { ...effect(before, region), write };
+  }
+
+  isGlobalStop(write: number): boolean {
+    return this.after(write, { write: 0, spec: this.scenario.spec }, "").isStoppedGlobally === true;
   }
 
   ageOf(write: number): number {
@@ -93,12 +103,14 @@ export class Model {
       const isLocalChange = write > 0 && write === before.write && job?.Version !== version;
       this.#versions.set(name, job?.Version);
       const reverted = this.writes.get(write + STAND_IN);
-      if (write === 0) this.#asked.delete(name);
+      if (write === 0 && before.write > 0) this.#asked.delete(name);
       else if (reverted && job && !this.writes.has(write))
         this.writes.set(write, { ...reverted, effect: () => ({ spec: specOf(job), isCountOpen: true }) });
-      else if (!this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
-      const { isCountOpen, ...asked } = this.after(write, this.askedOf(name), name);
-      this.#asked.set(name, isCountOpen ? { ...asked, scaled: job?.TaskGroups[0]?.Count } : asked);
+      else if (write > 0 && !this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
+      const asked = this.after(write, this.askedOf(name), name);
+      const scaled = job?.TaskGroups[0]?.Count;
+      this.#asked.set(name, asked.isCountOpen ? { ...asked, isCountOpen: false, scaled } : asked);
+      if (asked.scaled !== undefined) this.#scalings.set(name, this.scalingsOf(name).add(asked.scaled));
       const last = [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].findLast(
         ({ deployment: it }) => it.JobVersion === (job?.Version ?? 0) - 1,
       )?.deployment;
@@ -113,7 +125,6 @@ export class Model {
   /** `auto_revert` is a revert that the operator has asked for in advance. */
   #rollBack(region: string, job: Job): void {
     const { write, spec } = this.askedOf(region);
-    this.commands += 1;
     const revertedFrom = spec.revision === revisionOf(job) ? -1 : spec.revision;
     this.#asked.set(region, {
       write,

@@ -76,26 +76,33 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
     const give = (kind: "promote" | "update", { name }: Facts) =>
       operator.give({ kind, region: name, atMs: kernel.nowMs });
     for (const region of history.now.filter(awaitsPromotion)) give("promote", region);
-    const broken = history.now.find((it) => needsRepair(it, history.now));
-    if (broken && operator.pending === 0 && operator.revisions < revisionsMax && history.stableForMs > TEND_MS)
-      give("update", broken);
+    const broken = history.now.find((it) => needsRepair(it, history));
+    // Regions that do not share a registration order their writes by their clocks.
+    const isQuiet = history.stableForMs > TEND_MS && model.ageOf(newestWrite(history.now)) > 2 * world.options.skewMs;
+    if (broken && operator.pending === 0 && operator.revisions < revisionsMax && isQuiet) give("update", broken);
     await watchUntil(kernel.nowMs + TEND_MS);
   }
   expectSettled("after healing");
   return { operations: model.commands, copiesBehindAtMs: [] };
 }
 
-function isAsAsked({ now }: History): boolean {
-  const isDone = (it: Facts) => it.covers.length === 0 && runsOwnCount(it) && !awaitsWrite(it, now);
+function isAsAsked(history: History): boolean {
+  const { now } = history;
+  const isDone = (it: Facts) => it.covers.length === 0 && runsOwnCount(it) && !awaitsWrite(it, history);
   return now.some(({ asked }) => asked.write > 0) && now.every(isDone);
 }
 
 /** A region that has reverted the newest write passes on only the version before, and only to a region that has none. */
-function awaitsWrite({ name, asked }: Facts, all: readonly Facts[]): boolean {
-  const newest = Math.max(...all.map((it) => it.asked.write));
+function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
+  const newest = newestWrite(all);
+  if (asked.write === 0 && model.isGlobalStop(newest)) return false;
   const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
   const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;
   return asked.write < newest && senders.some((it) => lacksVersion || it.asked.revertedFrom === undefined);
+}
+
+function newestWrite(all: readonly Facts[]): number {
+  return Math.max(...all.map((it) => it.asked.write));
 }
 
 function awaitsPromotion({ instances }: Facts): boolean {
@@ -103,12 +110,14 @@ function awaitsPromotion({ instances }: Facts): boolean {
 }
 
 /** Only a new revision ends these. */
-function needsRepair(region: Facts, all: readonly Facts[]): boolean {
+function needsRepair(region: Facts, history: History): boolean {
+  const all = history.now;
   const { write, spec, isStopped } = region.asked;
-  const isReverted = all.some(({ asked }) => asked.revertedFrom === spec.revision);
+  const isReverted = all.some(({ asked: { revertedFrom = -1 } }) => revertedFrom > 0 && revertedFrom <= spec.revision);
   const isHeld = !region.hasLeftRollout && all.some(({ hasLeftRollout }) => hasLeftRollout) && outdated(region) > 0;
   // The others have given up its version for one that they have reverted since, or that does not name the region.
-  const isLeftBehind = region.awaitsTurn && all.some(({ asked }) => asked.write > write) && !awaitsWrite(region, all);
+  const isLeftBehind =
+    region.awaitsTurn && all.some(({ asked }) => asked.write > write) && !awaitsWrite(region, history);
   return region.hasFailedDeployment || (!isStopped && (spec.flaw !== "" || isReverted || isHeld || isLeftBehind));
 }
 

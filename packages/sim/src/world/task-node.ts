@@ -40,8 +40,8 @@ export type Flaw = (typeof FLAWS)[number];
 const TICK_MS = 200;
 /** A task that crashes late lasts for this share of `min_healthy_time`. */
 const LATE = 0.5;
-/** By then a node that has started runs the tasks that waited for it, and they are healthy. */
-const FIRST_STARTS_MS = 10_000;
+/** By then a node that has connected runs the tasks that waited for it, and they are healthy. */
+const FIRST_STARTS_MS = 5000;
 
 /** A node that reports its allocations through the node agent's own session. */
 export abstract class ReportingNode extends NodeMachine {
@@ -85,6 +85,7 @@ export class TaskNode extends ReportingNode {
     const jobs = new JobCache();
     // Tasks that died with the machine wait for the servers' list.
     let isConfirmed = false;
+    let lookOlderUntilMs = 0;
     const received = (message: NodeAllocations) => {
       jobs.take(message);
       const { start, update, stop, unseen, unlisted, forget, report } = decideChanges(message, tasks);
@@ -95,12 +96,12 @@ export class TaskNode extends ReportingNode {
       for (const id of forget) tasks.delete(id);
       for (const id of report) tasks.get(id)?.tellAgain();
       isConfirmed = true;
+      // A task that waited for its node to connect is dated by that node's clock alone, which may be behind.
+      if (message.Full && world.options.skewMs > TICK_MS) lookOlderUntilMs = world.kernel.nowMs + FIRST_STARTS_MS;
     };
     // The servers hear the node again before it can tell them which tasks died with it.
     for (const task of tasks.values()) task.note(world.kernel.nowMs, true, false);
     listen(received);
-    // A task that waited for its node is dated by that node's clock alone, which may be behind.
-    const lookOlderUntilMs = world.options.skewMs > TICK_MS ? world.kernel.nowMs + FIRST_STARTS_MS : 0;
     for (;;) {
       await clock.after(TICK_MS);
       for (const task of isConfirmed ? tasks.values() : []) {

@@ -1,6 +1,7 @@
 // Counts move only for a reason, and only where a majority can see it.
 import { type Facts, hasCanary } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+import type { Asked } from "../model.ts";
 
 /** One bad link or a short cut moves nothing. */
 export function* takeover(history: History): Iterable<string> {
@@ -10,7 +11,8 @@ export function* takeover(history: History): Iterable<string> {
     const { name, covers, placed } = region;
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
-      const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
+      const isOrdered =
+        region.coversAsFailed.includes(other) || history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
       // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
@@ -41,17 +43,18 @@ export function* failback(history: History): Iterable<string> {
       );
       return good.length >= it.own && it.hears.includes(name);
     };
+    // The operator may have asked for the revision again, by a later registration or by a revert to it.
+    const runsReverted = ({ isStopped, write, revertedFrom, spec }: Asked) =>
+      !isStopped && write <= asked.write && revertedFrom === undefined && spec.revision === before.asked.revertedFrom;
     for (const other of before.covers.filter((it) => it !== name && !covers.includes(it))) {
       const lately = history.of(other, NOTICE_MS).map((it) => it.asked);
       // A region where the operator has purged the job, or that the job no longer names, has no count left to cover.
-      const isPurged = history.hasLasted(other, 0, (it) => it.job === undefined && it.asked.write > 0);
+      const isOwedNothing = (it: Facts) => it.asked.write > 0 || history.model.isGlobalStop(asked.write);
+      const isPurged = history.hasLasted(other, 0, (it) => it.job === undefined && isOwedNothing(it));
       if (isPurged || !(other in asked.spec.counts)) continue;
       if (!history.hasLasted(other, failbackMs, isWell))
         yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
-      else if (
-        !before.asked.isRolledBack &&
-        lately.every((it) => !it.isStopped && it.spec.revision === before.asked.revertedFrom)
-      )
+      else if (!before.asked.isRolledBack && lately.every(runsReverted))
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
       else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
         yield `${name} fails back to ${other}, which has an older registration`;

@@ -13,9 +13,12 @@ export function* regionalJob({ now, model }: History): Iterable<string> {
   }
 }
 
-/** Only commands make job versions. */
-export function* version({ now, model }: History): Iterable<string> {
-  for (const { name, job } of now) if ((job?.Version ?? 0) >= model.commands) yield `${name} made a job version`;
+/** Only commands and rollbacks make job versions. */
+export function* version({ now, model, scenario }: History): Iterable<string> {
+  for (const { name, job, failedDeployments } of now) {
+    const rollbacks = scenario.autoReverts ? failedDeployments : 0;
+    if ((job?.Version ?? 0) >= model.commands + rollbacks) yield `${name} made a job version`;
+  }
 }
 
 /** An up-to-date instance stops only to lower the count. */

@@ -9,22 +9,21 @@ export function* stop(history: History): Iterable<string> {
     const stopped = instances.filter(
       (it) => it.isStopped && before.placed.some((was) => was.id === it.id && was.isHealthy),
     );
-    if (stopped.length === 0 || placed.length >= before.placed.length) continue;
+    const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length;
+    if (stopped.length <= replaced || placed.length >= before.placed.length) continue;
     const lately = history.of(name, NOTICE_MS);
-    const movesCounts = (was: Facts) =>
-      was.asked.write !== asked.write &&
-      [...region.known].some(([other, it]) => it.own > (was.known.get(other)?.own ?? 0));
-    const isAskedHere =
-      asked.isStopped ||
-      region.lastStop !== before.lastStop ||
-      lately.some((was) => was.own > own && !movesCounts(was));
+    const isLoweredSince = (was: Facts) => {
+      const others = was.asked.write === asked.write ? [] : [...region.known];
+      const moved = sum(others, ([other, { least }]) => Math.max(0, least - (was.known.get(other)?.most ?? 0)));
+      return moved === 0 ? was.own > own : was.own - own - moved >= stopped.length - replaced;
+    };
+    const isAskedHere = asked.isStopped || region.lastStop !== before.lastStop || lately.some(isLoweredSince);
     const isPromotion = lately.some(hasCanary);
     if (isAskedHere || isPromotion) continue;
     // A rolling update may have one instance down.
     const isUpdating =
       outdated(region) > 0 && placed.some((it) => !it.isHealthy && it.revision === asked.spec.revision);
-    const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length || +isUpdating;
-    const left = replaced + sum(history.now, (it) => reliedOn(history, it, it === region));
+    const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
     const total = Math.min(...lately.map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
@@ -47,7 +46,7 @@ export function* total(history: History): Iterable<string> {
   if (history.stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
   for (const members of history.majorities()) {
     const reached = history.now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
-    const ownOf = ({ name }: Facts) => Math.min(...members.map((it) => surelyKnown(history, it, name)));
+    const ownOf = ({ name }: Facts) => Math.min(...members.map((it) => it.known.get(name)?.least ?? 0));
     const kept = (it: Facts) => (reached.includes(it) ? Math.min(ownOf(it), capacityOf(it)) : 0);
     const isDown = (it: Facts) => !reached.includes(it) || it.room === 0 || it.isDraining;
     const hasGoodVersion =
@@ -60,16 +59,11 @@ export function* total(history: History): Iterable<string> {
     const healthy = sum(reached, (it) => it.healthy + onTrial(it));
     if (healthy >= possible) continue;
     const isCovering = history.now.some((it) => isDown(it) && ownOf(it) > 0) && members.every((it) => it.hasFallback);
-    const expected = Math.min(possible, ...(isCovering ? [] : members.map((it) => totalBeforeUpdate(history, it))));
+    const unmoved = sum(history.now, (it) => ownOf(it) - kept(it)) - moved;
+    const owed = isCovering ? [] : members.map((it) => totalBeforeUpdate(history, it) - unmoved);
+    const expected = Math.min(possible, ...owed);
     if (healthy < expected) yield `${reached.map((it) => it.name)} run ${healthy} healthy, and could run ${expected}`;
   }
-}
-
-/** A region's count, as the member must know it. A scaling just before the last contact may not have been reported. */
-function surelyKnown(history: History, member: Facts, name: string): number {
-  const { own = 0, asked } = member.known.get(name) ?? {};
-  const lastContact = member.hears.includes(name) ? [] : history.lastHeard(member.name, name);
-  return lastContact.reduce((least, it) => (it.asked.write === asked?.write ? Math.min(least, it.own) : least), own);
 }
 
 /** The instances that an update adds to the job start as their regions get their turns, unless a region is down. */

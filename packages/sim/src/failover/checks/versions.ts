@@ -13,11 +13,15 @@ export function* spread(history: History): Iterable<string> {
     const { revision } = asked.spec;
     if (revision === 1 || has(before, revision) || !has(region, revision)) continue;
     if (tookOverWithIt(history, region, revision)) continue;
+    // A local revert takes no turn.
+    if (asked.revertedFrom !== undefined) continue;
     const lately = history.of(name, NOTICE_MS);
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const reverters = others.filter((it) => history.of(it.name, NOTICE_MS).every(hasReverted(revision)));
-    // A rollback follows a failure in its own region, which says nothing against a proved revision.
-    const vetoers = reverters.filter((it) => !(it.asked.isRolledBack && isProved(history, revision)));
+    // A rollback follows a failure in its own region, which says nothing against a proved revision. Neither does a
+    // revert take a proved revision from a region that has had its turn.
+    const hasHadTurn = ["blocked", "unblocking", "successful"].includes(region.deployment?.Status ?? "");
+    const vetoers = reverters.filter((it) => !((it.asked.isRolledBack || hasHadTurn) && isProved(history, revision)));
     const isHeld = rollout !== "at once" && vetoers.some((it) => lately.every(({ hears }) => hears.includes(it.name)));
     const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
     const origin = history.model.writes.get(asked.write)?.origin.name;
@@ -25,8 +29,6 @@ export function* spread(history: History): Iterable<string> {
     if (isHeld || (isWithdrawn && isDelivered)) yield `${name} starts revision ${revision}, which was reverted`;
 
     if (rollout === "at once" || rollout === "rolling" || isProved(history, revision)) continue;
-    // A local revert takes no turn.
-    if (asked.revertedFrom !== undefined) continue;
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     // Neither can the others wait for an origin that began when it had lost the majority already.
@@ -35,6 +37,11 @@ export function* spread(history: History): Iterable<string> {
       !region.hears.includes(it.name) &&
       history.isLost(history.of(it.name).find((was) => has(was, revision)) ?? region);
     const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
+    // A standby passes its turn on when its extra instances are no longer needed.
+    const hasPassed = (it: Facts) =>
+      it.own === 0 &&
+      it.placed.every((one) => one.revision !== revision) &&
+      sinceWipe(history, it).some((was) => has(was, revision) && was.deployment?.Status === "blocked");
     // A new registration of the revision begins the turns again, and a region that was wiped has to take a new one.
     const isTrying = (it: Facts) =>
       it.instances.some((one) => one.isPlaced && one.revision === revision) ||
@@ -45,6 +52,7 @@ export function* spread(history: History): Iterable<string> {
         !isOutOfSight(it) &&
         !beganAlone(it) &&
         !isCovered(it) &&
+        !hasPassed(it) &&
         !tookOverWithIt(history, it, revision),
     );
     if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
