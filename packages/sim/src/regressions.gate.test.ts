@@ -1,13 +1,6 @@
-// Runs of failover and singletons that once failed. Their plans are recorded, since a seed draws another plan whenever
-// an episode or a command is added.
-import { readFileSync } from "node:fs";
 import { test } from "vitest";
-import type { Plan } from "./run.ts";
-import { expectNoFailure } from "./testing/expect-run.ts";
+import { expectNoFailure, recordedRuns } from "./testing/expect-run.ts";
 
-const RECORDED: { name: string; plan: Plan }[] = readFileSync(new URL("regressions.jsonl", import.meta.url), "utf8")
-  .trim()
-  .split("\n")
-  .map((line) => JSON.parse(line));
+const RUNS = recordedRuns(new URL("regressions.jsonl", import.meta.url));
 
-test.each(RECORDED)("simulator: $name", ({ plan }) => expectNoFailure(plan));
+test.each(RUNS)("simulator: $name", ({ plan }) => expectNoFailure(plan));

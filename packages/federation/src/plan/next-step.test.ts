@@ -71,6 +71,13 @@ test("a hold outlasts the leader whatever its description says, and ends when th
   });
 });
 
+test("after a change of the order, only a turn that must be the only one waits", () => {
+  const step = (given: Partial<Situation>) => nextStep(situation({ isOrderNew: true, ...given }));
+  expect(step({})).toMatchObject({ status: "pending", holds: [] });
+  expect(step({ before: [heard("us", "blocked")] })).toMatchObject({ status: "running" });
+  expect(step({ strategy: undefined })).toMatchObject({ status: "running" });
+});
+
 test("a region in which no node responds begins its turn only with a proved version", () => {
   const description = expect.stringContaining("no node of this region responds");
   expect(nextStep(situation({ lacksNodes: true }))).toMatchObject({ status: "pending", description });

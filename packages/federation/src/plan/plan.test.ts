@@ -188,6 +188,7 @@ test.each<[string, World, number]>([
   ["draining, and one of them is healthy", draining(2, { runs: 3 }, full), 1],
   ["draining, and both are", draining(2, { runs: 3 }), 0],
   ["draining, while the others still cover an earlier loss", draining(2, { runs: 3, drain: 0 }), 2],
+  ["draining, while the others report an earlier registration", draining(2, { runs: 3, rollout: 1 }), 2],
   ["draining, while the others still cover an earlier drain", draining(2, { runs: 3, drain: -1 }), 2],
   ["drained, and a task elsewhere restarts", draining(0, { runs: 3, group: { Healthy: 2 } }), 0],
   ["drained, and one link is bad", draining(0, { runs: 3 }, { runs: 3, ...silent }), 0],

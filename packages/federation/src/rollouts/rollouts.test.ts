@@ -3,6 +3,7 @@ import { type Call, type RegionServices, regionalJob, regionsOf, SteppeError } f
 import { mockBatchJob, mockJob, mockSystemJob } from "@steppe/model/internal";
 import {
   AllocationUpdate,
+  DeregisterJob,
   type Job,
   JobRegisterResponse,
   MultiregionRegion,
@@ -118,9 +119,9 @@ async function world(health: (region: string, version: string | undefined) => bo
         .join(""),
     );
   const seenLive: string[][] = [];
-  const pass = async (seconds: number) => {
+  const pass = async (seconds: number, reporting = NAMES) => {
     for (let n = 0; n < seconds; n++) {
-      for (const name of NAMES) await report(name);
+      for (const name of reporting) await report(name);
       for (const cluster of clusters.values()) await cluster.region.clock.advance(1_000);
       seenLive.push(versions());
       seen.push(statuses().map((it) => it ?? "none"));
@@ -434,5 +435,46 @@ describe("region by region", () => {
       expect(it.statuses()).toEqual([undefined, undefined, undefined]);
       expect(NAMES.map((name) => it.allocationsIn(name).length)).toEqual([count, count, count]);
     });
+  });
+});
+
+describe("a region gives up a version that it is trying", () => {
+  const names = { Namespace: "default", JobID: "web" };
+  const stop = (Purge: boolean) =>
+    ({ $case: "DeregisterJob", value: DeregisterJob.create({ ...names, Purge }) }) as const;
+  const holdsIn = ({ client }: TestCluster) => client.view.deployments.latest("default", "web")?.deployment.Holds;
+  async function inTurnOfUs() {
+    const it = await world(() => true);
+    await it.register("us", job("a"));
+    await it.pass(20);
+    await it.register("us", job("b"));
+    await it.pass(10, []);
+    expect(it.statuses()).toEqual(["running", "pending", "pending"]);
+    expect(it.versions()).toEqual(["bb", "aa", "aa"]);
+    return it;
+  }
+
+  test("a purge holds the rollout, also for a new leader behind a broken link", async () => {
+    const it = await inTurnOfUs();
+    it.cut.add("eu us");
+    it.loseLeader("eu");
+    await it.of("us").write(stop(true));
+    await it.pass(40);
+    expect([it.versions(), holdsIn(it.of("eu"))]).toEqual([["", "aa", "aa"], [{ Region: "us", Reason: "stopped" }]]);
+  });
+
+  test("a purge in a region that still waits holds nothing", async () => {
+    const it = await inTurnOfUs();
+    await it.of("eu").write(stop(true));
+    await it.pass(8);
+    expect(it.versions()).toEqual(["bb", "", "bb"]);
+  });
+
+  test("a revert still holds the proved version after a stop", async () => {
+    const it = await inTurnOfUs();
+    await it.of("asia").write({ $case: "RevertJob", value: RevertJob.create({ ...names, JobVersion: 0 }) });
+    await it.of("asia").write(stop(false));
+    await it.pass(10);
+    expect([it.versions(), holdsIn(it.of("eu"))]).toEqual([["bb", "aa", ""], [{ Region: "asia", Reason: "reverted" }]]);
   });
 });

@@ -17,3 +17,13 @@ test.each([
 
   expect(jobs.get(jobKey("default", "shop"))?.shortfall("web", 5_000)).toBe(shortfall);
 });
+
+test("covers are timed from their last change, which includes their end", () => {
+  const jobs = new ObservedJobs();
+  const ages = [[], ["eu"], ["eu"], [], []].map((Covers, n) => {
+    jobs.observe([JobReport.create({ Namespace: "default", JobID: "shop", Covers })], false, n * 1000);
+    return jobs.get(jobKey("default", "shop"))?.sameCoversForMs;
+  });
+
+  expect(ages).toEqual([undefined, 0, 1000, 0, 1000]);
+});

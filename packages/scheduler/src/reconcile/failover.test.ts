@@ -116,6 +116,10 @@ describe("an update of the groups", () => {
     expect(groups(regroup(world, "api", "side"))).toBe("web web web web");
   });
 
+  it("does not start an added one in a takeover, although the same update renames another", () => {
+    expect(groups(regroup(latest(2), "api", "side").extra(1))).toBe("web web web");
+  });
+
   it("tries canaries of a renamed one", () => {
     expect(groups(regroup(latest(2, 1), "api").takeTurn().turnHealthy())).toBe("api web web");
   });

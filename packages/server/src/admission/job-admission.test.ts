@@ -1,6 +1,7 @@
 import { type GuardedRegion, openGuardedRegion } from "@steppe/agent/internal";
 import { JobsDefinition } from "@steppe/proto";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
+import { LOG_VERSION } from "@steppe/state";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 const WRITE = 'namespace "default" { policy = "write" }';
@@ -103,6 +104,21 @@ test("a revert into a deleted node pool is refused", async () => {
 test("scaling stops at job_max_count", async () => {
   await register();
   expect(await ask(writer, "scale", to(60_000))).toMatchObject(refused(500, "job_max_count: 60000 > 50000"));
+});
+
+test("a region warns of a registration from another that it ignores for a later one", async () => {
+  await guarded.region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
+  await register();
+  const { Region: Name = "", ...job } = stored() ?? {};
+  const deliver = async (Rollout: number) => {
+    const Owed = { Namespace: "default", JobID: "web", Job: { ...job, Multiregion: { Regions: [{ Name }] } }, Rollout };
+    const copy = JobsDefinition.methods.takeCopy.requestType.create({ Write: { AuthToken: guarded.management }, Owed });
+    const call = { signal: new AbortController().signal, timeoutMs: DEADLINE_MS };
+    return (await guarded.region.services.jobs.takeCopy(copy, call)).Warnings.join();
+  };
+  await deliver(2048);
+  expect(await deliver(2048)).not.toContain("ignored");
+  expect(await deliver(1024)).toContain(`region "${Name}" ignored the job`);
 });
 
 test("a region that rejects registrations rejects reverts, and jobs from other regions", async () => {

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { expect } from "vitest";
 import { type Plan, run } from "../run.ts";
 import { type Parts, REAL_PARTS } from "../world/parts.ts";
@@ -13,6 +14,14 @@ export interface Mutant {
   readonly plan: (seed: number) => Plan;
   /** The seed that last caught the mutant. Later ones are still tried, once a change has moved it. Default: 1. */
   readonly firstSeed?: number;
+}
+
+/** Runs that once failed. Their plans are recorded, since a seed draws another plan whenever an episode or a command is added. */
+export function recordedRuns(file: URL): { name: string; plan: Plan }[] {
+  return readFileSync(file, "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
 }
 
 export async function expectNoFailure(plan: Plan): Promise<void> {
