@@ -15,7 +15,7 @@ export interface SingletonCase extends Reports {
   readonly policy: SingletonPolicy | undefined;
   readonly plan: HolderPlan | undefined;
   readonly majority: number;
-  /** For how long the lease has been seen to be free. */
+  /** For how long the lease has been seen to be free, and the job not paused. */
   readonly freeForMs: number;
   readonly hasLapsed: boolean;
   readonly hasLostAllocation: boolean;

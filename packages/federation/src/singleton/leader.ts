@@ -143,7 +143,9 @@ export class SingletonLeader {
     const { Lease: lease } = reports.here;
     const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
     const nowMs = clock.monotonicMs();
-    memory.freeSince = isFree({ ...reports, policy, majority }) ? (memory.freeSince ?? nowMs) : undefined;
+    // No region asks during a pause, so that time must not count as the wait for the regions ahead.
+    const isOpen = isFree({ ...reports, policy, majority }) && !plan?.holder?.isPaused;
+    memory.freeSince = isOpen ? (memory.freeSince ?? nowMs) : undefined;
     return {
       ...reports,
       policy,
