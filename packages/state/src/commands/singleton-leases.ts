@@ -63,6 +63,7 @@ export function updateLease(state: State, step: Step, command: UpdateLease): Out
     Reason,
     Since,
     Allocations,
+    AdmittedLaunches: Status === "held" ? (same?.AdmittedLaunches ?? []) : [],
     Missed,
     History,
     ...outcome,
@@ -116,10 +117,14 @@ function stopLaunches(
 }
 
 /**
- * Whether any allocation of this periodic launch was granted the lease. Such an allocation stays in the lease's list
- * until its node reports its end. After that, the job summary counts it, even past garbage collection.
+ * Whether any allocation of this periodic launch was granted the lease. Only the record tells that of a lost allocation
+ * whose node has since reported its end. The other signs cover admissions from before log version 14.
  */
-function wasAdmitted({ allocations, summary }: JobView, { Allocations }: SingletonLease): boolean {
+function wasAdmitted(
+  { job, allocations, summary }: JobView,
+  { Allocations, AdmittedLaunches }: SingletonLease,
+): boolean {
+  if (AdmittedLaunches.includes(job.ID)) return true;
   const isListed = ({ ID }: AllocationView) => Allocations.some((it) => it.ID === ID);
   const hasEnded = ({ ClientStatus }: AllocationView) => ClientStatus === "complete" || ClientStatus === "failed";
   return (
@@ -141,8 +146,15 @@ export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllo
   const problem = admissionProblem(state, allocation);
   if (lease === undefined || problem !== undefined) return refuse(step, "refused", problem ?? "");
   const { ID, Name, NodeID } = allocation;
-  state.putSingleton(step, { ...lease, Allocations: [...lease.Allocations, { ID, Name, NodeID }] });
+  const AdmittedLaunches = admittedLaunchesWith(state, lease, allocation.Job);
+  state.putSingleton(step, { ...lease, Allocations: [...lease.Allocations, { ID, Name, NodeID }], AdmittedLaunches });
   return done(step);
+}
+
+function admittedLaunchesWith({ jobs, logVersion }: State, { AdmittedLaunches }: SingletonLease, job: Job): string[] {
+  if (job.ParentID === "" || !logSupports(logVersion, "plan")) return AdmittedLaunches;
+  const isUnfinished = (id: string) => (jobs.get(job.Namespace, id)?.job.Status ?? "dead") !== "dead";
+  return [...new Set([...AdmittedLaunches.filter(isUnfinished), job.ID])];
 }
 
 /** Why an allocation of a singleton may not start now. */
