@@ -63,11 +63,11 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("14: b73b8d8f3b1a");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("15: 94cbda91fa13");
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("10: 0360665988f9");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("11: 244c2bfdae88");
 });
 
 test("snapshot files", async () => {

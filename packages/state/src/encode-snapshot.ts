@@ -32,7 +32,7 @@ class MetricNumbers {
 }
 
 /** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 10;
+export const SNAPSHOT_FORMAT = 11;
 /** By log version, the format that its replicas read. */
 const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   0: 1,
@@ -45,6 +45,7 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   11: 8,
   12: 9,
   13: 9,
+  14: 10,
 };
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;

@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only where `logSupports` allows it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 14;
+export const LOG_VERSION = 15;
 
 /** The first log version that has each feature. */
 export const LOG_FEATURES = {
@@ -64,6 +64,12 @@ export const LOG_FEATURES = {
   rootKeyCheck: 13,
   /** Added the stored inputs of multiregion plans: proved versions, rollout holds, and how a singleton's lease ended. */
   plan: 14,
+  /** Added that this region has given up a registration, and that another has stopped the job. */
+  localChanges: 15,
+  /** Counts that were moved by a registration that this region has missed keep their allocations too. */
+  missedCountMove: 15,
+  /** Added `SingletonLease.AdmittedLaunches`. */
+  admittedLaunches: 15,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

@@ -48,7 +48,7 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const lacking = job.TaskGroups.filter(({ Name }) => !isOwed && !reported.some((it) => it.Name === Name));
       const Counts = [...reported, ...lacking.map(({ Name }) => ({ Name, Count: 0 }))];
       const isAsDeclared = declared.size === 0 || Counts.every(({ Name, Count }) => declared.get(Name) === Count);
-      const Stopped = logSupports(state.logVersion, "plan") && (report?.Stopped ?? true);
+      const Stopped = logSupports(state.logVersion, "localChanges") && (report?.Stopped ?? true);
       return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
     if (hasPurged(peer, key, rolloutInForce(state, entry))) return ifDiffering([]);

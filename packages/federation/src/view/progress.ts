@@ -27,7 +27,7 @@ export function registrationsOf(state: StateView, knownDigest: string): Rollouts
 /** How far this region is with the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
-  const stored = logSupports(state.logVersion, "plan") ? state.registrations.get(Key) : undefined;
+  const stored = logSupports(state.logVersion, "localChanges") ? state.registrations.get(Key) : undefined;
   const givenUp = stored?.GivenUpAs ? { Status: stored.GivenUpAs, Placed: true, Idle: false } : undefined;
   if (entry === undefined) {
     const Rollout = stored?.Rollout ?? 0;

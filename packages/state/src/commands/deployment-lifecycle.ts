@@ -40,7 +40,11 @@ function needsProof({ logVersion }: State, { rollout, job }: JobState): boolean 
 /** Records that this region has given up the job's newest registration, if the deployment belongs to that one. */
 export function markGivenUp(state: State, job: JobState, { deployment }: DeploymentEntry): void {
   const registration = state.registrations.get(job.key);
-  if (registration === undefined || !logSupports(state.logVersion, "plan") || !deploysRegistration(job, deployment))
+  if (
+    registration === undefined ||
+    !logSupports(state.logVersion, "localChanges") ||
+    !deploysRegistration(job, deployment)
+  )
     return;
   const GivenUpAs = deployment.Status === "failed" ? "failed" : "cancelled";
   state.registrations.set(job.key, { ...registration, GivenUpAs });

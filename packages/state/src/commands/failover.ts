@@ -91,7 +91,7 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
       registeredCounts(it, region).get(nameIn(it.Job, group)),
     );
     // A preserved count is raised too, if this region has missed the registration that set it.
-    const isMissed = logSupports(state.logVersion, "plan") && (is?.Since ?? 0) > previous.Rollout;
+    const isMissed = logSupports(state.logVersion, "missedCountMove") && (is?.Since ?? 0) > previous.Rollout;
     if (is === undefined || (is.Since !== undefined && !isMissed)) return 0;
     const scaled = decision.Scaled.find((it) => it.Region === region && it.Rollout >= (was?.Since ?? previous.Rollout));
     const reported = scaled?.Counts.find(({ Name }) => Name === group)?.Count ?? Infinity;

@@ -118,7 +118,7 @@ function stopLaunches(
 
 /**
  * Whether any allocation of this periodic launch was granted the lease. Only the record tells that of a lost allocation
- * whose node has since reported its end. The other signs cover admissions from before log version 14.
+ * whose node has since reported its end. The other signs cover admissions from before log version 15.
  */
 function wasAdmitted(
   { job, allocations, summary }: JobView,
@@ -152,7 +152,7 @@ export function admitAllocation(state: State, step: Step, { AllocID }: AdmitAllo
 }
 
 function admittedLaunchesWith({ jobs, logVersion }: State, { AdmittedLaunches }: SingletonLease, job: Job): string[] {
-  if (job.ParentID === "" || !logSupports(logVersion, "plan")) return AdmittedLaunches;
+  if (job.ParentID === "" || !logSupports(logVersion, "admittedLaunches")) return AdmittedLaunches;
   const isUnfinished = (id: string) => (jobs.get(job.Namespace, id)?.job.Status ?? "dead") !== "dead";
   return [...new Set([...AdmittedLaunches.filter(isUnfinished), job.ID])];
 }
