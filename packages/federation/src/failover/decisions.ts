@@ -38,6 +38,7 @@ export function changedDecisions(
 /** The regions that report other counts than the job gives them. */
 function scaledRegions(state: StateView, entry: JobView, view: FederationView, recorded: JobFailover): ScaledRegion[] {
   const { key, job, rollout: Rollout } = entry;
+  const inForce = rolloutInForce(state, entry);
   const removed = recorded.Scaled.filter(({ Region }) => !view.peers.has(Region));
   const known = [...view.peers].flatMap(([Region, peer]) => {
     const declared = declaredCounts(state, entry, Region);
@@ -51,7 +52,7 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const Stopped = logSupports(state.logVersion, "localChanges") && (report?.Stopped ?? true);
       return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
-    if (hasPurged(peer, key, rolloutInForce(state, entry))) return ifDiffering([]);
+    if (hasPurged(peer, key, inForce)) return ifDiffering([]);
     // A stop under a number of its own is a global one, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
     // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.

@@ -7,7 +7,9 @@
 //    The scheduler starts a proved one everywhere else.
 // 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
 // 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
-// 5. A region that hears no majority changes no count.
+// 5. Status is the plan beside what is observed (`../job-regions/join.ts`).
+//
+// A region that hears no majority changes no count.
 
 import type { JobFailover } from "@steppe/proto";
 import { type FederationView, hasMajority } from "../view/view.ts";
@@ -54,7 +56,7 @@ function planCounts(view: FederationView, job: WholeJob): Counts {
   return { Covers, Extra: Extra.filter(({ Count }) => Count !== 0) };
 }
 
-/** Rule 5. To end its own drain, a region needs no majority. */
+/** To end its own drain, a region needs no majority. */
 function unchanged({ region, records }: FederationView, { Covers, Extra }: Counts): Counts {
   if (records.get(region)?.Draining) return { Covers, Extra };
   return { Covers: Covers.filter((it) => it.Region !== region), Extra: Extra.filter(({ Count }) => Count > 0) };
