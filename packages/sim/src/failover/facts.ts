@@ -6,6 +6,7 @@ import type { Deployment, Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
+import { SAMPLE_MS } from "./history.ts";
 import { type Group, JOB_ID, kindOf, revisionOf, TASK_CPU } from "./job.ts";
 import { type Known, learn } from "./knowledge.ts";
 import type { Asked } from "./model.ts";
@@ -51,7 +52,7 @@ export interface Facts {
   readonly isAble: boolean;
   readonly hasSeveralClocks: boolean;
   readonly isDraining: boolean;
-  /** An operator has declared it lost, and a region's log still says so. */
+  /** An operator has declared it lost just now, or a region's log still says so. A response can undo that between two samples. */
   readonly isFailed: boolean;
   readonly isRemoved: boolean;
   /** The regions that its leader has as removed. A region that is cut off learns neither of a removal nor of a return. */
@@ -85,8 +86,6 @@ export interface Facts {
   readonly healthy: number;
   /** The regions whose count it has decided to run elsewhere. */
   readonly covers: readonly string[];
-  /** Those that it covers because an operator has failed them. A response can undo that between two samples. */
-  readonly coversAsFailed: readonly string[];
 }
 
 const KEY = jobKey("default", JOB_ID);
@@ -95,7 +94,7 @@ export const SILENCE_MS = 6000;
 
 export function factsOf(
   world: World,
-  { model, draining, failed }: Operator,
+  { model, draining, failed, failedAtMs }: Operator,
   before: readonly Facts[],
   group: Group,
 ): Facts[] {
@@ -162,7 +161,9 @@ export function factsOf(
       hasSeveralClocks: region.servers.length > 1,
       isDraining: draining.has(name),
       isFailed:
-        isRemoved || (failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed)),
+        isRemoved ||
+        kernel.nowMs - (failedAtMs.get(name) ?? -Infinity) <= SAMPLE_MS ||
+        (failed.has(name) && regions.some(({ witness }) => witness.state.regions.get(name)?.Failed)),
       isRemoved,
       removed: [...failed].filter((other) => region.servers.some((it) => leads(it) && hasRemoved(it, other))),
       failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
@@ -184,7 +185,6 @@ export function factsOf(
       placed,
       healthy: placed.filter(({ isHealthy }) => isHealthy).length,
       covers: covers.map((it) => it.Region),
-      coversAsFailed: covers.flatMap((it) => (it.Reason === "failed" && failed.has(it.Region) ? it.Region : [])),
     };
   });
 }

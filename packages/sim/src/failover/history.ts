@@ -51,7 +51,6 @@ export class History {
         it.asked,
         it.awaitsTurn,
         outdated(it),
-        Object.values(it.deployment?.TaskGroups ?? {}).map(({ HealthyAllocs }) => HealthyAllocs),
       ]),
     );
     this.stableForMs = conditions === this.#conditions ? this.stableForMs + SAMPLE_MS : 0;

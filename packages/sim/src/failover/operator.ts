@@ -26,6 +26,8 @@ export class Operator {
   readonly draining: Set<string> = new Set();
   /** The regions that `region fail` or `region remove` was sent for. */
   readonly failed: Set<string> = new Set();
+  /** By region, when `region fail` was last acknowledged. */
+  readonly failedAtMs: Map<string, number> = new Map();
   /** Commands that are due and not yet done. */
   pending = 0;
   revisions = 0;
@@ -75,7 +77,9 @@ export class Operator {
         return void this.draining.delete(region);
       case "fail":
         this.failed.add(command.other);
-        return void (await at.write("operator", "failRegion", { Name: command.other }));
+        if (await at.write("operator", "failRegion", { Name: command.other }))
+          this.failedAtMs.set(command.other, this.#world.kernel.nowMs);
+        return;
       case "remove": {
         // As over HTTP, where it is a control of one server and no method of the API.
         const { server, life } = at.region.servers.find(({ serves }) => serves) ?? {};

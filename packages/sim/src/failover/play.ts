@@ -113,7 +113,12 @@ function awaitsPromotion({ instances }: Facts): boolean {
 function needsRepair(region: Facts, history: History): boolean {
   const all = history.now;
   const { write, spec, isStopped } = region.asked;
-  const isReverted = all.some(({ asked: { revertedFrom = -1 } }) => revertedFrom > 0 && revertedFrom <= spec.revision);
+  // A second revert does not undo the first.
+  const isReverted = all.some(
+    ({ name, asked }) =>
+      asked.revertedFrom !== undefined &&
+      history.of(name).some(({ asked: was }) => was.write === asked.write && was.revertedFrom === spec.revision),
+  );
   const isHeld = !region.hasLeftRollout && all.some(({ hasLeftRollout }) => hasLeftRollout) && outdated(region) > 0;
   // The others have given up its version for one that they have reverted since, or that does not name the region.
   const isLeftBehind =

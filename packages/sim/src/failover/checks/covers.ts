@@ -11,8 +11,7 @@ export function* takeover(history: History): Iterable<string> {
     const { name, covers, placed } = region;
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
-      const isOrdered =
-        region.coversAsFailed.includes(other) || history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
+      const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
       // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&

@@ -10,7 +10,9 @@ export function* stop(history: History): Iterable<string> {
       (it) => it.isStopped && before.placed.some((was) => was.id === it.id && was.isHealthy),
     );
     const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length;
-    if (stopped.length <= replaced || placed.length >= before.placed.length) continue;
+    if (stopped.length === 0 || placed.length >= before.placed.length) continue;
+    // The job's `max_parallel` is 1. An update may take its step while unhealthy instances are stopped.
+    if (stopped.length === 1 && replaced > 0 && stopped[0]?.revision !== asked.spec.revision) continue;
     const lately = history.of(name, NOTICE_MS);
     const isLoweredSince = (was: Facts) => {
       const others = was.asked.write === asked.write ? [] : [...region.known];

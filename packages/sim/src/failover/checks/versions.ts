@@ -40,6 +40,7 @@ export function* spread(history: History): Iterable<string> {
     // A standby passes its turn on when its extra instances are no longer needed.
     const hasPassed = (it: Facts) =>
       it.own === 0 &&
+      !it.asked.isStopped &&
       it.placed.every((one) => one.revision !== revision) &&
       sinceWipe(history, it).some((was) => has(was, revision) && was.deployment?.Status === "blocked");
     // A new registration of the revision begins the turns again, and a region that was wiped has to take a new one.
@@ -122,7 +123,10 @@ export function* rollout(history: History): Iterable<string> {
     history.of(name, NOTICE_MS).some(({ deployment }) => deployment?.Status === "running");
   if (stableForMs > 2 * NOTICE_MS && standsStill(now) && !now.some(hasJustEndedTurn))
     yield "no region takes its turn, although all hear each other";
-  if (stableForMs < Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS) return;
+  const patienceMs = Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS;
+  // A turn lasts until every group has been updated, and the history is that of one group.
+  const hasProgressed = (it: Facts) => history.of(it.name, patienceMs).some((was) => updatedIn(was) < updatedIn(it));
+  if (stableForMs < patienceMs || now.some(hasProgressed)) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
     if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
@@ -138,6 +142,10 @@ export function* rollout(history: History): Iterable<string> {
     if (hasRunWell(history, asked.spec.revision) || !now.some(isLostInTurn))
       yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
   }
+}
+
+function updatedIn({ deployment }: Facts): number {
+  return sum(Object.values(deployment?.TaskGroups ?? {}), ({ HealthyAllocs }) => HealthyAllocs);
 }
 
 /** All regions are well and have the same registration, one waits for its turn, and none is taking one. */
