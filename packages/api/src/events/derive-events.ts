@@ -76,6 +76,7 @@ export function deriveEvents(entry: Entry, changes: Changes, view: StateView): E
     allocations,
     deployments,
     nodes,
+    removedNodes: new Set(changes.removedNodes.values()),
     pools,
     isRemoved,
     registrations,
@@ -93,6 +94,7 @@ interface Changed {
   readonly allocations: readonly AllocationThen[];
   readonly deployments: readonly Deployment[];
   readonly nodes: readonly Node[];
+  readonly removedNodes: ReadonlySet<Node>;
   readonly pools: readonly NodePool[];
   /** Names of pools. */
   readonly isRemoved: ReadonlySet<string>;
@@ -145,7 +147,7 @@ function eventsOf(index: number, typeOf: ReturnType<typeof eventTypes>, changed:
     ...changed.evaluations.map((it) => evaluationEvent(index, typeOf("Evaluation"), it)),
     ...changed.allocations.map((it) => allocationEvent(index, typeOf("Allocation"), it)),
     ...changed.deployments.map((it) => deploymentEvent(index, typeOf("Deployment"), it)),
-    ...changed.nodes.map((node) => nodeEvent(index, typeOf("Node"), node)),
+    ...changed.nodes.map((node) => nodeEvent(index, typeOf("Node", changed.removedNodes.has(node)), node)),
     ...changed.pools.map((pool) =>
       nodePoolEvent(index, changed.isRemoved.has(pool.Name) ? "NodePoolDeleted" : "NodePoolUpserted", pool),
     ),

@@ -2,11 +2,18 @@ import { Command } from "@steppe/proto";
 import { expect, test } from "vitest";
 import { eventTypes } from "./event-types.ts";
 
-test("a job that is stopped in the entry that registers another is reported as deregistered", () => {
-  const typeOf = eventTypes([
-    Command.create({ Kind: { $case: "RegisterJob", value: {} } }),
-    Command.create({ Kind: { $case: "DeregisterJob", value: {} } }),
-  ]);
+test.each([
+  ["Job", "DeregisterJob", "RegisterJob", ["JobDeregistered", "JobRegistered"]],
+  ["Job", "DeregisterJob", "ApplyPlan", ["JobDeregistered", "PlanResult"]],
+  ["Job", "DeregisterJob", "ReportAllocations", ["JobDeregistered", "AllocationUpdated"]],
+  ["Job", "DeregisterJob", "ScaleJob", ["JobDeregistered", "JobRegistered"]],
+  ["Node", "DeregisterNodes", "RegisterNode", ["NodeDeregistration", "NodeRegistration"]],
+  ["Node", "DeregisterNodes", "UpdateNodeStatus", ["NodeDeregistration", "NodeStreamEvent"]],
+] as const)(
+  "%s: in an entry with %s and %s, only what was deregistered is reported so",
+  (topic, first, second, types) => {
+    const typeOf = eventTypes([first, second].map(($case) => Command.create({ Kind: { $case, value: {} } })));
 
-  expect([typeOf("Job", false), typeOf("Job", true)]).toEqual(["JobRegistered", "JobDeregistered"]);
-});
+    expect([typeOf(topic, true), typeOf(topic, false)]).toEqual(types);
+  },
+);

@@ -44,25 +44,32 @@ const BY_TOPIC: Readonly<Record<EventTopicName, string>> = {
 
 /** Of several commands in one entry, the name of a topic's change is that of the first command made for it. */
 const MADE_FOR: Readonly<Record<EventTopicName, readonly string[]>> = {
-  Job: ["JobRegistered", "JobDeregistered"],
+  Job: ["JobRegistered"],
   Evaluation: ["EvaluationUpdated", "JobRegistered", "JobDeregistered"],
   Allocation: ["PlanResult", "AllocationUpdated", "AllocationUpdateDesiredStatus"],
   Deployment: ["DeploymentStatusUpdate", "DeploymentPromotion", "DeploymentAllocHealth", "PlanResult"],
-  Node: ["NodeRegistration", "NodeDeregistration", "NodeDrain", "NodeStreamEvent"],
+  Node: ["NodeRegistration", "NodeDrain", "NodeStreamEvent"],
+};
+
+const DEREGISTRATIONS: { readonly [Topic in EventTopicName]?: string } = {
+  Job: "JobDeregistered",
+  Node: "NodeDeregistration",
 };
 
 /**
  * What is said of an entry's changes, by topic. All changes of one command have its name, also those of other
  * topics that follow from it, as the API has it: a job that a plan made run is a `PlanResult`.
  */
-export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isStoppedJob?: boolean) => string {
-  const names = new Set(commands.map(({ Kind: kind }) => kind && BY_COMMAND[kind.$case]));
-  names.delete(undefined);
-  const [first, ...others] = names as Set<string>;
-  if (first !== undefined && others.length === 0) return () => first;
-  return (topic, isStoppedJob) => {
-    // Concurrent writes share an entry, so one job can be stopped while another is registered.
-    if (isStoppedJob && names.has("JobDeregistered")) return "JobDeregistered";
-    return MADE_FOR[topic].find((name) => names.has(name)) ?? first ?? BY_TOPIC[topic];
+export function eventTypes(commands: readonly Command[]): (topic: EventTopicName, isDeregistered?: boolean) => string {
+  const names = [...new Set(commands.flatMap(({ Kind: kind }) => (kind && BY_COMMAND[kind.$case]) ?? []))];
+  return (topic, isDeregistered) => {
+    // Concurrent writes share an entry, so a deregistration must not name the changes of other jobs or nodes.
+    const deregistration = names.find((name) => name === DEREGISTRATIONS[topic]);
+    if (isDeregistered && deregistration !== undefined) return deregistration;
+    return (
+      MADE_FOR[topic].find((name) => names.includes(name)) ??
+      names.find((name) => name !== deregistration) ??
+      BY_TOPIC[topic]
+    );
   };
 }
