@@ -16,15 +16,18 @@ export function driverCheck(group: TaskGroup): Check {
 }
 
 /** Checks that the node can stop a singleton's tasks at the lease's deadline, even if the node agent is down. */
-export function fencingCheck({ Tasks }: TaskGroup): Check {
-  const drivers = Tasks.map(({ Driver, Config }) =>
-    Driver === "java" && Config?.image !== undefined ? "docker" : Driver,
-  );
+export function fencingCheck(group: TaskGroup): Check {
+  const drivers = fencedDriversOf(group);
   return {
     reason: "node agent cannot enforce a singleton's lease with this driver, or runs an older release",
     byClass: true,
     accepts: (node) => drivers.every((driver) => own(node.Attributes, FENCING_DRIVERS)?.split(",").includes(driver)),
   };
+}
+
+/** A Java task with an image runs in a container. */
+export function fencedDriversOf({ Tasks }: TaskGroup): string[] {
+  return Tasks.map(({ Driver, Config }) => (Driver === "java" && Config?.image !== undefined ? "docker" : Driver));
 }
 
 export function driversOf(group: Job["TaskGroups"][number]): string[] {

@@ -1,5 +1,5 @@
 import { mockJob, mockNode } from "@steppe/model/internal";
-import type { TaskGroup } from "@steppe/proto";
+import { Job, TaskGroup } from "@steppe/proto";
 import { State } from "@steppe/state";
 import { expect, test } from "vitest";
 import { VerdictCache } from "./verdict-cache.ts";
@@ -28,4 +28,13 @@ test("nodes that come and go, each of its own class: what is kept of them is bou
   }
   expect(most).toBeGreaterThan(1);
   expect(most).toBeLessThan(1_100);
+});
+
+test("Java singletons with and without an image are fenced by different drivers, and share no verdicts", () => {
+  const [cache, { nodes }] = [new VerdictCache(), new State()];
+  const job = Job.create({ Meta: { steppe_singleton: "true" }, Multiregion: { Regions: [{ Name: "eu" }] } });
+  const verdictsOf = (Config: object) =>
+    cache.of(job, TaskGroup.create({ Tasks: [{ Driver: "java", Config }] }), nodes);
+  expect(verdictsOf({ image: "a" })).toBe(verdictsOf({ image: "b" }));
+  expect(verdictsOf({ image: "a" })).not.toBe(verdictsOf({}));
 });
