@@ -3,7 +3,7 @@ import type { Job, SingletonStatus } from "@steppe/proto";
 import type { Faults } from "../faults/faults.ts";
 import type { Played } from "../run.ts";
 import { describeRun, isRunning, type TaskRun } from "../world/lease-node.ts";
-import type { World } from "../world/world.ts";
+import type { Region, World } from "../world/world.ts";
 import { oneHolder, oneLaunch, risingEpochs } from "./checks/exclusive.ts";
 import { asExpected, firstHolder, stableVersions, steadyRun, unaccounted } from "./checks/liveness.ts";
 import { describeStatus, Viewer } from "./checks/status.ts";
@@ -78,7 +78,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
 }
 
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
-  if (needsMending(world, operator)) return "mend";
+  if (needsMending(world, operator) || world.regions.some(hasStalledUpdate)) return "mend";
   // The operator's own change of voters has failed halfway, and the status says what to do.
   return operator.hasFailedToChangeVoters && status?.Reason.includes("stop the job with -global")
     ? "stop -global"
@@ -93,4 +93,12 @@ function needsMending({ regions }: World, { spec, hasStopped }: Operator): boole
   const cannotRun = (job: Job | undefined) =>
     job !== undefined && (crashes(job) || job.TaskGroups.some(({ Name, Count }) => Count === 0 || Name === "large"));
   return jobs.some(cannotRun) || jobs.filter((job) => job?.Stop !== false).length >= (hasStopped ? 1 : jobs.length);
+}
+
+/** As in Nomad, an update stops halfway once its allocation has crashed until the healthy deadline, even if that recovers. */
+function hasStalledUpdate({ witness }: Region): boolean {
+  const { job, allocations = [] } = witness.state.jobs.get("default", JOB_ID) ?? {};
+  const live = [...allocations].filter(({ terminal }) => !terminal);
+  const updated = live.filter((it) => it.Job.Version === job?.Version);
+  return updated.length < live.length && updated.some((it) => it.isHealthy === false && it.TaskForms.main?.Restarts);
 }
