@@ -31,6 +31,12 @@ export const RELEASE: Tier = {
 };
 
 const SIMULATOR = "packages/sim/";
+/** These need every processor: dozens of containers, trials that run side by side, and an example's limit of 1 s. */
+const ALONE = [
+  "test/docker/large",
+  "test/chaos/pair/shared-file.release.test.ts",
+  "test/failover/regional-failover.release.test.ts",
+];
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */
 const ON_LOOPBACK = `${ISOLATED} test/support/loopback-only.sh`;
@@ -69,8 +75,7 @@ export function testSteps(tier: Tier, files: readonly string[], project: string)
   const steps = [...Map.groupBy(files, (file) => stepPathOf(tier, file))].map(([path, group]) => ({
     command: `${wrapperOf(path, project)} vitest run --project ${tier.name} --maxWorkers=1 ${group.join(" ")}`,
     replay: `${tier.command} ${group.length === 1 ? group[0] : path}`,
-    // Dozens of containers need every processor.
-    isAlone: path === "test/docker/large",
+    isAlone: ALONE.includes(path),
     isBackground: path === SIMULATOR,
     count: group.length,
   }));

@@ -7,6 +7,8 @@ import { steppeIn } from "../../support/chaos-command.ts";
 import { EXAMPLES, newFolder, run, violationsOf } from "./example.ts";
 
 const POWER_LOSS = join(EXAMPLES, "postgres/power-loss.hcl");
+/** Write skew occurs about once in 40 commits, and on a busy machine a run has only 100. */
+const COMMITS_MAX = 1000;
 
 test("PostgreSQL: with its defaults, a power loss takes no commit", async () => {
   const { result, history } = await run(0, POWER_LOSS);
@@ -34,10 +36,20 @@ test.for([
     .replace('"snapshot"', `"${isolation}"`);
   writeFileSync(join(folder, "isolation.hcl"), scenario);
 
-  const ran = await steppeIn(folder, ["chaos", "run", "-report", "out", "isolation.hcl"]);
-  expect(ran.code, ran.stdout).toBe(0);
-  if (stronger === undefined) return;
+  for (let commits = 0; commits < COMMITS_MAX; ) {
+    const out = `out-${commits}`;
+    const ran = await steppeIn(folder, ["chaos", "run", "-report", out, "isolation.hcl"]);
+    expect(ran.code, ran.stdout).toBe(0);
+    if (stronger === undefined) return;
 
-  const checked = checkSavedHistory(await readSavedHistory(join(folder, "out/history.jsonl"), undefined, stronger), {});
-  expect([checked.verdict, checked.expectations[0]?.observed]).toEqual(["violated", expect.stringContaining(anomaly)]);
+    const { verdict, expectations } = checkSavedHistory(
+      await readSavedHistory(join(folder, out, "history.jsonl"), undefined, stronger),
+      {},
+    );
+    const observed = expectations[0]?.observed ?? "";
+    if (verdict !== "passed")
+      return expect([verdict, observed]).toEqual(["violated", expect.stringContaining(anomaly)]);
+    commits += Number.parseInt(observed, 10);
+  }
+  expect.fail(`no ${anomaly} in ${COMMITS_MAX} commits`);
 });
