@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { steppeCommand } from "@steppe/cluster/internal";
+import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { expect } from "vitest";
 
 export interface Shell {
@@ -12,10 +13,10 @@ export interface Shell {
 }
 
 /** What a command prints, and its exit code unless that is 0. */
-export function run(command: string, { cwd, env }: Shell): Promise<string> {
+export function run(command: string, { cwd, env }: Shell, timeout = 0): Promise<string> {
   return new Promise((resolve) => {
-    execFile("/bin/sh", ["-c", `exec 2>&1; ${command}`], { cwd, env }, (error, stdout) => {
-      resolve(error === null ? stdout : `${stdout}[exit ${error.code}]\n`);
+    execFile("/bin/sh", ["-c", `exec 2>&1; ${command}`], { cwd, env, timeout }, (error, stdout) => {
+      resolve(error === null ? stdout : `${stdout}[exit ${error.code ?? error.signal}]\n`);
     });
   });
 }
@@ -33,7 +34,7 @@ export async function replay(path: string, shell: Shell): Promise<void> {
   const expected = readFileSync(path, "utf8");
   let session = /^(#.*\n)*/.exec(expected)?.[0] ?? "";
   for (const [, command = ""] of expected.matchAll(/^\$ (.*)$/gm))
-    session += `\n$ ${command}\n${settled(await run(command, shell))}`;
+    session += `\n$ ${command}\n${settled(await run(command, shell, DEADLINE_MS))}`;
   if (process.env.UPDATE) writeFileSync(path, session);
   expect(session).toBe(expected);
 }
