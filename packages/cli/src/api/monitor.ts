@@ -45,7 +45,7 @@ export async function monitorEvaluation(api: Api, id: string, verbose = false): 
   return 0;
 }
 
-async function finished(api: Api, id: string): Promise<Evaluation> {
+export async function finished(api: Api, id: string): Promise<Evaluation> {
   for await (const evaluation of api.watch("GET /v1/evaluation/{id}", { id })) {
     if (["complete", "failed", "canceled"].includes(evaluation.Status)) return evaluation;
   }

@@ -4,6 +4,7 @@ import {
   type AllocListStub,
   ApiError,
   allocationReasons,
+  type Evaluation,
   type Job,
   type JobRegions,
   type SingletonStatus,
@@ -13,7 +14,7 @@ import { shortId } from "../output/print.ts";
 import { leaseSummary } from "../output/singleton.ts";
 import { formatSpan } from "../output/time.ts";
 import type { Api } from "./connection.ts";
-import { head, line, monitorEvaluation } from "./monitor.ts";
+import { finished, head, line, monitorEvaluation } from "./monitor.ts";
 
 const POLL_MS = 200;
 /** A lease has to expire, and then the votes of a wiped region may have to be confirmed. */
@@ -31,13 +32,30 @@ export async function monitorRegistration(api: Api, job: Named, verbose: boolean
   head(`Monitoring the lease of singleton "${job.ID}"`);
   const lease = await untilHeld(api, job, awaitedRegistration);
   const holder = api.with({ region: lease.Holder });
-  const evaluations = await holder.call("GET /v1/job/{id}/evaluations", { id: job.ID });
-  // A blocked one stays open. The one that created it has the reason.
-  const [latest] = evaluations.filter((it) => it.Status !== "blocked").sort((a, b) => b.CreateIndex - a.CreateIndex);
+  await untilTurn(holder, job.ID);
+  const latest = await latestEvaluation(holder, job.ID);
   const code = latest === undefined ? 0 : await monitorEvaluation(holder, latest.ID, verbose);
   // A deployment may have ended before the region got the lease, with nothing to place.
   if (code === 0) await untilUp(api, job.ID, lease, "Healthy");
   return code;
+}
+
+/** A pending deployment places nothing, so only a later evaluation tells whether the job fits. */
+async function untilTurn(holder: Api, jobId: string): Promise<void> {
+  const latest = await latestEvaluation(holder, jobId);
+  const id = latest && (await finished(holder, latest.ID)).DeploymentID;
+  if (!id) return;
+  const show = progress();
+  for await (const { Status, StatusDescription } of holder.watch("GET /v1/deployment/{id}", { id })) {
+    if (Status !== "pending") return;
+    show(StatusDescription);
+  }
+}
+
+/** A blocked evaluation stays open. The evaluation that created it has the reason. */
+async function latestEvaluation(holder: Api, id: string): Promise<Evaluation | undefined> {
+  const evaluations = await holder.call("GET /v1/job/{id}/evaluations", { id });
+  return evaluations.filter((it) => it.Status !== "blocked").sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
 }
 
 function awaitedRegistration({ Singleton, Regions }: JobRegions): string | undefined {
