@@ -62,13 +62,13 @@ test("steps share the lanes, and a step that runs alone has them all", async () 
   expect(lines.slice(6)).toEqual(["+d", "-", "+e", "-"]);
 });
 
-test("a background step takes no lane, and is waited for", async () => {
+test.each([false, true])("a background step holds up no other (alone: %s), and is waited for", async (isAlone) => {
   const other = join(directory(), "other");
   const command = `until [ -s ${other} ]; do sleep 0.01; done`;
   const results = await run(
     [
       { replay: "a", command, isBackground: true },
-      { replay: "b", command: `echo >${other}` },
+      { replay: "b", command: `echo >${other}`, isAlone },
     ],
     1,
   );

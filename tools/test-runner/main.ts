@@ -33,7 +33,10 @@ function tierRun(tier: Tier, paths: readonly string[], project: string): Run {
   if (unknown !== undefined) usageError(`no file ${unknown}*.${tier.name}.test.ts`);
   const files = filesOf(tier, paths);
   const checks = tier === GATE && paths.length === 0 ? CHECKS : [];
-  return { steps: [...preparation(tier, files, project), ...checks, ...testSteps(tier, files, project)] };
+  const steps = [...preparation(tier, files, project), ...checks, ...testSteps(tier, files, project)];
+  // Background steps need only the programs that the first step installs, and use the idle time of all later steps.
+  const background = steps.filter(({ isBackground }) => isBackground);
+  return { steps: steps.filter(({ isBackground }) => !isBackground).toSpliced(1, 0, ...background) };
 }
 
 function searchRun(duration: string | undefined, names: readonly string[], project: string): Run {

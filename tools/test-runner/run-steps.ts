@@ -13,7 +13,7 @@ export interface Step {
   readonly command: string;
   /** What a person types to repeat the step. */
   readonly replay: string;
-  /** The step needs every processor, or later steps need its result. */
+  /** The step takes all lanes: it needs every processor, or later steps need its result. */
   readonly isAlone?: boolean;
   /** The step only computes, so it takes no lane, and runs at a low priority while the others wait. */
   readonly isBackground?: boolean;
@@ -44,7 +44,7 @@ export async function runSteps(steps: Iterable<Step>, { lanes, logs, signal, onR
   const running = new Set<Promise<void>>();
   const background: Promise<void>[] = [];
   for (const step of steps) {
-    if (step.isAlone) await Promise.all([...running, ...background]);
+    if (step.isAlone) await Promise.all(running);
     if (signal.aborted) break;
     const run = runStep(step, logs).then((result) => {
       running.delete(run);
