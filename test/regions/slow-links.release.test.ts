@@ -104,7 +104,8 @@ test("forwarded writes and reads of 900 kB complete, in both directions at once"
 
 test("multiregion job of 900 kB is delivered, and the read replica follows", async () => {
   const Multiregion = { Regions: ["us", "eu"].map((Name) => ({ Name, Count: 1 })) };
-  const Meta = { text: filling(), steppe_failover_after: "2s" };
+  // The job and the read replica's copy share the link for over 15 s. With a shorter time, eu is covered for `no-job`.
+  const Meta = { text: filling(), steppe_failover_after: "1m" };
   const deliver = async () => {
     const Job = mockTaskJob("everywhere", { count: 0, job: { Meta, Multiregion } });
     const written = await call("PUT", `${us}/v1/jobs`, { Job });
