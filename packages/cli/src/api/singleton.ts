@@ -32,8 +32,7 @@ export async function monitorRegistration(api: Api, job: Named, verbose: boolean
   head(`Monitoring the lease of singleton "${job.ID}"`);
   const lease = await untilHeld(api, job, awaitedRegistration);
   const holder = api.with({ region: lease.Holder });
-  await untilTurn(holder, job.ID);
-  const latest = await latestEvaluation(holder, job.ID);
+  const latest = await evaluationOfTurn(holder, job.ID);
   const code = latest === undefined ? 0 : await monitorEvaluation(holder, latest.ID, verbose);
   // A deployment may have ended before the region got the lease, with nothing to place.
   if (code === 0) await untilUp(api, job.ID, lease, "Healthy");
@@ -41,15 +40,18 @@ export async function monitorRegistration(api: Api, job: Named, verbose: boolean
 }
 
 /** A pending deployment places nothing, so only a later evaluation tells whether the job fits. */
-async function untilTurn(holder: Api, jobId: string): Promise<void> {
+async function evaluationOfTurn(holder: Api, jobId: string): Promise<Evaluation | undefined> {
   const latest = await latestEvaluation(holder, jobId);
   const id = latest && (await finished(holder, latest.ID)).DeploymentID;
-  if (!id) return;
+  if (!id) return latest;
   const show = progress();
   for await (const { Status, StatusDescription } of holder.watch("GET /v1/deployment/{id}", { id })) {
-    if (Status !== "pending") return;
+    // Later evaluations may belong to another version.
+    if (Status === "failed" || Status === "cancelled") return latest;
+    if (Status !== "pending") break;
     show(StatusDescription);
   }
+  return await latestEvaluation(holder, jobId);
 }
 
 /** A blocked evaluation stays open. The evaluation that created it has the reason. */
