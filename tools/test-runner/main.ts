@@ -81,6 +81,8 @@ async function main(): Promise<number> {
       : tierRun(kind === "gate" ? GATE : RELEASE, selection, project);
 
   process.env.PATH = [join(ROOT, "node_modules/.bin"), process.env.PATH, "/usr/sbin"].join(delimiter);
+  // vitest.config.ts sets the same cache, but only after Vitest itself has been compiled.
+  process.env.NODE_COMPILE_CACHE ??= join(ROOT, ".cache/compile");
   // The terminal also sends Ctrl-C to the steps.
   const interrupt = new AbortController();
   process.once("SIGINT", () => interrupt.abort());

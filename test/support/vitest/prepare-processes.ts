@@ -1,6 +1,6 @@
 // Runs once before the suites on real processes.
 import { existsSync } from "node:fs";
-import { steppeCommand } from "@steppe/cluster/internal";
+import { steppeCommand } from "@steppe/cluster/command";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
 
 export async function setup(): Promise<void> {

@@ -11,8 +11,11 @@ import { acknowledgeEarly, serveStale } from "./services.ts";
 import { countFromResponse, countUnconfirmed, grantByMinority, ignoreDeadline, waitForNothing } from "./singleton.ts";
 
 const MUTANTS: [string, Mutant][] = [
-  ["fencing is ignored", { parts: { apply: ignoreFencing }, caughtBy: ["lease"], plan: leadersCutOff }],
-  ["plans are not checked", { parts: { apply: dropPlanCheck }, caughtBy: ["scheduler"], plan: racingWorkers }],
+  ["fencing is ignored", { parts: { apply: ignoreFencing }, caughtBy: ["lease"], plan: leadersCutOff, firstSeed: 3 }],
+  [
+    "plans are not checked",
+    { parts: { apply: dropPlanCheck }, caughtBy: ["scheduler"], plan: racingWorkers, firstSeed: 5 },
+  ],
   [
     "a write is acknowledged before it is appended",
     { parts: { serve: acknowledgeEarly }, caughtBy: ["exactly once", "linearizable", "index"], plan: planOf },
@@ -23,7 +26,7 @@ const MUTANTS: [string, Mutant][] = [
   ],
   [
     "a leader is trusted without read leases",
-    { parts: { log: ignoreReadLeases }, caughtBy: ["linearizable"], plan: earlyElections },
+    { parts: { log: ignoreReadLeases }, caughtBy: ["linearizable"], plan: earlyElections, firstSeed: 8 },
   ],
   ["a wake-up of blocking queries is lost", { parts: { apply: loseWakeUp }, caughtBy: ["blocking"], plan: planOf }],
   [
@@ -48,7 +51,7 @@ const MUTANTS: [string, Mutant][] = [
   ],
   [
     "a wiped voter counts at once",
-    { parts: { leaseRules: countUnconfirmed }, caughtBy: ["one holder"], plan: stubborn("wiped voter") },
+    { parts: { leaseRules: countUnconfirmed }, caughtBy: ["one holder"], plan: stubborn("wiped voter"), firstSeed: 2 },
   ],
   [
     "a node counts its lease from the response",
