@@ -219,6 +219,18 @@ test("docker: images are pulled once for all, with credentials, and removed afte
   await eventually(() => expect(docker("images", "-q", image)).toBe(""));
 });
 
+test("docker: an image is removed if its container disappeared while the agent was down", async () => {
+  const image = `${registry.address}/own/app:3`;
+  const context = contextFor({ image, auth: [{ username: "ann", password: "secret" }] });
+  const driver = driverWith({ gc: { image_delay: "100ms" } });
+  const first = await start(context, driver);
+  first.detach();
+  handles = [];
+  docker("rm", "--force", String(first.state.container));
+  expect(await driver.recover(context, first.state)).toBeUndefined();
+  await eventually(() => expect(docker("images", "-q", image)).toBe(""));
+});
+
 test("docker: an image that is here is used while its registry cannot be reached", async () => {
   const gone = await startRegistry(IMAGE, "", "");
   gone.close();

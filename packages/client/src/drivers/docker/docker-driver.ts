@@ -122,7 +122,10 @@ export class DockerDriver implements Driver {
     try {
       await this.engine.get(`/containers/${id}/json`);
     } catch (error) {
-      if (error instanceof EngineError && error.status === 404) return undefined;
+      if (error instanceof EngineError && error.status === 404) {
+        this.#images.release(image, containerName(context));
+        return undefined;
+      }
       // The container may still be running although the engine is unreachable (rule 2).
     }
     await this.#host.adopt(id);
