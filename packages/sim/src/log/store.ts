@@ -122,13 +122,15 @@ export class LogStore {
     return Math.max(0, ...[...this.#faults].map(({ slowMs }) => slowMs ?? 0));
   }
 
+  breakConnections(): void {
+    this.#restarts += 1;
+    this.#breaks += 1;
+    this.#changed();
+  }
+
   fault(fault: LogFault): () => void {
     this.#faults.add(fault);
-    if (fault.down) {
-      this.#restarts += 1;
-      this.#breaks += 1;
-      this.#changed();
-    }
+    if (fault.down) this.breakConnections();
     return () => {
       const had = this.hasLeader;
       this.#faults.delete(fault);

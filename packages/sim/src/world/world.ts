@@ -215,6 +215,8 @@ export class Region {
     for (const machine of this.machines) if (!keepsNodes || machine.kind !== "node") machine.losePower(forMs, true);
     this.logs.restore({ streams: [], snapshots: new Map() });
     this.witness.forget();
+    // A managed NATS dies with its servers, so no append that is still in transit can reach the new log.
+    if (!this.logs.isOutside) this.logs.breakConnections();
   }
 
   /** `apply` for that machine's replica, with every step compared. */
