@@ -73,6 +73,14 @@ test("raw_exec: the kill signal reaches the command, SIGINT when none is named",
   expect(await handle.exited).toMatchObject({ exitCode: 5 });
 });
 
+test("raw_exec: a command that is stopped as it starts gets its kill signal", async () => {
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const handle = await start({ ...context("sleep", ["300"]), attempt });
+    await handle.stop("SIGTERM", 20_000);
+    expect(await handle.exited).toMatchObject({ signal: 15 });
+  }
+});
+
 test("raw_exec: a command that ignores the signal is killed after the timeout", async () => {
   const handle = await sh('trap "" TERM; echo ready; while :; do sleep 0.05; done');
   await ready();

@@ -8,6 +8,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, rmSync } from "node:fs";
 import { constants as osConstants } from "node:os";
 import { basename, dirname, join } from "node:path";
+import type { Readable } from "node:stream";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { pinInside, readInside } from "../inside-dir.ts";
 import {
@@ -43,14 +44,20 @@ const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 /** The agent sends a line once the watchdog knows the group. If the agent dies first, the command never runs. */
 const AWAIT_GUARD = "(read -r line) || exit; exec </dev/null";
 
+/**
+ * Runs in the process that becomes the command, and tells the agent that this process exists. An earlier kill signal would
+ * hit a helper, such as mkfifo. The trap lets the command start even if the agent has died.
+ */
+export const REPORT_FORK = "trap : PIPE; echo >&6; exec 6>&-";
+
 // Descriptors 3 and 4 are the read ends of the output pipes. The shell keeps them open so that the task gets no SIGPIPE
 // if a log writer dies. The shell's own messages ("Killed") are kept out of the task's stderr.
-const supervisor = (isGuarded: boolean) => `${recordGroupScript("$1.")}
+const supervisor = (isGuarded: boolean, depth: number) => `${recordGroupScript("$1.")}
 ${isGuarded ? AWAIT_GUARD : ""}
 ${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
 trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 exec 5>&2 2>/dev/null
-(shift; exec "$@" 2>&5 3<&- 4<&- 5>&- 8<&-)
+(${depth === 1 ? REPORT_FORK : ":"}; shift; exec "$@" 2>&5 3<&- 4<&- 5>&- 8<&-)
 code=$?
 echo $code > "$1"
 exit $code`;
@@ -69,7 +76,7 @@ export interface ProcessContext {
 
 export interface ProcessOptions {
   readonly workDir?: string | undefined;
-  /** How many generations below the supervising shell the task's own command runs. */
+  /** How many generations below the supervising shell the task's own command runs. If more than 1, the driver runs `REPORT_FORK`. */
   readonly depth?: number;
   /** The `cgroup.procs` file of the task's own cgroup, for the watchdog. */
   readonly cgroupProcs?: string | undefined;
@@ -85,11 +92,12 @@ export async function startProcess(
   const exitFile = exitFileOf(context);
   mkdirSync(context.supervisorDir, { recursive: true });
   rmSync(exitFile, { force: true });
-  const child = await spawnSupervised(context, exitFile, inGroupNetwork(context, command), workDir);
+  const child = await spawnSupervised(context, exitFile, inGroupNetwork(context, command), workDir, depth);
   const output = context.logs.disabled ? "none" : "pipes";
   const record = `${exitFile}.${child.pid}`;
   const state: HandleState = { ...identityOf(child.pid as number), record, exitFile, output, depth };
   const exited = exitOfChild(child, exitFile);
+  const forked = commandForked(child);
   // The write fails if the watchdog has killed the shell meanwhile. `exited` reports that.
   child.stdin?.on("error", () => undefined);
   try {
@@ -99,7 +107,7 @@ export async function startProcess(
   } finally {
     child.stdin?.end();
   }
-  return handle(processContext, context, state, exited);
+  return handle(processContext, context, state, exited, { forked });
 }
 
 /** Implements `Driver.recover` for a supervised process. */
@@ -112,7 +120,7 @@ export function recoverProcess(
   if (!isRunning(state) && readExit(context, state) === undefined) return undefined;
   const gone = new AbortController();
   const exited = exitByPolling(processContext.clock, context, state, gone.signal).then(exitResult);
-  return handle(processContext, context, state, exited, () => gone.abort());
+  return handle(processContext, context, state, exited, { detach: () => gone.abort() });
 }
 
 /**
@@ -137,17 +145,19 @@ async function spawnSupervised(
   exitFile: string,
   command: readonly string[],
   workDir: string | undefined,
+  depth: number,
 ): Promise<ChildProcess> {
   let pipeEnds: number[] = [];
   try {
     if (!context.logs.disabled) pipeEnds = await new OutputPipes(context).open();
     using taskDir = pinInside(context.taskDir, context.taskDir);
     const isGuarded = context.guard !== undefined;
-    const child = spawn("/bin/sh", ["-c", supervisor(isGuarded), "steppe-task", exitFile, ...command], {
+    const output = context.logs.disabled ? Array<"ignore">(4).fill("ignore") : pipeEnds;
+    const child = spawn("/bin/sh", ["-c", supervisor(isGuarded, depth), "steppe-task", exitFile, ...command], {
       cwd: workDir ?? taskDir.handle,
       env: context.env,
       detached: true,
-      stdio: [isGuarded ? "pipe" : "ignore", ...(context.logs.disabled ? (["ignore", "ignore"] as const) : pipeEnds)],
+      stdio: [isGuarded ? "pipe" : "ignore", ...output, "ignore", "pipe"],
     });
     await new Promise<void>((launched, failed) => child.once("spawn", launched).once("error", failed));
     child.unref();
@@ -157,6 +167,13 @@ async function spawnSupervised(
   } finally {
     for (const end of pipeEnds) closeSync(end);
   }
+}
+
+/** Also resolves if the supervisor ends first. */
+function commandForked(child: ChildProcess): Promise<void> {
+  const pipe = child.stdio.at(-1) as Readable;
+  const close = () => pipe.destroy();
+  return new Promise((resolve) => pipe.on("data", close).on("error", close).once("close", resolve));
 }
 
 function exitFileOf(context: TaskContext): string {
@@ -223,7 +240,7 @@ function handle(
   context: TaskContext,
   state: HandleState,
   ended: Promise<ExitResult>,
-  detach: () => void = () => {},
+  { forked, detach }: { readonly forked?: Promise<void>; readonly detach?: () => void },
 ): TaskHandle {
   const over = new AbortController();
   const pgid = Number(state.pid);
@@ -243,11 +260,12 @@ function handle(
     state,
     exited,
     stop: async (signal, timeoutMs) => {
-      if (isRunning(state)) signalCommand(pgid, depth, signalName(signal));
       const forced = processContext.clock.after(timeoutMs, over.signal).then(
         () => isOurs(state) && signalGroup(pgid, "SIGKILL"),
         () => false,
       );
+      await forked;
+      if (isRunning(state)) signalCommand(pgid, depth, signalName(signal));
       await Promise.all([exited, forced]);
     },
     signal: (name) => {
@@ -255,7 +273,7 @@ function handle(
     },
     usage: async () => groupUsage(pgid),
     detach: () => {
-      detach();
+      detach?.();
       over.abort();
     },
     discard: () => {

@@ -50,6 +50,14 @@ async function sh(script: string, fields?: Partial<TaskContext>): Promise<TaskHa
 const output = () => readFileSync(join(dir, "alloc/logs/t.stdout.0"), "utf8");
 
 describe("exec", () => {
+  test("a command that is stopped as it starts gets its kill signal", async () => {
+    for (let attempt = 0; attempt < 5; attempt++) {
+      const handle = await sh("exec sleep 300", { attempt });
+      await handle.stop("SIGTERM", 20_000);
+      expect(await handle.exited).toMatchObject({ signal: 15 });
+    }
+  });
+
   test("a root of its own: its directories, the host's programs, nothing of the host's files or processes", async () => {
     const look = "id -un; ls /; ls /proc | grep -c '^[0-9]'; echo x >/local/f; touch /usr/no 2>/dev/null || exit 7";
     expect(await (await sh(look)).exited).toMatchObject({ exitCode: 7, signal: 0 });

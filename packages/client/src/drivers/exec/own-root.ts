@@ -15,6 +15,7 @@ import type { Account } from "../../users.ts";
 import type { TaskContext } from "../driver.ts";
 import { pinOwnDirectory } from "../own-directories.ts";
 import { isShellName, shellQuote } from "../shell.ts";
+import { REPORT_FORK } from "../supervised-process.ts";
 import { HOST_PATHS, HOST_VIEW, hiddenFrom, hostLinkAt, prepareTaskRoot } from "./task-root.ts";
 
 /** The environment of the steps that run as root. It contains none of the task's variables. */
@@ -62,7 +63,7 @@ trap : HUP INT QUIT TERM USR1 USR2 ALRM
 set +e
 # Keeps this shell's own remarks ("Killed") out of the task's stderr.
 exec 3>&2 2>/dev/null 7<&-
-(exec /bin/sh /enter "$@" 2>&3 3>&-)
+(${REPORT_FORK}; exec /bin/sh /enter "$@" 2>&3 3>&-)
 exit $?`;
 
 /**
