@@ -71,10 +71,21 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     isSettled() ? [] : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
   );
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
-  if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped)
-    expect("missed launch", unaccounted(world, viewer.missed));
+  if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped) {
+    // A launch may be queued behind earlier launches that use up the capacity.
+    const settledMs = kernel.nowMs;
+    const open = () => [...unaccounted(world, viewer.missed, settledMs)];
+    while (!hasFailed() && open().length > 0 && isQueued(world) && kernel.nowMs < calmMs + CALM_MOST_MS)
+      await runUntil(kernel.nowMs + STEP_MS);
+    expect("missed launch", open());
+  }
   viewer.close();
   return { operations: runs.length, copiesBehindAtMs: [] };
+}
+
+function isQueued({ regions }: World): boolean {
+  const launches = regions.flatMap(({ witness }) => [...witness.state.jobs.byKey.values()]);
+  return launches.some(({ job }) => job.ParentID === JOB_ID && job.Status === "pending");
 }
 
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {

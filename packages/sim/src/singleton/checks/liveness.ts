@@ -101,9 +101,13 @@ export function* stableVersions({ regions }: World): Iterable<string> {
   }
 }
 
-/** From the first launch to the last, every time ran to its end, still runs, had a count of 0, or was reported as missed. */
-export function* unaccounted({ runs, options, regions }: World, missed: readonly MissedLaunch[]): Iterable<string> {
-  const times = runs.map(({ job }) => launchMs(job));
+/** Up to the last launch before `untilMs`, every time ran to its end, still runs, had a count of 0, or was reported as missed. */
+export function* unaccounted(
+  { runs, options, regions }: World,
+  missed: readonly MissedLaunch[],
+  untilMs: number,
+): Iterable<string> {
+  const times = runs.filter(({ startMs }) => startMs <= untilMs).map(({ job }) => launchMs(job));
   // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
