@@ -26,7 +26,9 @@ export function* stop(history: History): Iterable<string> {
     const isUpdating =
       outdated(region) > 0 && placed.some((it) => !it.isHealthy && it.revision === asked.spec.revision);
     const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
-    const total = Math.min(...lately.map((it) => it.total));
+    // A registration that drops the region sets the job's total, but is never delivered to that region.
+    const dropping = history.now.filter((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
+    const total = Math.min(...[...lately, ...dropping].map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
 }
