@@ -258,6 +258,11 @@ test.each<[string, World, number]>([
     { ...optedIn({ ap: { short: 2 }, eu: { short: 2 } }), standby: "us" },
     4,
   ],
+  [
+    "eu is lost, ap has no capacity for its share, and this region is short",
+    euLost({ runs: 3, group: { Placed: 2, Healthy: 2, Blocked: true } }, { ...covering, short: 1 }),
+    4,
+  ],
   ["eu is lost, and then ap is failed", euLost(silent, { ...covering, votes: { eu: 99, ap: 1 }, failed: "ap" }), 6],
   ["eu was not covered yet when ap was failed", euLost(silent, { votes: { eu: 10, ap: 1 }, failed: "ap" }), 6],
   ["eu is removed before it is covered", { others: { eu: { removed: true } } }, 3],

@@ -20,6 +20,8 @@ interface Part {
   /** How many of its own instances have to run elsewhere. */
   readonly lacking: number;
   readonly able: number;
+  /** How many instances it has room for, healthy or not. */
+  readonly room: number;
 }
 
 export function countOf(view: FederationView, job: WholeJob, regions: readonly JobRegion[], here: GroupReport): number {
@@ -33,13 +35,16 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
     const isStopped = region.job?.report.Stopped && region.job.report.Rollout > job.here.report.Rollout;
     const own = region.membership === "unknown" || isStopped ? 0 : (region.own.get(Name) ?? 0);
     const able = ableOf(job, region, Name, isSettling);
-    const held = missesHeld ? (groupIn(job, region.job, Name)?.Held ?? 0) : 0;
+    const group = groupIn(job, region.job, Name);
+    // A region that is full itself has no room for another's share either.
+    const room = group?.Blocked && !here.Blocked ? group.Placed : Infinity;
+    const held = missesHeld ? (group?.Held ?? 0) : 0;
     const kept = region.isDown ? 0 : region.cover ? able : own - held;
-    return { region, own, able, lacking: Math.min(own, Math.max(0, own - kept)) };
+    return { region, own, able, room, lacking: Math.min(own, Math.max(0, own - kept)) };
   });
   const targets = divide(parts);
   const target = targets.get(view.region) ?? here.Own;
-  // A region that cannot grow still wants its plain share of what is lost, so that it starts that once it can.
+  // A region that cannot grow still wants its share of what is lost, among those with room, so that it starts that once it can.
   const share = mayGrow(view, job, here)
     ? target
     : Math.max(Math.min(target, Wanted), divide(parts.map(ifOnlyLossesCounted)).get(view.region) ?? 0);
@@ -75,9 +80,9 @@ function divide(parts: readonly Part[]): Map<string, number> {
 }
 
 function ifOnlyLossesCounted(part: Part): Part {
-  const { region, lacking } = part;
+  const { region, lacking, room } = part;
   const isLost = region.cover !== undefined && region.cover.Reason !== "unhealthy";
-  const able = isUsable(region) && region.isHeard && (region.isHere || !region.cover) ? Infinity : 0;
+  const able = isUsable(region) && region.isHeard && (region.isHere || !region.cover) ? room : 0;
   return { ...part, able, lacking: isLost ? lacking : 0 };
 }
 
