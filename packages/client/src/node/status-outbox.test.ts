@@ -70,10 +70,11 @@ test("outbox: after an outage, updates follow the first heartbeat at once", asyn
   failFirst(Infinity, new Error("connection refused"));
   outbox.add(update("x", "failed"));
   await clock.advance(60_000);
+  outbox.add(update("y", "failed"));
   server.intercept = () => undefined;
   pool.learn(["a", "b"]);
   await settle();
-  expect(server.updates.get("x")?.ClientStatus).toBe("failed");
+  expect([...server.updates.values()].map((it) => `${it.ID} ${it.ClientStatus}`)).toEqual(["x failed", "y failed"]);
 });
 
 test("outbox: one update is refused, the others of its batch still arrive", async () => {

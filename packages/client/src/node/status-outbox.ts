@@ -54,6 +54,8 @@ export class StatusOutbox<T extends { readonly ID: string }> {
   /** Updates held back while an older update of the same allocation is in flight. */
   readonly #held = new Map<string, T>();
   #gathering = false;
+  /** A batch had to be retried, so the updates that queued up behind it are overdue. */
+  #isOverdue = false;
   #senders = 0;
   #acknowledged = 0;
   #emptied: (() => void)[] = [];
@@ -171,9 +173,10 @@ export class StatusOutbox<T extends { readonly ID: string }> {
       this.#waiting.set(ID, newer);
     }
     if (this.size === 0) for (const resolve of this.#emptied.splice(0)) resolve();
-    // Send a full batch at once. A partial batch waits for more updates, unless `flushed` is being awaited.
-    if (this.#waiting.size >= this.#limits.sendAt || this.#emptied.length > 0) this.#send();
+    // Send a full batch at once. A partial batch waits for more updates, unless it is overdue or `flushed` is awaited.
+    if (this.#waiting.size >= this.#limits.sendAt || this.#isOverdue || this.#emptied.length > 0) this.#send();
     else if (this.#waiting.size > 0) this.#schedule();
+    if (this.#waiting.size === 0) this.#isOverdue = false;
   }
 
   /** Resolves when the batch is acknowledged or permanently rejected, or when the outbox closes. */
@@ -187,6 +190,7 @@ export class StatusOutbox<T extends { readonly ID: string }> {
     const after = (ms: number) => this.#clock.after(ms, AbortSignal.any([this.#closing.signal, this.#pool.heard]));
     await retry({ after }, this.#closing.signal, send, (err, failures) => {
       if (isPermanentRejection(err)) throw err;
+      this.#isOverdue = true;
       this.#logger.warn({ err, updates: batch.length }, "allocation updates were not acknowledged; retrying");
       return backoffMs(RETRY, failures, this.#random);
     }).catch((refusal: unknown) => this.#bisect(batch, refusal));
