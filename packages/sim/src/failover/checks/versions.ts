@@ -47,9 +47,15 @@ export function* spread(history: History): Iterable<string> {
     const isTrying = (it: Facts) =>
       it.instances.some((one) => one.isPlaced && one.revision === revision) ||
       (sinceWipe(history, it).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
+    // So a standby that has passed its turn on gets another, ahead of the regions that the job names after it.
+    const order = Object.keys(asked.spec.counts);
+    const hasNewTurn =
+      region.own === 0 && lately.some((it) => it.asked.write < asked.write && it.deployment?.Status === "blocked");
+    const isBehind = (it: Facts) => hasNewTurn && order.indexOf(it.name) > order.indexOf(name);
     const first = others.find(
       (it) =>
         isTrying(it) &&
+        !isBehind(it) &&
         !isOutOfSight(it) &&
         !beganAlone(it) &&
         !isCovered(it) &&
