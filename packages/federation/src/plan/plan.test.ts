@@ -238,6 +238,11 @@ test.each<[string, World, number]>([
     { counts: { us: 1, eu: 6 }, us: { runs: 6 }, others: { eu: { group: { Healthy: 3 } } } },
     4,
   ],
+  [
+    "eu has just reported a raised count, which is still starting",
+    { us: { runs: 4 }, others: { eu: { runs: 4, group: { Own: 4, Healthy: 2, Starting: 2 } } } },
+    4,
+  ],
   ["ap is short, and the job does not opt in", { others: { ap: { short: 2 } } }, 2],
   ["ap is short", optedIn({ ap: { short: 2 } }), 3],
   ["ap is short of one", optedIn({ ap: { short: 1 } }), 3],

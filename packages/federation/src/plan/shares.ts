@@ -31,9 +31,7 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   // While a region is covered, the instances that wait for a turn are missed too, and a proved version stands in.
   const missesHeld = covers.length > 0 && job.fallbackGroups.includes(Name) && !isSettling;
   const parts = regions.map((region): Part => {
-    // The counts do not tell of a stop under a later registration, which a region that the job has dropped never gets.
-    const isStopped = region.job?.report.Stopped && region.job.report.Rollout > job.here.report.Rollout;
-    const own = region.membership === "unknown" || isStopped ? 0 : (region.own.get(Name) ?? 0);
+    const own = ownOf(job, region, Name);
     const able = ableOf(job, region, Name, isSettling);
     const group = groupIn(job, region.job, Name);
     // A region that is full itself has no room for another's share either.
@@ -59,6 +57,15 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   });
   // An instance that a rollout holds back has never run, so there is nothing to keep.
   return Math.max(share, Math.min(Wanted - Held, sum(parts.map(({ own }) => own)) - sum(healthyElsewhere)));
+}
+
+function ownOf(job: WholeJob, region: JobRegion, name: string): number {
+  const { Stopped, Rollout = 0 } = region.job?.report ?? {};
+  // The counts do not tell of a stop under a later registration, which a region that the job has dropped never gets.
+  if (region.membership === "unknown" || (Stopped && Rollout > job.here.report.Rollout)) return 0;
+  // A reported count is recorded one round later. A raised one must keep instances from stopping in this round already.
+  const reported = Rollout === job.here.report.Rollout ? groupIn(job, region.job, name) : undefined;
+  return Math.max(region.own.get(name) ?? 0, reported?.Own ?? 0);
 }
 
 /** By region, how many instances it should want. Draining regions get only what no other region can take. */
