@@ -61,7 +61,7 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
       shown = text;
       judgeResponses();
       for (const [name, check] of Object.entries(isChecked ? CHECKS : {}))
-        for (const wrong of check(history)) world.fail(name, wrong);
+        for (const wrong of check(history, groups)) world.fail(name, wrong);
       for (const [name, check] of Object.entries(isChecked && hasSide ? SIDE_CHECKS : {}))
         for (const wrong of check(side)) world.fail(name, `side group: ${wrong}`);
     }

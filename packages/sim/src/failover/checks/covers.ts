@@ -4,7 +4,7 @@ import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import type { Asked } from "../model.ts";
 
 /** One bad link or a short cut moves nothing. */
-export function* takeover(history: History): Iterable<string> {
+export function* takeover(history: History, groups: readonly History[]): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
   const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
   for (const [before, region] of history.steps) {
@@ -17,7 +17,8 @@ export function* takeover(history: History): Iterable<string> {
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
         history.hasLasted(other, 0, isDown) &&
         history.hasLasted(other, afterMs, ({ reaches }) => !reaches.includes(name));
-      if (!isOrdered && !isEarlyByClocks && !history.hasLasted(other, afterMs, isDown))
+      // A cover is for the whole job, so one short group is enough.
+      if (!isOrdered && !isEarlyByClocks && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
     if (placed.length <= before.placed.length) continue;
