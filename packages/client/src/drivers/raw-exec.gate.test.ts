@@ -81,6 +81,14 @@ test("raw_exec: a command that is stopped as it starts gets its kill signal", as
   }
 });
 
+test("raw_exec: a command that is signalled as it starts gets the signal", async () => {
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const handle = await start({ ...context("sleep", ["20"]), attempt });
+    await handle.signal("SIGHUP");
+    expect(await handle.exited).toMatchObject({ signal: 1 });
+  }
+});
+
 test("raw_exec: a command that ignores the signal is killed after the timeout", async () => {
   const handle = await sh('trap "" TERM; echo ready; while :; do sleep 0.05; done');
   await ready();

@@ -45,7 +45,7 @@ const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 const AWAIT_GUARD = "(read -r line) || exit; exec </dev/null";
 
 /**
- * Runs in the process that becomes the command, and tells the agent that this process exists. An earlier kill signal would
+ * Runs in the process that becomes the command, and tells the agent that this process exists. An earlier signal would
  * hit a helper, such as mkfifo. The trap lets the command start even if the agent has died.
  */
 export const REPORT_FORK = "trap : PIPE; echo >&6; exec 6>&-";
@@ -268,8 +268,10 @@ function handle(
       if (isRunning(state)) signalCommand(pgid, depth, signalName(signal));
       await Promise.all([exited, forced]);
     },
-    signal: (name) => {
-      signalCommand(pgid, depth, signalOf(name));
+    signal: async (name) => {
+      const signal = signalOf(name);
+      await forked;
+      signalCommand(pgid, depth, signal);
     },
     usage: async () => groupUsage(pgid),
     detach: () => {
