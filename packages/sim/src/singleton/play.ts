@@ -75,17 +75,14 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     // A launch may be queued behind earlier launches that use up the capacity.
     const settledMs = kernel.nowMs;
     const open = () => [...unaccounted(world, viewer.missed, settledMs)];
-    while (!hasFailed() && open().length > 0 && isQueued(world) && kernel.nowMs < calmMs + CALM_MOST_MS)
+    const areAllQueued = () => open().length > 0 && open().every(({ isQueued }) => isQueued);
+    while (!hasFailed() && areAllQueued() && kernel.nowMs < calmMs + CALM_MOST_MS)
       await runUntil(kernel.nowMs + STEP_MS);
-    expect("missed launch", open());
+    const wrong = open().map(({ text }) => text);
+    expect("missed launch", wrong);
   }
   viewer.close();
   return { operations: runs.length, copiesBehindAtMs: [] };
-}
-
-function isQueued({ regions }: World): boolean {
-  const launches = regions.flatMap(({ witness }) => [...witness.state.jobs.byKey.values()]);
-  return launches.some(({ job }) => job.ParentID === JOB_ID && job.Status === "pending");
 }
 
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {

@@ -106,7 +106,7 @@ export function* unaccounted(
   { runs, options, regions }: World,
   missed: readonly MissedLaunch[],
   untilMs: number,
-): Iterable<string> {
+): Iterable<{ readonly text: string; readonly isQueued: boolean }> {
   const times = runs.filter(({ startMs }) => startMs <= untilMs).map(({ job }) => launchMs(job));
   // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
@@ -118,6 +118,9 @@ export function* unaccounted(
     const tasks = runs.filter((run) => launchMs(run.job) === ms);
     if (tasks.some((it) => it.hasCompleted || isRunning(it)) || missed.some(({ From, To }) => From <= ns && ns <= To))
       continue;
-    yield `the launch for ${ms / 1000} s ${tasks.length > 0 ? "was cut short" : "did not run"}, and is not reported as missed`;
+    yield {
+      text: `the launch for ${ms / 1000} s ${tasks.length > 0 ? "was cut short" : "did not run"}, and is not reported as missed`,
+      isQueued: launches.some((it) => it?.job.Status === "pending"),
+    };
   }
 }
