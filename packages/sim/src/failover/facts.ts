@@ -63,6 +63,8 @@ export interface Facts {
   readonly reaches: readonly string[];
   /** Those, and the ones that they reach. */
   readonly hears: readonly string[];
+  /** The same, but also during an election, when a follower reports for the region. */
+  readonly reportsTo: readonly string[];
   readonly job: Job | undefined;
   /** The index of its last stopped version, or of its creation. A stop or a purge, and a start, can fall between two samples. */
   readonly lastStop: number | undefined;
@@ -100,7 +102,8 @@ export function factsOf(
 ): Facts[] {
   const { regions, options, kernel } = world;
   model.observe();
-  const links = linksOf(world);
+  const links = linksOf(world, leads);
+  const followerLinks = linksOf(world, (it) => leads(it) || it.serves);
   return regions.map((region, n) => {
     const { name } = region;
     const { jobs, failovers, deployments, nodes: registered } = region.witness.state;
@@ -111,7 +114,7 @@ export function factsOf(
       .map((it) => instanceOf(it, nodes.find(({ nodeId }) => nodeId === it.NodeID)?.tasks.get(it.ID), kernel.nowMs));
     const placed = instances.filter((it) => it.isPlaced && !it.isCanary);
     const reaches = links.get(name) ?? [];
-    const hears = [...new Set(reaches.flatMap((it) => links.get(it) ?? []))];
+    const hears = withinTwoHops(links, name);
     const asked = model.askedOf(name);
     const knownOf = (other: string) =>
       learn(
@@ -169,6 +172,7 @@ export function factsOf(
       failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
       reaches,
       hears,
+      reportsTo: withinTwoHops(followerLinks, name),
       job: entry?.job,
       lastStop: versions[stoppedAt]?.JobModifyIndex ?? entry?.job.CreateIndex,
       trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),
@@ -198,11 +202,15 @@ function hasRemoved({ server }: Region["servers"][number], region: string): bool
   return version !== undefined && !isKnownVersion(version);
 }
 
-function linksOf({ regions, network }: World): Map<string, string[]> {
-  const isUp = ({ servers, witness }: Region) => witness.state.acl.tokens.size > 0 && servers.some(leads);
+function linksOf({ regions, network }: World, speaks: typeof leads): Map<string, string[]> {
+  const isUp = ({ servers, witness }: Region) => witness.state.acl.tokens.size > 0 && servers.some(speaks);
   const isOpen = (from: string, to: string) => network.isOpen(`${from}-server0`, `${to}-server0`);
   const names = regions.filter(isUp).map(({ name }) => name);
   return new Map(names.map((name) => [name, names.filter((it) => isOpen(name, it) && isOpen(it, name))]));
+}
+
+function withinTwoHops(links: ReadonlyMap<string, readonly string[]>, name: string): string[] {
+  return [...new Set(links.get(name)?.flatMap((it) => links.get(it) ?? []))];
 }
 
 function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: number): Instance {
@@ -226,6 +234,11 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
 
 export function hasCanary({ instances }: Facts): boolean {
   return instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
+}
+
+/** A later registration does not name the region, which keeps what it runs. */
+export function isDropped({ name, asked }: Facts, all: readonly Facts[]): boolean {
+  return all.some((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {

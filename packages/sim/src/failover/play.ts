@@ -7,7 +7,7 @@ import { regionalJob, restart, version } from "./checks/regional.ts";
 import { watchStatus } from "./checks/status.ts";
 import { stop, total } from "./checks/total.ts";
 import { multiply, rollout, spread, stable } from "./checks/versions.ts";
-import { describeFacts, type Facts, factsOf } from "./facts.ts";
+import { describeFacts, type Facts, factsOf, isDropped } from "./facts.ts";
 import { History, outdated, SAMPLE_MS } from "./history.ts";
 import { Model } from "./model.ts";
 import { Operator } from "./operator.ts";
@@ -71,7 +71,7 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
   await watchUntil(calmMs);
   if (!hasFailed()) faults.heal();
   await watchUntil(calmMs + CALM_LEAST_MS);
-  const revisionsMax = operator.revisions + REPAIRS_MAX;
+  let revisionsMax = operator.revisions + REPAIRS_MAX;
   while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
     const give = (kind: "promote" | "update", { name }: Facts) =>
       operator.give({ kind, region: name, atMs: kernel.nowMs });
@@ -79,7 +79,11 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
     const broken = history.now.find((it) => needsRepair(it, history));
     // Regions that do not share a registration order their writes by their clocks.
     const isQuiet = history.stableForMs > TEND_MS && model.ageOf(newestWrite(history.now)) > 2 * world.options.skewMs;
-    if (broken && operator.pending === 0 && operator.revisions < revisionsMax && isQuiet) give("update", broken);
+    if (broken && operator.pending === 0 && isQuiet) {
+      // No repair in another region reaches a dropped one, so its own repair does not count.
+      if (isDropped(broken, history.now)) revisionsMax += 1;
+      if (operator.revisions < revisionsMax) give("update", broken);
+    }
     await watchUntil(kernel.nowMs + TEND_MS);
   }
   expectSettled("after healing");

@@ -41,10 +41,8 @@ export function* failback(history: History): Iterable<string> {
       const good = it.placed.filter(
         ({ seemsHealthy, revision }) => seemsHealthy && revision === it.asked.spec.revision,
       );
-      return good.length >= it.own;
+      return it.reportsTo.includes(name) && good.length >= it.own;
     };
-    // Timed apart from health: an instance may become healthy during an election, while a follower reports for the region.
-    const isHeard = (it: Facts) => it.hears.includes(name);
     // The operator may have asked for the revision again, by a later registration or by a revert to it.
     const runsReverted = ({ isStopped, write, revertedFrom, spec }: Asked) =>
       !isStopped && write <= asked.write && revertedFrom === undefined && spec.revision === before.asked.revertedFrom;
@@ -54,7 +52,7 @@ export function* failback(history: History): Iterable<string> {
       const isOwedNothing = (it: Facts) => it.asked.write > 0 || history.model.isGlobalStop(asked.write);
       const isPurged = history.hasLasted(other, 0, (it) => it.job === undefined && isOwedNothing(it));
       if (isPurged || !(other in asked.spec.counts)) continue;
-      if (![isWell, isHeard].every((holds) => history.hasLasted(other, failbackMs, holds)))
+      if (!history.hasLasted(other, failbackMs, isWell))
         yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
       else if (!before.asked.isRolledBack && lately.every(runsReverted))
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;

@@ -1,5 +1,5 @@
 // A revision goes further only once it has proved itself, and then it does.
-import { type Facts, type Instance, sum } from "../facts.ts";
+import { type Facts, type Instance, isDropped, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 
 /** A rollout waits so long for a region that it does not hear. */
@@ -8,6 +8,7 @@ const SKIP_MS = 15_000;
 /** One region at a time tries an unproved revision, and none starts a revision that it knows to be reverted. */
 export function* spread(history: History): Iterable<string> {
   const { rollout } = history.scenario;
+  if (rollout !== "at once" && rollout !== "rolling") yield* keptTurns(history);
   for (const [before, region] of history.steps) {
     const { name, asked } = region;
     const { revision } = asked.spec;
@@ -47,15 +48,10 @@ export function* spread(history: History): Iterable<string> {
     const isTrying = (it: Facts) =>
       it.instances.some((one) => one.isPlaced && one.revision === revision) ||
       (sinceWipe(history, it).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
-    // So a standby that has passed its turn on gets another, ahead of the regions that the job names after it.
-    const order = Object.keys(asked.spec.counts);
-    const hasNewTurn =
-      region.own === 0 && lately.some((it) => it.asked.write < asked.write && it.deployment?.Status === "blocked");
-    const isBehind = (it: Facts) => hasNewTurn && order.indexOf(it.name) > order.indexOf(name);
     const first = others.find(
       (it) =>
         isTrying(it) &&
-        !isBehind(it) &&
+        !retakesTurn(lately, it) &&
         !isOutOfSight(it) &&
         !beganAlone(it) &&
         !isCovered(it) &&
@@ -63,6 +59,30 @@ export function* spread(history: History): Iterable<string> {
         !tookOverWithIt(history, it, revision),
     );
     if (first !== undefined) yield `${name} starts revision ${revision}, which ${first.name} has not proved`;
+  }
+}
+
+/** A standby that has passed its turn on gets another with a new registration, ahead of the regions named after it. */
+function retakesTurn(samples: readonly Facts[], from: Facts): boolean {
+  const { name, own, asked } = samples.at(-1) as Facts;
+  const order = Object.keys(asked.spec.counts);
+  const hadPassed = samples.some((it) => it.asked.write < asked.write && it.deployment?.Status === "blocked");
+  return own === 0 && hadPassed && order.indexOf(from.name) > order.indexOf(name);
+}
+
+/** The region that had the turn must then give it up. */
+function* keptTurns(history: History): Iterable<string> {
+  for (const { name, asked } of history.now.filter(({ own }) => own === 0)) {
+    const { revision } = asked.spec;
+    const tries = ({ hears, deployment, placed, asked: { write } }: Facts) =>
+      hears.includes(name) &&
+      write === asked.write &&
+      deployment?.Status === "running" &&
+      placed.some((it) => it.revision === revision);
+    const hasTried = (region: string) => history.of(region, NOTICE_MS).every(tries);
+    if (!hasTried(name) || isProved(history, revision)) continue;
+    const other = history.now.find((it) => hasTried(it.name) && retakesTurn(history.of(name, 2 * NOTICE_MS), it));
+    if (other !== undefined) yield `${other.name} keeps its turn with revision ${revision}, which ${name} has retaken`;
   }
 }
 
@@ -136,8 +156,7 @@ export function* rollout(history: History): Iterable<string> {
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
     if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
-    // A later registration has dropped the region, which keeps what it runs.
-    if (now.some((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts))) continue;
+    if (isDropped(region, now)) continue;
     // The revision may have been registered again since.
     const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
     const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
