@@ -63,8 +63,9 @@ export interface Facts {
   readonly reaches: readonly string[];
   /** Those, and the ones that they reach. */
   readonly hears: readonly string[];
-  /** The same, but also during an election, when a follower reports for the region. */
-  readonly reportsTo: readonly string[];
+  /** Like `reaches` and `hears`, but a follower is enough. Such contact permits a decision, and does not oblige to one. */
+  readonly mayReach: readonly string[];
+  readonly mayHear: readonly string[];
   readonly job: Job | undefined;
   /** The index of its last stopped version, or of its creation. A stop or a purge, and a start, can fall between two samples. */
   readonly lastStop: number | undefined;
@@ -172,7 +173,8 @@ export function factsOf(
       failed: [...region.witness.state.regions.values()].flatMap((it) => (it.Failed ? it.Region : [])),
       reaches,
       hears,
-      reportsTo: withinTwoHops(followerLinks, name),
+      mayReach: followerLinks.get(name) ?? [],
+      mayHear: withinTwoHops(followerLinks, name),
       job: entry?.job,
       lastStop: versions[stoppedAt]?.JobModifyIndex ?? entry?.job.CreateIndex,
       trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),

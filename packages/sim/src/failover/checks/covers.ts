@@ -41,7 +41,7 @@ export function* failback(history: History): Iterable<string> {
       const good = it.placed.filter(
         ({ seemsHealthy, revision }) => seemsHealthy && revision === it.asked.spec.revision,
       );
-      return it.reportsTo.includes(name) && good.length >= it.own;
+      return it.mayHear.includes(name) && good.length >= it.own;
     };
     // The operator may have asked for the revision again, by a later registration or by a revert to it.
     const runsReverted = ({ isStopped, write, revertedFrom, spec }: Asked) =>
@@ -71,7 +71,7 @@ export function* alone(history: History): Iterable<string> {
       (it) => it.placed.length + it.instances.filter((one) => one.hasFailed).length,
     );
     const hasChanged = (has < had && placed.length < before.placed.length) || placed.length > Math.max(own, had);
-    if (!hasChanged || history.of(name, NOTICE_MS).some(({ reaches }) => reaches.length >= history.majority)) continue;
+    if (!hasChanged || history.of(name, NOTICE_MS).some((it) => it.mayReach.length >= history.majority)) continue;
     const isBusy = (it: Facts) =>
       !it.isIntact || !it.isAble || it.job?.Version !== region.job?.Version || outdated(it) > 0;
     if (history.of(name, RECOVER_MS).some(isBusy) || history.now.some(({ isFailed }) => isFailed)) continue;
