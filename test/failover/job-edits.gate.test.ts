@@ -100,7 +100,7 @@ describe("three regions", () => {
   });
 });
 
-test("after a rollback, a wiped region gets the last good version", async () => {
+test("status names a rollback, and a wiped region then gets the last good version", async () => {
   await start();
   await using _ = cluster;
   const update = { AutoRevert: true };
@@ -109,6 +109,8 @@ test("after a rollback, a wiped region gets the last good version", async () => 
   for (const name of REGIONS) await untilDeployment(name, 1, "running");
   await failDeployment("us");
   for (const name of REGIONS) await untilDeployment(name, 2, "successful");
+  const Regions = REGIONS.map(() => ({ Differences: ["was rolled back after a failed deployment"] }));
+  await eventually(async () => expect(await api("us", "GET", "job/web/regions")).toMatchObject({ Regions }));
 
   await wipe("ap");
   await untilDeployment("ap", 0, "successful");

@@ -30,6 +30,9 @@ export function rolloutInForce({ registrations }: StateView, entry: JobView): nu
 
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
 export function localDifferences(view: StateView, entry: JobView): string[] {
+  // The other regions may have rolled back too.
+  if (isReverted(entry) && revertedRollouts(view, entry).length === 0)
+    return ["was rolled back after a failed deployment"];
   const change = localChange(entry);
   const isGlobalStop = change === "stopped" && view.registrations.get(entry.key)?.Write?.Job === undefined;
   return change === undefined || isGlobalStop ? [] : [`was ${change} in this region alone`];
