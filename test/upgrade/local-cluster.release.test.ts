@@ -8,7 +8,8 @@ test("a cluster that 3dc1b24a stopped resumes, and its task keeps the machine's 
   const resume = [
     "steppe cluster up",
     "until busybox nc $address 2>/dev/null; do sleep 0.1; done",
-    "steppe service info web",
+    // The service is registered by the node's next report, which may come after the task listens.
+    "until steppe service info web; do sleep 0.1; done",
   ];
   const output = await onNetworkedMachine(
     `${old} cluster up -regions us -servers 1 -nats-nodes 3`,
