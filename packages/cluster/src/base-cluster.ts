@@ -137,6 +137,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return [];
   }
 
+  /** Reads the last lines of a container's output. `container` is a `name` from `composeContainers`. */
+  async composeOutput(container: string, _lines?: number): Promise<string> {
+    throw new Error(`unknown Compose container ${container}: the cluster has no Compose project`);
+  }
+
   /** The operations that this kind of cluster supports. `check` may still reject one. */
   get operations(): readonly OperationKind[] {
     return OPERATION_KINDS.filter((kind) => this.#missingFor(kind) === undefined);

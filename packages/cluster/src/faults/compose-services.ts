@@ -41,6 +41,11 @@ export interface ComposeContainer {
   readonly state: string;
   /** `starting`, `healthy` or `unhealthy`. Undefined without a health check. */
   readonly health: string | undefined;
+  /** How often its restart policy has started it again. Docker resets the count when a `crash` ends. */
+  readonly restarts?: number | undefined;
+  /** When it last started, and last exited, in ISO 8601 by the engine's clock. Undefined if it never has. */
+  readonly startedAt?: string | undefined;
+  readonly exitedAt?: string | undefined;
   /** The last that it had on the cluster's network. */
   readonly address: string | undefined;
   /** That of its service, or else the lowest that its image exposes. */

@@ -168,6 +168,10 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return (await this.#compose?.containers()) ?? [];
   }
 
+  override composeOutput(container: string, lines = 200): Promise<string> {
+    return this.#compose?.output(container, lines) ?? super.composeOutput(container);
+  }
+
   override async saveLogs(folder: string): Promise<void> {
     await Promise.all([super.saveLogs(folder), this.#compose?.saveLogs(join(folder, COMPOSE_LOGS))]);
   }

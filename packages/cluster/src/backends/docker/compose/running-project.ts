@@ -20,7 +20,13 @@ interface Inspection {
   readonly Id: string;
   readonly Name: string;
   readonly RestartCount: number;
-  readonly State: { readonly Status: string; readonly ExitCode: number; readonly Health?: { readonly Status: string } };
+  readonly State: {
+    readonly Status: string;
+    readonly ExitCode: number;
+    readonly StartedAt: string;
+    readonly FinishedAt: string;
+    readonly Health?: { readonly Status: string };
+  };
   readonly Config: { readonly Labels: Readonly<Record<string, string>>; readonly ExposedPorts?: object | null };
   readonly HostConfig: { readonly NetworkMode: string };
   readonly Mounts: readonly { readonly Type: string; readonly Source: string; readonly Destination: string }[];
@@ -142,6 +148,13 @@ export class RunningProject {
     return known ?? (await this.containers()).find((it) => it.service === host && it.state === "running")?.address;
   }
 
+  async output(container: string, lines: number): Promise<string> {
+    const names = await this.#project.composeContainers();
+    if (!names.includes(container))
+      throw new Error(`unknown Compose container ${container}: expected one of ${names.join(", ")}`);
+    return await lastOutput(container, lines);
+  }
+
   /** Writes the output of each container as `db-1.log`. */
   async saveLogs(folder: string): Promise<void> {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -165,12 +178,8 @@ export class RunningProject {
   async #explain(message: string, failed: readonly Inspection[]): Promise<Error> {
     const details = failed.map(async (it) => {
       const { Status, ExitCode } = it.State;
-      const output: string[] = [];
-      await streamDocker({}, ["logs", `--tail=${LAST_LINES}`, it.Id], ({ stdout, stderr }) => {
-        for (const stream of [stdout, stderr]) stream.on("data", (piece) => output.push(String(piece)));
-      });
       const what = Status === "running" ? "is unhealthy" : `has exited with code ${ExitCode}`;
-      const lines = output.join("").trimEnd();
+      const lines = (await lastOutput(it.Id, LAST_LINES)).trimEnd();
       return `${this.#shortName(it)} ${what}${lines && `. Its last output:\n${lines.replace(/^/gm, "  ")}`}`;
     });
     return new Error([message, ...(await Promise.all(details))].join("\n"));
@@ -193,6 +202,9 @@ export class RunningProject {
         machine: joinedMachine(Config.Labels, network, name),
         state: State.Status === "exited" && State.ExitCode === 0 ? "completed" : State.Status,
         health: State.Health?.Status,
+        restarts: container.RestartCount,
+        startedAt: timeOf(State.StartedAt),
+        exitedAt: timeOf(State.FinishedAt),
         address,
         port: this.services.find((it) => it.name === service)?.port ?? lowest,
       };
@@ -227,6 +239,19 @@ async function withFreePorts(services: readonly ComposeService[]): Promise<Compo
     moved.push({ ...service, published });
   }
   return moved;
+}
+
+/** The engine gives the year 1 for what has not happened. */
+function timeOf(text: string): string | undefined {
+  return Date.parse(text) > 0 ? new Date(text).toISOString() : undefined;
+}
+
+async function lastOutput(container: string, lines: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  await streamDocker({}, ["logs", `--tail=${lines}`, container], ({ stdout, stderr }) => {
+    for (const stream of [stdout, stderr]) stream.on("data", (chunk: Buffer) => chunks.push(chunk));
+  });
+  return Buffer.concat(chunks).toString();
 }
 
 async function writeLog(container: string, path: string): Promise<void> {
