@@ -1,4 +1,4 @@
-// The network emulator, for processes and for containers. All stations share one bridge with it. To impair a link, it gives
+// The network emulator, for processes and for containers. Each bridge has one. To impair a link, it gives
 // the sender a permanent neighbour entry with its own MAC address for the receiver, and forwards what it then gets.
 //
 // 1. A link without a fault never passes through it, and open connections follow a changed entry at once.
@@ -13,13 +13,13 @@ import { Worker } from "node:worker_threads";
 import type { Rule } from "../links/rules.ts";
 import { type Network, type Station, TOKEN_BYTES } from "./forwarder.ts";
 import { LinkModel } from "./link-model.ts";
-import { ifPresent, inNamespace, packetSocket, pinnedNeighbours, setNeighbours } from "./linux.ts";
+import { addRoute, ifPresent, inNamespace, packetSocket, pinnedNeighbours, setNeighbours } from "./linux.ts";
 import { type Endpoint, probe } from "./probe.ts";
 
 export interface Member extends Station {
   /** The path of its network namespace. */
   readonly namespace: string;
-  /** Two members that both have networks reach each other only if they share one. */
+  /** Two members that both have networks reach each other only if they share one. Only a cluster of 0.3.0 has them. */
   readonly networks?: readonly string[] | undefined;
 }
 
@@ -33,13 +33,14 @@ export interface EmulatorOptions extends Pick<Network, "latency" | "gateway"> {
 const IGNORE_ALL = 8;
 /** No interface has this MAC address. */
 const NOWHERE = "02:00:00:00:00:00";
+/** Marks the controls of `probe.ts`. */
+const TOKEN = randomBytes(TOKEN_BYTES);
 
 export class Emulator {
   /** Resolves when frames are forwarded without the delay of its start. */
   readonly ready: Promise<unknown>;
   readonly #options: EmulatorOptions;
   readonly #thread: Worker;
-  readonly #token = randomBytes(TOKEN_BYTES);
 
   constructor(options: EmulatorOptions) {
     this.#options = options;
@@ -51,7 +52,7 @@ export class Emulator {
 
   /** When it returns, the rules are in effect for these members. */
   apply(members: readonly Member[], rules: readonly Rule[]): void {
-    const network: Network = { ...this.#options, stations: members, rules, token: this.#token };
+    const network: Network = { ...this.#options, stations: members, rules, token: TOKEN };
     // The thread goes first, since it drops the packets of a station that it does not know.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);
@@ -64,12 +65,6 @@ export class Emulator {
       };
       this.#steer(member, isActive ? new Map(others.map((to) => [to.address, macOf(to)])) : undefined);
     }
-  }
-
-  /** Tests rules that are in effect with real packets. Resolves with what still works despite them, in words. */
-  async test(endpoints: () => readonly Endpoint[], rules: readonly Rule[]): Promise<string[]> {
-    const forPackets = rules.filter(({ reachesTasks }) => reachesTasks);
-    return forPackets.length === 0 ? [] : await probe(endpoints, forPackets, this.#token);
   }
 
   /** Leaves them as they were found. */
@@ -91,6 +86,22 @@ export class Emulator {
       }),
     );
   }
+}
+
+/** Tests rules that are in effect with real packets. Resolves with what still works despite them, in words. */
+export async function testRules(endpoints: () => readonly Endpoint[], rules: readonly Rule[]): Promise<string[]> {
+  const forPackets = rules.filter(({ reachesTasks }) => reachesTasks);
+  return forPackets.length === 0 ? [] : await probe(endpoints, forPackets, TOKEN);
+}
+
+/** Routes each address through its gateway, in the namespace that has an interface with this MAC address. */
+export function addRoutes(namespace: string, mac: string, gateways: ReadonlyMap<string, string>): void {
+  ifPresent(() =>
+    inNamespace(namespace, () => {
+      if (findInterface((it) => it.mac === mac) === undefined) return;
+      for (const [address, gateway] of gateways) addRoute(address, gateway);
+    }),
+  );
 }
 
 /** In this thread's network namespace. */

@@ -26,7 +26,8 @@ const [AF_INET, AF_INET6, AF_PACKET] = [2, 10, 17];
 const [SOCK_STREAM, SOCK_DGRAM, SOCK_RAW, SOCK_NONBLOCK, SOCK_CLOEXEC] = [1, 2, 3, 0x800, 0x8_0000];
 const [SOL_SOCKET, SO_REUSEADDR, SO_SNDBUF, SO_RCVBUF, SO_RCVBUFFORCE] = [1, 2, 7, 8, 33];
 const [SOL_PACKET, PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING] = [263, 15, 23];
-const [SIOCDARP, SIOCSARP] = [0x8953n, 0x8955n];
+const [SIOCADDRT, SIOCDARP, SIOCSARP] = [0x890bn, 0x8953n, 0x8955n];
+const [RTF_UP, RTF_GATEWAY, RTF_HOST] = [1, 2, 4];
 const [ARPHRD_ETHER, ATF_COM, ATF_PERM] = [1, 2, 4];
 const ETH_P_ALL = 3;
 const POLLIN = 1;
@@ -136,6 +137,18 @@ export function setNeighbours(device: string, macs: ReadonlyMap<string, string |
   } finally {
     closeSync(socket);
   }
+}
+
+/** Does nothing if the route exists, or the gateway's interface has gone. */
+export function addRoute(address: string, gateway: string): void {
+  // struct rtentry: padding, destination, gateway, netmask and flags.
+  const request = Buffer.alloc(120);
+  inetAddress(address, 0).copy(request, 8);
+  inetAddress(gateway, 0).copy(request, 24);
+  request.writeUInt16LE(RTF_UP | RTF_GATEWAY | RTF_HOST, 56);
+  const socket = inetSocket("udp");
+  libc.ioctl(socket, SIOCADDRT, request);
+  closeSync(socket);
 }
 
 /** A socket for all frames that the interface receives, unsegmented, and each behind a virtio header. */

@@ -21,8 +21,8 @@ export interface Endpoint {
   readonly namespace: string;
   /** Of one of its interfaces. */
   readonly mac: string;
-  /** Undefined if it is not on the cluster's network. */
-  readonly address: string | undefined;
+  /** Those on the networks that have an emulator. */
+  readonly addresses: readonly string[];
 }
 
 interface Site extends Endpoint {
@@ -131,7 +131,7 @@ async function send(paths: readonly Path[], token: Buffer): Promise<Path[] | und
 }
 
 function isSteered({ from, to, source, destination }: Path): boolean {
-  return source.address === from.address && destination.address === to.address;
+  return from.addresses.includes(source.address) && to.addresses.includes(destination.address);
 }
 
 function isOnLink({ cidr, family }: NetworkInterfaceInfo, destination: NetworkInterfaceInfo): boolean {
@@ -145,7 +145,9 @@ function isOnLink({ cidr, family }: NetworkInterfaceInfo, destination: NetworkIn
 
 function describeLeak(path: Path): string {
   const { from, to, destination } = path;
-  const isOnClusterNetwork = to.address !== undefined && destination.mac === to.mac;
+  const isOnClusterNetwork = to.interfaces.some(
+    (it) => it.mac === destination.mac && to.addresses.includes(it.address),
+  );
   const way = isOnClusterNetwork ? `over ${destination.family}` : "over another network that they share";
   return `${from.name ?? from.id} still reaches ${to.name ?? to.id} ${way}`;
 }

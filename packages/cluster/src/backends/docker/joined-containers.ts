@@ -16,7 +16,7 @@ import { docker, dockerLines, inspectAll, pauseContainer } from "../../host/dock
 import { readJson } from "../../host/files.ts";
 import { PortForwards } from "../../jobs/port-forwards.ts";
 import { onEach } from "../../process.ts";
-import { INSTRUMENT_LABEL, JOINED_LABELS, joinedMachine } from "./emulator/protocol.ts";
+import { INSTRUMENT_LABEL, isEmulated, JOINED_LABELS, joinedMachine } from "./emulator/protocol.ts";
 
 const FILE = "joined-containers.json";
 
@@ -216,7 +216,9 @@ export class JoinedContainers implements Joined {
     );
     this.known = containers.flatMap((it) => {
       const machine = joinedMachine(it.Config.Labels, this.#network, nameOf(it));
-      const isOnNetwork = Object.hasOwn(it.NetworkSettings.Networks ?? {}, this.#network);
+      const isOnNetwork = Object.keys(it.NetworkSettings.Networks ?? {}).some((name) =>
+        isEmulated(name, this.#network),
+      );
       return machine === undefined ? [] : { name: nameOf(it), machine, isOnNetwork };
     });
     return containers;

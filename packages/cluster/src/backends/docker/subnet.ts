@@ -23,15 +23,28 @@ export function upperHalf(subnet: string): string {
   return `${format(first + size / 2)}/${bits + 1}`;
 }
 
+export function isInSubnet(subnet: string, host: string): boolean {
+  const { first, size } = parse(subnet);
+  return isIPv4(host) && toNumber(host) >= first && toNumber(host) < first + size;
+}
+
 /** Not the gateway, which is the engine's host. */
 export function isContainerAddress(subnet: string, host: string): boolean {
-  const { first, size } = parse(subnet);
-  return isIPv4(host) && toNumber(host) >= first + RESERVED && toNumber(host) < first + size;
+  return isInSubnet(subnet, host) && toNumber(host) >= parse(subnet).first + RESERVED;
+}
+
+/** The addresses of a range that a container or gateway can have in the subnet, from the lowest or from the highest. */
+export function* addressesIn(subnet: string, range: string, from: "lowest" | "highest"): Generator<string> {
+  const [whole, part] = [parse(subnet), parse(range)];
+  const lowest = Math.max(part.first, whole.first + 1);
+  const highest = Math.min(part.first + part.size - 1, whole.first + whole.size - 2);
+  for (let n = 0; n <= highest - lowest; n++) yield format(from === "lowest" ? lowest + n : highest - n);
 }
 
 function parse(subnet: string): { first: number; size: number; bits: number } {
   const [address = "", bits] = subnet.split("/");
-  return { first: toNumber(address), size: 2 ** (32 - Number(bits)), bits: Number(bits) };
+  const size = 2 ** (32 - Number(bits));
+  return { first: toNumber(address) - (toNumber(address) % size), size, bits: Number(bits) };
 }
 
 function toNumber(address: string): number {

@@ -1,12 +1,25 @@
-// Follows the engine's containers, and tells which machine each one on the cluster's network belongs to.
-import { once } from "node:events";
-import { get, type IncomingMessage } from "node:http";
+// Follows the engine's containers, and knows which machine each one on the emulated networks belongs to.
 import { createInterface } from "node:readline";
-import { json } from "node:stream/consumers";
+import { own } from "@steppe/model";
 import type { Member } from "../../../network/emulator.ts";
 import type { Endpoint } from "../../../network/probe.ts";
 import { AGENT_LABEL } from "../../../tasks/container-tasks.ts";
-import { COMPOSE_LABELS, ENGINE_SOCKET, joinedMachine, type Settings } from "./protocol.ts";
+import { getFromEngine, streamFromEngine } from "./engine.ts";
+import { isService } from "./guests.ts";
+import { COMPOSE_LABELS, isEmulated, joinedMachine, type Settings } from "./protocol.ts";
+
+/** For a service that is not on the cluster's network: by a guest's address there, the guest's on one of the service's. */
+export interface Routes {
+  readonly namespace: string;
+  readonly mac: string;
+  readonly gateways: ReadonlyMap<string, string>;
+}
+
+interface Leg {
+  readonly network: string;
+  readonly address: string;
+  readonly mac: string;
+}
 
 interface Container {
   readonly Name: string;
@@ -18,7 +31,7 @@ interface Container {
   };
 }
 
-const EVENTS = { type: ["container", "network"], event: ["start", "die", "connect", "disconnect"] };
+const EVENTS = { type: ["container", "network"], event: ["create", "start", "die", "connect", "disconnect"] };
 
 export class Containers {
   readonly #settings: Settings;
@@ -32,60 +45,87 @@ export class Containers {
     this.#known = new Map(Object.entries(settings.containers));
   }
 
-  get members(): Member[] {
+  /** A container is a member at each of its addresses, since it may use any of them on this network. */
+  membersOn(network: string): Member[] {
     return [...this.#running.values()].flatMap((container) => {
-      const { IPAddress: address, MacAddress: mac = "" } = this.#endpointOf(container) ?? {};
-      if (!address) return [];
+      const legs = this.#legsOf(container);
+      const mac = legs.find((it) => it.network === network)?.mac;
+      if (mac === undefined) return [];
       const { id, controlPorts } = this.#known.get(nameOf(container)) ?? { id: this.#machineOf(container) };
       const networks = container.Config.Labels?.[COMPOSE_LABELS.networks]?.split(",");
-      return { id, controlPorts, address, mac, networks, namespace: namespaceOf(container) };
+      return legs.map(({ address }) => ({
+        id,
+        controlPorts,
+        address,
+        mac,
+        networks,
+        namespace: namespaceOf(container),
+      }));
     });
   }
 
   /** Also those that are only on other networks. A container without an interface of its own has no MAC address. */
   get endpoints(): Endpoint[] {
     return [...this.#running.values()].flatMap((container) => {
-      const own = this.#endpointOf(container);
-      const mac = (own ?? Object.values(container.NetworkSettings.Networks ?? {})[0])?.MacAddress;
+      const mac = Object.values(container.NetworkSettings.Networks ?? {})[0]?.MacAddress;
+      const addresses = this.#legsOf(container).map(({ address }) => address);
       const known = this.#known.get(nameOf(container));
       const id = known?.id ?? this.#machineOf(container);
       const name = known === undefined ? nameOf(container) : undefined;
-      return mac ? { id, name, mac, address: own?.IPAddress, namespace: namespaceOf(container) } : [];
+      return mac ? { id, name, mac, addresses, namespace: namespaceOf(container) } : [];
+    });
+  }
+
+  /** Tasks advertise their addresses on the cluster's network, and a service such as a proxy connects to those. */
+  get routes(): Routes[] {
+    const all = [...this.#running.values()];
+    const addressOn = (network: string, container: Container): string | undefined =>
+      own(container.NetworkSettings.Networks ?? {}, network)?.IPAddress || undefined;
+    const guests = all.filter((it) => !isService(nameOf(it), this.#settings));
+    return all.flatMap((container) => {
+      const [first] = this.#legsOf(container);
+      if (first === undefined || addressOn(this.#settings.network, container) !== undefined) return [];
+      const gateways = guests.flatMap((guest) => {
+        const [address, gateway] = [addressOn(this.#settings.network, guest), addressOn(first.network, guest)];
+        return address && gateway ? [[address, gateway] as const] : [];
+      });
+      return { namespace: namespaceOf(container), mac: first.mac, gateways: new Map(gateways) };
     });
   }
 
   get outsiders(): string[] {
     const hasOwnNetwork = ({ HostConfig }: Container): boolean => !/^(none$|container:)/.test(HostConfig.NetworkMode);
     const all = [...this.#running.values()];
-    return all.filter((it) => this.#machineOf(it) && hasOwnNetwork(it) && !this.#endpointOf(it)).map(nameOf);
+    return all.filter((it) => this.#machineOf(it) && hasOwnNetwork(it) && this.#legsOf(it).length === 0).map(nameOf);
   }
 
   /** Resolves when the running containers are known. The process fails if the engine's events end. */
   async follow(onChange: () => void): Promise<void> {
-    const events = createInterface({
-      input: await fromEngine(`/events?filters=${encodeURIComponent(JSON.stringify(EVENTS))}`),
-    });
+    const events = createInterface({ input: await streamFromEngine("/events", EVENTS) });
     events.on("close", () => process.exit(1));
     events.on("line", (line) => {
       const { Type, Actor } = JSON.parse(line);
       void this.#inspect(Type === "network" ? Actor.Attributes.container : Actor.ID).then(onChange);
     });
-    const listed = (await json(await fromEngine("/containers/json"))) as { Id: string }[];
+    const listed = await getFromEngine<{ Id: string }[]>("/containers/json");
     await Promise.all(listed.map(({ Id }) => this.#inspect(Id)));
   }
 
   async #inspect(id: string): Promise<void> {
     const inspection = {};
     this.#newest.set(id, inspection);
-    const container = (await json(await fromEngine(`/containers/${id}/json`))) as Partial<Container>;
+    const container = await getFromEngine<Partial<Container>>(`/containers/${id}/json`);
     if (this.#newest.get(id) !== inspection) return;
     this.#newest.delete(id);
     if (container.State?.Pid) this.#running.set(id, container as Container);
     else this.#running.delete(id);
   }
 
-  #endpointOf({ NetworkSettings }: Container): { IPAddress: string; MacAddress: string } | undefined {
-    return new Map(Object.entries(NetworkSettings.Networks ?? {})).get(this.#settings.network);
+  #legsOf({ NetworkSettings }: Container): Leg[] {
+    return Object.entries(NetworkSettings.Networks ?? {}).flatMap(
+      ([network, { IPAddress: address, MacAddress: mac }]) =>
+        address && isEmulated(network, this.#settings.network) ? { network, address, mac } : [],
+    );
   }
 
   /** A docker task is on its node's machine. */
@@ -102,9 +142,4 @@ function namespaceOf({ State }: Container): string {
 
 function nameOf({ Name }: Container): string {
   return Name.replace(/^\//, "");
-}
-
-async function fromEngine(path: string): Promise<IncomingMessage> {
-  const [response] = await once(get({ socketPath: ENGINE_SOCKET, path }), "response");
-  return response;
 }

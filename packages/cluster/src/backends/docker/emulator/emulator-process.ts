@@ -2,41 +2,70 @@
 // that have joined it, and never the host's.
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
+import { until } from "../../../until.ts";
 import { CONTROL_PORT, SECRET_VARIABLE } from "../router/protocol.ts";
+import { isInSubnet } from "../subnet.ts";
 import { Containers } from "./containers.ts";
+import { Guests, listProjectNetworks } from "./guests.ts";
 import type { Commands, Settings } from "./protocol.ts";
+
+const INTERFACE_TIMEOUT_MS = 5_000;
 
 // The host reads the reason for a failed start from the standard output.
 process.on("uncaughtException", (error) => {
   console.log(error);
   process.exit(1);
 });
-const { Emulator, findInterface } = await import("../../../network/emulator.ts");
+const { addRoutes, Emulator, findInterface, testRules } = await import("../../../network/emulator.ts");
 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 const settings: Settings = JSON.parse(process.argv[2] ?? "");
-const own = findInterface(({ internal, family }) => !internal && family === "IPv4");
-if (own === undefined) throw new Error("the container has no network interface");
-
-const emulator = new Emulator({ device: own.name, mac: own.mac, latency: settings.latency, gateway: settings.gateway });
+const projectNetworks = await listProjectNetworks(settings);
+const guests = new Guests(settings, projectNetworks);
+// This container is a guest too.
+const failures = await guests.attach();
+const networks = [
+  { name: settings.network, gateway: settings.gateway },
+  ...projectNetworks.map(({ Name, IPAM }) => ({ name: Name, gateway: IPAM.Config[0].Gateway })),
+];
+const emulators = await Promise.all(
+  networks.map(async ({ name, gateway }) => {
+    const find = () => findInterface(({ family, cidr }) => family === "IPv4" && isInSubnet(cidr ?? "", gateway));
+    // The kernel lists an interface a moment after the engine has added it.
+    const own = await until(failures[0] ?? `an interface on ${name}`, find, { timeoutMs: INTERFACE_TIMEOUT_MS });
+    return { name, emulator: new Emulator({ device: own.name, mac: own.mac, latency: settings.latency, gateway }) };
+  }),
+);
 const containers = new Containers(settings);
 let rules: readonly Rule[] | undefined;
-const steer = (): void => rules && emulator.apply(containers.members, rules);
+
+function steer(): void {
+  if (rules !== undefined)
+    for (const { name, emulator } of emulators) emulator.apply(containers.membersOn(name), rules);
+}
+
+function onChange(): void {
+  steer();
+  for (const { namespace, mac, gateways } of containers.routes) addRoutes(namespace, mac, gateways);
+  void guests.attach();
+}
 
 const commands: Commands = {
   ping() {},
   setRules(newRules, tested = []) {
     rules = newRules ?? rules ?? [];
     steer();
-    return emulator.test(() => containers.endpoints, tested);
+    return testRules(() => containers.endpoints, tested);
   },
   outsiders: () => containers.outsiders,
+  attachGuests: () => guests.attach(),
 };
 
 process.on("SIGTERM", () => {
-  emulator.release(containers.members);
+  for (const { name, emulator } of emulators) emulator.release(containers.membersOn(name));
   process.exit();
 });
-await Promise.all([containers.follow(steer), emulator.ready]);
+await Promise.all([containers.follow(onChange), ...emulators.map(({ emulator }) => emulator.ready)]);
+onChange();
 createControlPort({ secret, commands, mayReach: () => false }).listen(CONTROL_PORT, "0.0.0.0");

@@ -12,6 +12,8 @@ export interface Settings {
   readonly latency: string | undefined;
   /** The cluster's own containers, by name. */
   readonly containers: Readonly<Record<string, Pick<Station, "id" | "controlPorts">>>;
+  /** Those of the cluster's own containers that have no business with Compose services. Absent in earlier releases. */
+  readonly unattached?: readonly string[];
 }
 
 export interface Commands {
@@ -23,6 +25,8 @@ export interface Commands {
   setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
+  /** Resolves when the containers on the cluster's network are on the Compose project's networks too, with any failures. */
+  attachGuests(): Promise<string[]>;
 }
 
 /**
@@ -30,10 +34,26 @@ export interface Commands {
  * of the region's processes, it is on that process's machine.
  */
 export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region", process: "steppe.process" } as const;
-/** Steppe sets these on the containers of a Compose project: the service's machine, and its networks if they keep some apart. */
-export const COMPOSE_LABELS = { machine: "steppe.compose.machine", networks: "steppe.compose.networks" } as const;
+export const COMPOSE_LABELS = {
+  /** On a container: the machine of its service. */
+  machine: "steppe.compose.machine",
+  /** On a container of 0.3.0, which put all services on one network: the networks that the service has in its file. */
+  networks: "steppe.compose.networks",
+  /** On a network: the addresses that are kept for services. */
+  reserved: "steppe.compose.reserved",
+} as const;
 /** Marks a container that measures the system under test. Network faults apply to it, but `crash` and `freeze` spare it. */
 export const INSTRUMENT_LABEL = "steppe.instrument";
+
+/** The project name of the cluster's copy of a Compose project. */
+export function composeNameOf(clusterNetwork: string): string {
+  return `${clusterNetwork}-compose`;
+}
+
+/** Whether network faults apply on this Docker network: it is the cluster's, or one of its Compose project's. */
+export function isEmulated(network: string, clusterNetwork: string): boolean {
+  return network === clusterNetwork || network.startsWith(`${composeNameOf(clusterNetwork)}_`);
+}
 
 /** The machine of a container that has joined a region. It has one of its own, unless it names a process. */
 export function joinedMachine(

@@ -10,7 +10,7 @@ import { createMutex } from "@steppe/model/mutex";
 import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
-import { Emulator, type Member } from "../../../network/emulator.ts";
+import { Emulator, type Member, testRules } from "../../../network/emulator.ts";
 import { ipBytes } from "../../../network/forwarder.ts";
 import { andReturn, enterNewNamespace, inetSocket, inNamespace } from "../../../network/linux.ts";
 import { forwardDns, forwardTcp, type SocketSource } from "./port-forward.ts";
@@ -49,7 +49,7 @@ const commands: Commands = {
   async setRules(newRules, tested = []) {
     rules = newRules;
     await steer();
-    return (await emulator?.test(() => [...members.values()], tested)) ?? [];
+    return await testRules(() => [...members.values()].map((it) => ({ ...it, addresses: [it.address] })), tested);
   },
   changeDisks: (disks, change) => diskServer.change(disks, change),
 };
