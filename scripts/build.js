@@ -33,6 +33,7 @@ const MODULES = {
   "emulator-process": "packages/cluster/src/backends/docker/emulator/emulator-process.ts",
   "emulator-thread": "packages/cluster/src/network/emulator-thread.ts",
   "disk-process": "packages/cluster/src/backends/docker/disks/disk-process.ts",
+  "copy-process": "packages/cluster/src/backends/docker/compose/copy-process.ts",
   "disk-thread": "packages/cluster/src/disks/disk-thread.ts",
   "hub-process": "packages/cluster/src/backends/process/hub/hub-process.ts",
   "host-socket-thread": "packages/cluster/src/backends/process/hub/host-socket-thread.ts",
