@@ -34,12 +34,18 @@ export class DiskServer {
     });
   }
 
+  /** Whether the process, in whatever mount namespace, has the disk's current mount. Undefined if it has exited. */
+  isMountedIn(pid: number, { path }: Disk): boolean | undefined {
+    const device = mountsOf("self")?.findLast((it) => it.path === path)?.device;
+    return mountsOf(pid)?.some((it) => it.device === device);
+  }
+
   /** Also what an earlier process has left mounted at these paths. */
   unmountAll(paths: readonly string[]): Promise<void> {
     return this.#inOrder(async () => {
       await Promise.all([...this.#mounts.values()].map((it) => it.change({ kind: "remount" })));
       this.#mounts.clear();
-      for (const path of mountedPaths().filter((it) => paths.includes(it))) detach(path);
+      for (const { path } of mountsOf("self") ?? []) if (paths.includes(path)) detach(path);
     });
   }
 
@@ -91,11 +97,18 @@ class Mount {
   }
 }
 
-function mountedPaths(): string[] {
-  const rows = readFileSync("/proc/self/mounts", "utf8")
-    .split("\n")
-    .map((line) => line.split(" "));
+/** The lossy disks that a process has mounted. Undefined if it has exited. */
+function mountsOf(pid: number | "self"): { device: string; path: string }[] | undefined {
   const unescaped = (path: string): string =>
     path.replace(/\\(\d{3})/g, (_, code) => String.fromCharCode(Number.parseInt(code, 8)));
-  return rows.flatMap(([, path = "", type]) => (type === FILE_SYSTEM ? unescaped(path) : []));
+  try {
+    const lines = readFileSync(`/proc/${pid}/mountinfo`, "utf8").split("\n");
+    return lines.flatMap((line) => {
+      const [, , device = "", , path = ""] = line.split(" ");
+      return line.includes(` - ${FILE_SYSTEM} `) ? { device, path: unescaped(path) } : [];
+    });
+  } catch (error) {
+    if (["ENOENT", "ESRCH", "EINVAL"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    throw error;
+  }
 }

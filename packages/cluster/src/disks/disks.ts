@@ -43,6 +43,14 @@ export interface FileDamage {
   readonly bytes: number;
 }
 
+/** Data of a Compose service that a power loss could not take. */
+export interface Uncovered {
+  /** Where the service has it mounted. Absent if the service has no volume at all. */
+  readonly mount?: string | undefined;
+  /** With the remedy. */
+  readonly reason: string;
+}
+
 /** On a node: the directories of the tasks' output and of the records of their processes, which a fault must leave for its report. */
 export const NODE_RECORDS: RegExp = /^alloc\/(\.supervisor|[^/]+\/alloc\/logs)$/;
 
