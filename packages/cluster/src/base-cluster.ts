@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Corruption, DiskChange, FileDamage } from "./disks/disks.ts";
+import type { Corruption, DiskChange, FileDamage, Uncovered } from "./disks/disks.ts";
 import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
-import type { ComposeContainer, ComposeService } from "./faults/compose-services.ts";
+import type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
 import type { Joined } from "./faults/joined.ts";
 import {
   type FaultKind,
@@ -35,14 +35,12 @@ import type { RegionPlan } from "./topology/topology.ts";
 export type Region = ClusterRegion<BaseCluster>;
 
 /** The container options that a cluster was started with, as in `ContainerOptions`. */
-export interface ContainerSettings {
+export interface ContainerSettings extends ComposeOptions {
   readonly dockerJobs?: boolean | undefined;
   readonly diskSizeMb?: number | undefined;
   readonly image?: string | undefined;
   /** Absolute paths. */
   readonly compose?: readonly string[] | undefined;
-  readonly composeRegions?: Readonly<Record<string, string>> | undefined;
-  readonly composeProfiles?: readonly string[] | undefined;
 }
 
 /** The network of a cluster that supports `partition` and `degrade`. */
@@ -65,6 +63,8 @@ export interface Performed {
   readonly fault: Fault | undefined;
   /** For `power-loss` and `corrupt`: the files that lost something. */
   readonly damage?: readonly FileDamage[] | undefined;
+  /** For `power-loss`: why it says nothing about the data of the Compose services that it hit. Absent if it does. */
+  readonly uncovered?: readonly Uncovered[] | undefined;
 }
 
 const BOOTSTRAP_AGAIN_MS = 30_000;
@@ -232,14 +232,17 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       this.check(operation, { now: true });
       await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
     }
-    const fault = await this.#apply(operation);
     const change = diskChange?.(operation);
+    const losesPower = change?.kind === "power-loss" && "target" in operation && this.lossyDisks;
+    // Only a running container shows what it has mounted.
+    const uncovered = losesPower && this.checkDisks ? await this.checkDisks(operation.target) : [];
+    const fault = await this.#apply(operation);
     const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
     const hasEffect = change !== undefined && "target" in operation && (isDamaging || this.lossyDisks);
     const damage = hasEffect ? await this.changeDisks(operation.target, change) : undefined;
     this.#mayHaveLostToken ||= isDestructive && this.token !== undefined;
     if (this.#mayHaveLostToken) await this.#bootstrapAgain();
-    return { fault, ...(isDamaging && { damage }) };
+    return { fault, ...(isDamaging && { damage }), ...(uncovered.length > 0 && { uncovered }) };
   }
 
   /** Undoes one fault, and leaves the others active. */
@@ -279,10 +282,13 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /**
    * Crashes the machines, and undoes what was not synced to their disks. With a `seed`, some of that survives or is torn.
-   * Resolves with the files that lost something. Requires the `lossyDisks` option.
+   * Resolves with the files that lost something. Requires the `lossyDisks` option. Warns of a Compose service whose data
+   * is not on a lossy disk.
    */
   async powerLoss(name: string, options: { readonly seed?: number } = {}): Promise<readonly FileDamage[]> {
-    return (await this.perform({ ...options, kind: "power-loss", target: name })).damage ?? [];
+    const { damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target: name });
+    this.warn(...uncovered.map(({ reason }) => reason));
+    return damage;
   }
 
   /** Flips bits in one file of each machine, or truncates it, and resolves with those files. They must be down first. */
@@ -374,6 +380,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /** `target` is a region, a process, or the machine of a Compose service. */
   protected abstract changeDisks(target: string, change: DiskChange): Promise<FileDamage[]>;
+
+  /** Rejects if a machine of the target does not run on its lossy disks. Resolves as `uncovered` in `Performed`. */
+  protected checkDisks?(target: string): Promise<Uncovered[]>;
 
   /** Why the backend cannot do it to these processes; undefined if it can. */
   protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;

@@ -16,7 +16,17 @@ export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
 export { describeDamage } from "./disks/disks.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
-export { containerProblem, rejectOutsider, serviceNames, servicesNamed } from "./faults/compose-services.ts";
+export {
+  ALL_OTHERS,
+  containerProblem,
+  DNS_MODES,
+  liveCopyHints,
+  MOUNT_MODES,
+  readChoices,
+  rejectOutsider,
+  serviceNames,
+  servicesNamed,
+} from "./faults/compose-services.ts";
 export { isFault, LOSSY_DISKS, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";

@@ -7,10 +7,36 @@ export interface ComposeOptions {
    * region of its `steppe.region` label, and removes them when it closes. Requires Compose 2 or later.
    */
   readonly compose?: string | readonly string[] | undefined;
-  /** Regions by service, in place of the labels. An empty one puts the service outside all faults. */
+  /**
+   * Regions by service, in place of the labels. An empty one puts the service outside all faults. The key `*` gives a
+   * region to all services that have none.
+   */
   readonly composeRegions?: Readonly<Record<string, string>> | undefined;
   /** The Compose profiles to enable. Default: `COMPOSE_PROFILES`. */
   readonly composeProfiles?: readonly string[] | undefined;
+  /**
+   * What the services get for a writable bind mount, by its path as in the Compose file, or by the name of a volume that
+   * is one in disguise. The key `*` stands for all others. Default: `copy` if another container has the path mounted or
+   * the cluster has `lossyDisks`, and otherwise `shared`.
+   */
+  readonly composeMounts?: Readonly<Record<string, MountMode>> | undefined;
+  /** With `pinned`, a container's names resolve while it is down. With `docker`, they do not. Default: `pinned`. */
+  readonly composeDns?: "pinned" | "docker" | undefined;
+}
+
+/** `shared` is your own directory. `copy` and `empty` are private to the cluster, and are removed with it. */
+export type MountMode = "shared" | "copy" | "empty";
+
+export const MOUNT_MODES: readonly MountMode[] = ["shared", "copy", "empty"];
+export const DNS_MODES: readonly string[] = ["pinned", "docker"];
+/** In `composeRegions` and `composeMounts`. */
+export const ALL_OTHERS = "*";
+
+/** A fixed port that a Compose service publishes. */
+export interface PublishedPort {
+  readonly wanted: number;
+  /** Differs from `wanted` if that was in use. */
+  readonly actual: number;
 }
 
 /** A service of the cluster's Compose project. */
@@ -27,8 +53,12 @@ export interface ComposeService {
   readonly completes: boolean;
   /** The port that probes and workloads connect to. Undefined if only its image can tell. */
   readonly port: number | undefined;
-  /** The fixed TCP ports that it publishes. `actual` differs from `wanted` if that was in use. */
-  readonly published: readonly { readonly wanted: number; readonly actual: number }[];
+  /** The fixed TCP ports that it publishes. */
+  readonly published: readonly PublishedPort[];
+  /** The same for UDP. Absent if there are none. */
+  readonly publishedUdp?: readonly PublishedPort[] | undefined;
+  /** The paths that were copied for it while another container had them mounted. Absent if there are none. */
+  readonly liveCopies?: readonly string[] | undefined;
 }
 
 /** A container of the cluster's Compose project. */
@@ -46,13 +76,24 @@ export interface ComposeContainer {
   /** When it last started, and last exited, in ISO 8601 by the engine's clock. Undefined if it never has. */
   readonly startedAt?: string | undefined;
   readonly exitedAt?: string | undefined;
-  /** The last that it had on the cluster's network. */
+  /** The last that it had on the first of its networks. The cluster's containers reach it there. */
   readonly address: string | undefined;
   /** That of its service, or else the lowest that its image exposes. */
   readonly port: number | undefined;
 }
 
 const PREFIX = "service:";
+
+/** Reads the items of a flag such as `-compose-regions us,db=eu`, in which a value alone is that of all others. */
+export function readChoices(items: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    items.map((item) => {
+      // A path may contain the sign too.
+      const at = item.lastIndexOf("=");
+      return at < 0 ? [ALL_OTHERS, item] : [item.slice(0, at), item.slice(at + 1)];
+    }),
+  );
+}
 
 export function serviceMachine(region: string, service: string): string {
   return `${region}/${PREFIX}${service}`;
@@ -87,6 +128,14 @@ export function rejectOutsider({ name }: ComposeService): never {
 
 export function howToPlace(service: string, region: string): string {
   return `give it the label steppe.region: ${region}, or pass -compose-regions ${service}=${region}`;
+}
+
+/** Why services may have failed to start, and the remedy. */
+export function liveCopyHints(services: readonly ComposeService[]): string[] {
+  return [...new Set(services.flatMap(({ liveCopies = [] }) => liveCopies))].map(
+    (path) =>
+      `${path} was copied while another container had it mounted, so the copy may be inconsistent or locked. Stop that container, or start without the data: -compose-mounts ${path}=empty`,
+  );
 }
 
 /** Undefined if it runs, and passes any health check. */

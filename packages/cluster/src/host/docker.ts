@@ -103,15 +103,20 @@ export async function inspect(container: string): Promise<ContainerInspection> {
   }
 }
 
-/** The engine's own records, without those of containers that have been removed. */
-export async function inspectAll<T>(ids: readonly string[]): Promise<T[]> {
+/** The engine's own records, without those of what has been removed. */
+export async function inspectAll<T>(ids: readonly string[], kind: "container" | "volume" = "container"): Promise<T[]> {
   if (ids.length === 0) return [];
   try {
-    return JSON.parse(await docker("container", "inspect", ...ids));
+    return JSON.parse(await docker(kind, "inspect", ...ids));
   } catch (error) {
-    if (!/no such container/i.test(String(error))) throw error;
-    return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll<T>([id])))).flat();
+    if (!/no such (container|volume)/i.test(String(error))) throw error;
+    return ids.length === 1 ? [] : (await Promise.all(ids.map((id) => inspectAll<T>([id], kind)))).flat();
   }
+}
+
+/** Quotes one field of `--mount`. */
+export function csvField(field: string): string {
+  return `"${field.replaceAll('"', '""')}"`;
 }
 
 export function isUp({ status }: Pick<ContainerInspection, "status">): boolean {

@@ -54,15 +54,26 @@ export async function checkPortIsFree(port: number, host = "127.0.0.1"): Promise
 }
 
 /** By connecting, which also works for a port that only root may listen on. */
-export async function isPortFree(port: number): Promise<boolean> {
-  const socket = connect(port, "127.0.0.1");
+export async function isPortFree(port: number, host = "127.0.0.1"): Promise<boolean> {
+  const socket = connect(port, host);
   return await once(socket, "connect").then(
     () => !socket.destroy(),
     () => true,
   );
 }
 
-/** For another program to listen on. */
+/** A port that only root may bind counts as free. */
+export async function isUdpPortFree(port: number, host: string): Promise<boolean> {
+  const socket = createSocket(host.includes(":") ? "udp6" : "udp4");
+  const error: NodeJS.ErrnoException | undefined = await once(socket.bind(port, host), "listening").then(
+    () => undefined,
+    (it) => it,
+  );
+  await once(socket.close(), "close");
+  return error?.code !== "EADDRINUSE";
+}
+
+/** For another program to listen on, with TCP or UDP. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   const { port, release } = await reservePort(server, "127.0.0.1", 0);

@@ -67,10 +67,10 @@ function partsTable(regions: Status["regions"]): string[] {
 }
 
 function servicesTable(services: readonly ComposeService[]): string[] {
-  const rows = services.map(({ name, region = "none (outside all faults)", published }) => [
+  const rows = services.map(({ name, region = "none (outside all faults)", published, publishedUdp = [] }) => [
     name,
     region,
-    published.map(({ actual }) => actual).join(", ") || "-",
+    [...published.map(({ actual }) => actual), ...publishedUdp.map(({ actual }) => `${actual}/udp`)].join(", ") || "-",
   ]);
   return table(["Compose service", "Region", "Published ports"], rows);
 }

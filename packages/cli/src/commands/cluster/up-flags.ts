@@ -11,9 +11,10 @@ import {
   composeFiles,
   DEFAULT_REGIONS,
   type Regions,
+  readChoices,
   readCompose,
 } from "@steppe/cluster";
-import { assignmentOf, type Flag, type Flags, UsageError } from "../../command-line.ts";
+import { type Flag, type Flags, UsageError } from "../../command-line.ts";
 import { flag } from "../../flag.ts";
 
 const HTTP_PORT = 4646;
@@ -54,8 +55,20 @@ export const UP_FLAGS = {
     `Compose file, or its directory. Its services run under the faults, each in the region of its steppe.region label.
     Implies -docker. Can be repeated.`,
   ),
-  "compose-regions": flag.list("app=us,db=eu", "With -compose: regions of services, in place of their labels."),
+  "compose-regions": flag.list(
+    "us,db=eu",
+    "With -compose: regions of services, in place of their labels. A region alone is that of all services that have none.",
+  ),
   "compose-profiles": flag.list("NAME", "With -compose: the profiles to enable."),
+  "compose-mounts": flag.list(
+    "./data=empty",
+    `With -compose: whether a writable bind mount is shared with this machine, a private copy, or empty. A choice alone is that of
+    all other mounts. Default: copy if another container has it mounted or a fault acts on disks, and in a search; else shared.`,
+  ),
+  "compose-dns": flag.text(
+    "docker",
+    "With -compose: pinned, so that a container's names resolve while it is down, or docker, so that they do not. Default: pinned.",
+  ),
 };
 
 /** A stopped cluster keeps these. A chaos scenario has no place for the last, so `chaos` does not take it. */
@@ -90,12 +103,14 @@ function usesDocker({ docker, compose }: UpFlags): boolean {
 }
 
 function composeOptionsOf(flags: UpFlags): ComposeOptions {
-  const { compose, "compose-regions": regions, "compose-profiles": profiles } = flags;
+  const { compose, "compose-regions": regions, "compose-profiles": profiles, "compose-mounts": mounts } = flags;
+  // `readCompose` checks the values.
   return {
     compose,
-    composeRegions:
-      regions.length > 0 ? Object.fromEntries(regions.map((it) => assignmentOf("compose-regions", it))) : undefined,
+    composeRegions: regions.length > 0 ? readChoices(regions) : undefined,
     composeProfiles: profiles.length > 0 ? profiles : undefined,
+    composeMounts: mounts.length > 0 ? (readChoices(mounts) as ComposeOptions["composeMounts"]) : undefined,
+    composeDns: flags["compose-dns"] as ComposeOptions["composeDns"],
   };
 }
 
@@ -103,9 +118,8 @@ function composeOptionsOf(flags: UpFlags): ComposeOptions {
 export function checkUpFlags(given: UpFlags): ClusterOptions {
   const flags = { ...given, docker: usesDocker(given) };
   if (flags.compose.length > 0 && !flags.docker) throw new UsageError("-compose cannot be used with -docker=false");
-  const { composeRegions, composeProfiles } = composeOptionsOf(flags);
-  if (flags.compose.length === 0 && (composeRegions ?? composeProfiles))
-    throw new UsageError(`-compose-${composeRegions ? "regions" : "profiles"} requires -compose`);
+  const stray = givenUpFlags(flags).find((it) => it.startsWith("-compose-"));
+  if (flags.compose.length === 0 && stray !== undefined) throw new UsageError(`${stray} requires -compose`);
   if (flags["docker-jobs"] && !flags.docker) {
     throw new UsageError(
       "-docker-jobs requires -docker: without it, node agents already use this machine's Docker engine",

@@ -3,7 +3,9 @@ import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { INSTRUMENT_LABEL, JOINED_LABELS } from "./emulator/protocol.ts";
+import { csvField, dockerLines, inspectAll } from "../../host/docker.ts";
+import { until } from "../../until.ts";
+import { composeNameOf, INSTRUMENT_LABEL, JOINED_LABELS } from "./emulator/protocol.ts";
 import { defaultImages } from "./images.ts";
 
 export interface ClientContainerOptions {
@@ -21,6 +23,8 @@ export interface ClientContainer {
   readonly started: Promise<string>;
   remove(): Promise<void>;
 }
+
+const ATTACH_TIMEOUT_MS = 30_000;
 
 /** The container ends with its standard input, and so with this process, however that ends. */
 export function startClientContainer({ network, from, image, dir }: ClientContainerOptions): ClientContainer {
@@ -50,7 +54,7 @@ export function startClientContainer({ network, from, image, dir }: ClientContai
     void ended.then((reason) => reject(new Error(`cannot start a container: ${reason.replace(/\s+/g, " ")}`)));
   });
   return {
-    started,
+    started: started.then(() => untilAttached(name, network)).then(() => name),
     async remove() {
       child.stdin.end();
       // It may still be pulling the image.
@@ -62,9 +66,18 @@ export function startClientContainer({ network, from, image, dir }: ClientContai
 
 /** The arguments of `docker run` that mount a directory of this machine, if any, at the same path. */
 export function mountArguments(dir: string | undefined): string[] {
-  return dir === undefined ? [] : [`--mount=type=bind,${csv(`source=${dir}`)},${csv(`target=${dir}`)}`];
+  return dir === undefined ? [] : [`--mount=type=bind,${csvField(`source=${dir}`)},${csvField(`target=${dir}`)}`];
 }
 
-function csv(field: string): string {
-  return `"${field.replaceAll('"', '""')}"`;
+/** The emulator attaches the container to the networks of the cluster's Compose project. */
+async function untilAttached(container: string, network: string): Promise<void> {
+  const filter = `--filter=label=com.docker.compose.project=${composeNameOf(network)}`;
+  const wanted = await dockerLines("network", "ls", filter, "--format={{.Name}}");
+  if (wanted.length === 0) return;
+  const isAttached = async (): Promise<boolean> => {
+    const [found] = await inspectAll<{ NetworkSettings: { Networks: object } }>([container]);
+    // A container that has been removed has nothing to wait for.
+    return found === undefined || wanted.every((it) => Object.hasOwn(found.NetworkSettings.Networks, it));
+  };
+  await until(`${container} has an address on ${wanted.join(", ")}`, isAttached, { timeoutMs: ATTACH_TIMEOUT_MS });
 }

@@ -5,8 +5,9 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
-import type { DiskChange, FileDamage } from "../../disks/disks.ts";
+import type { DiskChange, FileDamage, Uncovered } from "../../disks/disks.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
+import { OPERATIONS } from "../../faults/operations.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
 import { docker, dockerWith, inspect, isUp, LONG } from "../../host/docker.ts";
 import { checkPortIsFree } from "../../host/ports.ts";
@@ -18,8 +19,10 @@ import { isOfThisMachine } from "../../tasks/task-addresses.ts";
 import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
 import type { RestoreOptions } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
+import { createNetworks, type Network, planNetworks } from "./compose/networks.ts";
 import { type ComposeProject, readCompose } from "./compose/read-project.ts";
-import { RunningProject } from "./compose/running-project.ts";
+import { type CopyFacts, RunningProject } from "./compose/running-project.ts";
+import { ServiceDisks } from "./compose/service-disks.ts";
 import { configFiles } from "./config-files.ts";
 import { ContainerBackend, ContainerProcess, type SavedContainer } from "./container.ts";
 import { ContainerDisks } from "./container-disks.ts";
@@ -27,7 +30,15 @@ import { ContainerLinks } from "./container-links.ts";
 import type { Engine } from "./create-arguments.ts";
 import { ensureImage, imagesOf } from "./images.ts";
 import { JoinedContainers } from "./joined-containers.ts";
-import { type ContainerOptions, type ContainerPlan, hasApi, type Plan, planContainers, regionsOf } from "./plan.ts";
+import {
+  type ContainerOptions,
+  type ContainerPlan,
+  composeSettingsOf,
+  hasApi,
+  type Plan,
+  planContainers,
+  regionsOf,
+} from "./plan.ts";
 import { Project, removeContainers } from "./project.ts";
 import { fixedAddress, isContainerAddress } from "./subnet.ts";
 
@@ -47,6 +58,8 @@ export interface ContainerClusterState {
   readonly parts: Readonly<Record<string, SavedContainer>>;
   /** @internal */
   readonly composeServices?: readonly ComposeService[] | undefined;
+  /** @internal */
+  readonly composeFacts?: CopyFacts | undefined;
 }
 
 /**
@@ -64,34 +77,23 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   #disks: ContainerDisks | undefined;
 
   private constructor(
-    { plan, parts, composeServices }: Omit<ContainerClusterState, "token">,
+    { plan, parts, composeServices, composeFacts }: Omit<ContainerClusterState, "token">,
     options: ContainerOptions,
   ) {
-    const {
-      dockerJobs,
-      diskSizeMb,
-      image,
-      compose,
-      composeRegions,
-      composeProfiles,
-      acl,
-      network,
-      latency,
-      lossyDisks,
-    } = plan;
+    const { dockerJobs, diskSizeMb, image, acl, network, latency, lossyDisks } = plan;
     const projectIn = (folder: string): Project => new Project(realpathSync(folder));
     super({ ...options, acl, network, latency, lossyDisks }, (folder) => new ContainerLinks(projectIn(folder)), {
       dockerJobs,
       diskSizeMb,
       image,
-      ...(compose && { compose, composeRegions, composeProfiles }),
+      ...(plan.compose && composeSettingsOf(plan)),
     });
     this.#project = projectIn(this.folder);
     this.joined = new JoinedContainers(this.#project.name, this.folder, (text) => this.warn(text));
     this.#plan = plan;
     this.links.onWarning = (text) => this.warn(text);
     this.#saved = new Map(Object.entries(parts));
-    this.#compose = composeServices && new RunningProject(this.#project, composeServices);
+    this.#compose = composeServices && new RunningProject(this.#project, composeServices, composeFacts);
   }
 
   /**
@@ -103,6 +105,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     const { plan, warnings } = planContainers(options, process.env, project);
     rejectSuspended(options.folder);
     const cluster = new ContainerCluster({ plan, parts: {}, composeServices: project?.services }, options);
+    let networks: readonly Network[] = [];
     return await cluster.launch(
       warnings,
       async () => {
@@ -110,9 +113,11 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
         await cluster.#project.remove(cluster.joined);
         for (const { httpPort } of plan.parts) await checkPortIsFree(httpPort, plan.publish);
         await cluster.#prepareEngine();
+        if (project !== undefined) networks = await cluster.#createProjectNetworks(project);
+        await cluster.#startSidecars();
         return { regions: regionsOf(plan), warnings: [] };
       },
-      project && ((signal) => cluster.#createServices(project, signal)),
+      project && ((signal) => cluster.#createServices(project, networks, signal)),
     );
   }
 
@@ -127,7 +132,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     if (options.env !== undefined)
       cluster.warn("env is ignored: containers keep the environment of their first start.");
     return await cluster.reopen(options.adopt, async () => {
-      await cluster.#prepareEngine(options.adopt);
+      await cluster.#prepareEngine();
+      await cluster.#startSidecars(options.adopt);
       if (!(await cluster.links.router.client.call("hasData"))) {
         cluster.warn(
           "The cluster's data is lost: its volumes were removed, or were in memory when the Docker engine stopped.",
@@ -140,7 +146,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       }
       await cluster.joined.reopen();
       if (!options.adopt) await cluster.joined.release();
-      if (cluster.lossyDisks) await cluster.#mountServices();
+      await cluster.#mountServices();
       if (!options.adopt) await cluster.#compose?.start(options);
       return regionsOf(state.plan);
     });
@@ -157,7 +163,13 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   /** Returns what `ContainerCluster.restore` needs. */
   state(): ContainerClusterState {
     const parts = Object.fromEntries(this.processes.map(({ id, saved }) => [id, saved]));
-    return { plan: this.#plan, token: this.token, parts, composeServices: this.#compose?.services };
+    return {
+      plan: this.#plan,
+      token: this.token,
+      parts,
+      composeServices: this.#compose?.services,
+      composeFacts: this.#compose?.facts,
+    };
   }
 
   override get composeServices(): readonly ComposeService[] {
@@ -182,14 +194,20 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
    */
   override async connect(host: string, port: number): Promise<Duplex> {
     const address = await this.#addressOf(host);
-    return isContainerAddress(this.#subnet, address)
-      ? this.links.router.client.connect(address, port)
-      : super.connect(host, this.#publishedAt(host, port) ?? port);
+    if (this.#isContainerAddress(address)) return await this.links.router.client.connect(address, port);
+    const published = this.#publishedAt(host, port);
+    return await super.connect(host, published ?? port).catch(async (error) => {
+      // An engine in a virtual machine may forward a port seconds after its container has started: no outage of the service.
+      const behind =
+        published === undefined || this.#isDown(port) ? undefined : await this.#compose?.behindPort(published);
+      if (behind === undefined) throw error;
+      return await this.links.router.client.connect(behind.address, behind.port);
+    });
   }
 
   protected override async isTaskAddress(host: string, port: number): Promise<boolean> {
     const address = await this.#addressOf(host);
-    if (isContainerAddress(this.#subnet, address)) {
+    if (this.#isContainerAddress(address)) {
       const role = this.processes.find((it) => it.address === address)?.role;
       const isOwnPort = role === "nats" || (role !== undefined && port === RPC_PORT);
       return !isOwnPort && address !== fixedAddress(this.#subnet, 0);
@@ -197,6 +215,19 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     if (this.#publishedAt(host, port) !== undefined) return true;
     const nodes = this.processes.flatMap(({ role, allocDir }) => (role === "client" && allocDir.container) || []);
     return this.#plan.dockerJobs === true && isOfThisMachine(host) && (await publishesPort(nodes, port));
+  }
+
+  #isContainerAddress(address: string): boolean {
+    return isContainerAddress(this.#subnet, address) || this.#engine.serviceAddresses.includes(address);
+  }
+
+  /** Whether a fault holds down the service that publishes this port. */
+  #isDown(port: number): boolean {
+    const { name } = this.composeServices.find((it) => it.published.some(({ wanted }) => wanted === port)) ?? {};
+    return this.faults.some(
+      ({ operation, containers }) =>
+        OPERATIONS[operation.kind].outage && containers?.includes(`${this.#project.composeName}-${name}-1`),
+    );
   }
 
   async #addressOf(host: string): Promise<string> {
@@ -214,8 +245,14 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
    * none.
    */
   async runContainer(name: string, ...args: readonly string[]): Promise<{ container: string; port: number }> {
-    await dockerWith(LONG, "run", "--detach", ...this.#project.member(name), ...args);
     const container = this.#project.nameOf(name);
+    const all = [...this.#project.member(name), ...args];
+    if (this.#plan.hasProjectNetworks) {
+      // The container's first lookup of a Compose service must succeed.
+      await dockerWith(LONG, "create", ...all);
+      await this.#attachGuests();
+      await docker("start", container);
+    } else await dockerWith(LONG, "run", "--detach", ...all);
     return { container, port: (await inspect(container)).publishedPort };
   }
 
@@ -252,13 +289,29 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   protected override async changeDisks(target: string, change: DiskChange): Promise<FileDamage[]> {
     const server = this.#disks as ContainerDisks;
-    const ofServices = ((await this.#compose?.volumes())?.disks ?? []).filter(({ machine }) => isIn(target, machine));
-    const running = change.kind === "corrupt" ? ofServices.find(({ isRunning }) => isRunning) : undefined;
-    if (running !== undefined)
-      throw new Error(`cannot corrupt ${target}: ${running.machine} is running, so crash it first`);
-    const ofProcesses = await server.of(this.processes.filter(({ id }) => isIn(target, id)));
+    const services = await this.#serviceDisks();
     // A wipe leaves the volumes of Compose services alone.
-    return await server.change([...ofProcesses, ...(change.kind === "remount" ? [] : ofServices)], change);
+    const all = change.kind === "remount" ? [] : services.of(target);
+    const ofServices = change.kind === "power-loss" || change.kind === "corrupt" ? services.losable(target) : all;
+    const ofProcesses = await server.of(this.processes.filter(({ id }) => isIn(target, id)));
+    if (change.kind === "corrupt") services.checkCorruptible(target, ofProcesses.length > 0);
+    return await server.change([...ofProcesses, ...ofServices], change);
+  }
+
+  protected override async checkDisks(target: string): Promise<Uncovered[]> {
+    const server = this.#disks as ContainerDisks;
+    const services = await this.#serviceDisks();
+    const running = this.processes.filter(({ id, pid }) => isIn(target, id) && pid);
+    const ofProcesses = (await server.of(running)).map((disk) => ({ disk, pid: this.process(disk.machine).pid ?? 0 }));
+    await server.verify([...ofProcesses, ...services.uses(target)]);
+    const unseen = services.losable(target).filter((it) => services.holderOf(it) && !server.hasSeen(it));
+    return [
+      ...services.uncovered(target),
+      ...unseen.map(({ prefix, machine }) => ({
+        mount: prefix,
+        reason: `${prefix} of ${machine} was not seen to be a lossy disk`,
+      })),
+    ];
   }
 
   protected override async removeAll(keepsLogs: boolean): Promise<void> {
@@ -291,41 +344,59 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   get #engine(): Engine {
-    return { project: this.#project, plan: this.#plan, subnet: this.#subnet };
+    const serviceAddresses = this.#compose?.facts.addresses ?? [];
+    return { project: this.#project, plan: this.#plan, subnet: this.#subnet, serviceAddresses };
   }
 
-  async #createServices(project: ComposeProject, signal: AbortSignal): Promise<void> {
-    const address = (n: number): string => fixedAddress(this.#subnet, this.#plan.parts.length + 1 + n);
-    await this.#compose?.create(
-      project,
-      address,
-      { signal, onProgress: this.options.onProgress },
-      this.lossyDisks ? () => this.#mountServices() : undefined,
-    );
-    for (const { name, published } of this.composeServices) {
-      for (const { wanted, actual } of published.filter((it) => it.wanted !== it.actual))
-        this.warn(`Port ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`);
-    }
+  async #createProjectNetworks({ model }: ComposeProject): Promise<Network[]> {
+    const compose = this.#compose as RunningProject;
+    const networks = await createNetworks(planNetworks(model), this.#project, async () => {
+      const subnet = await this.#project.createNetwork();
+      return (n) => fixedAddress(subnet, this.#plan.parts.length + 1 + n);
+    });
+    compose.facts = { ...compose.facts, addresses: networks.flatMap(({ addresses }) => [...addresses.values()]) };
+    return networks;
+  }
+
+  async #createServices(project: ComposeProject, networks: readonly Network[], signal: AbortSignal): Promise<void> {
+    await this.#compose?.create(project, {
+      engine: this.#engine,
+      networks,
+      signal,
+      onProgress: this.options.onProgress,
+      warn: (text) => this.warn(text),
+      beforeStart: () => this.#mountServices(),
+    });
+    if (this.lossyDisks) await this.#disks?.verify((await this.#serviceDisks()).uses());
+    await this.#attachGuests();
+  }
+
+  async #attachGuests(): Promise<void> {
+    if (this.#plan.hasProjectNetworks) await this.links.attachGuests();
+  }
+
+  async #serviceDisks(): Promise<ServiceDisks> {
+    return (await this.#compose?.disks()) ?? new ServiceDisks([]);
   }
 
   async #mountServices(): Promise<void> {
-    const { disks = [], shared = [] } = (await this.#compose?.volumes()) ?? {};
-    for (const path of shared)
-      this.warn(`power-loss does not affect ${path}, because another container has that volume too.`);
-    await this.#disks?.change(disks, { kind: "mount" });
+    if (this.lossyDisks) await this.#disks?.change((await this.#serviceDisks()).of(), { kind: "mount" });
   }
 
-  /** Creates whatever the containers need and the engine does not have yet. */
-  async #prepareEngine(isAdopted = false): Promise<void> {
-    const { signal } = this.options;
+  async #prepareEngine(): Promise<void> {
     for (const image of imagesOf(this.#plan)) await ensureImage(image, this.options);
-    this.progress("Preparing the network, volumes and certificates", signal);
+    this.progress("Preparing the network, volumes and certificates", this.options.signal);
     await this.#project.record();
+  }
+
+  /** With whatever else the containers need and the engine does not have yet. */
+  async #startSidecars(isAdopted = false): Promise<void> {
     this.#subnet = await this.#project.createNetwork();
     await this.links.start(this.#engine);
+    await this.#attachGuests();
     this.#disks = new ContainerDisks(this.#engine);
     if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
-    signal?.throwIfAborted();
+    this.options.signal?.throwIfAborted();
     // A router that is taken over may be of an earlier release, and its containers have their certificates.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }

@@ -7,7 +7,7 @@ import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";
 import type { ClusterProcess } from "../../process.ts";
 import { diskServerArguments, type Engine } from "./create-arguments.ts";
-import { type Commands, DISK_SERVER } from "./disks/protocol.ts";
+import { type Commands, DISK_SERVER, type DiskUse } from "./disks/protocol.ts";
 import { hasDisk } from "./plan.ts";
 import { Sidecar } from "./sidecar.ts";
 
@@ -17,6 +17,8 @@ export class ContainerDisks {
   readonly #sidecar: Sidecar<Commands>;
   /** Where the engine keeps its volumes. */
   #volumes: Promise<string> | undefined;
+  /** The paths of the disks that a container was seen to run on. */
+  readonly #seen = new Set<string>();
 
   /** The router must have created the volumes. */
   constructor(engine: Engine) {
@@ -38,12 +40,30 @@ export class ContainerDisks {
         await this.#sidecar.start(diskServerArguments(this.#engine, await this.#findVolumes()));
       if (change.kind === "mount") return await this.#sidecar.client.call("changeDisks", disks, change);
     } catch (cause) {
-      const needs =
-        "a container with CAP_SYS_ADMIN, /dev/fuse and a shared mount of the engine's volumes, on Node 26.10 or newer";
+      const needs = this.#engine.plan.lossyDisks
+        ? "lossy disks need a container with CAP_SYS_ADMIN, /dev/fuse, the host's PID namespace and a shared mount of the engine's volumes"
+        : "corrupt needs a container that mounts the engine's volumes";
       const remedy = "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes";
-      throw new Error(`power-loss and corrupt need ${needs} (${(cause as Error).message}). ${remedy}.`, { cause });
+      throw new Error(`${needs}, on Node 26.10 or newer (${(cause as Error).message}). ${remedy}.`, { cause });
     }
     return await this.#sidecar.client.call("changeDisks", disks, change);
+  }
+
+  /** Rejects if a container runs on the real directory. An engine may accept a shared mount, and not propagate it. */
+  async verify(uses: readonly DiskUse[]): Promise<void> {
+    // A server that was taken over from 0.3.0 does not have the command, and so sees nothing.
+    const answers = await this.#sidecar.client.call("areMounted", uses).catch(() => []);
+    for (const [n, { disk }] of uses.entries()) {
+      if (answers[n] === true) this.#seen.add(disk.path);
+      if (answers[n] !== false) continue;
+      throw new Error(
+        `${disk.prefix || "the data directory"} of ${disk.machine} is not on its lossy disk, so power-loss would lose nothing. The Docker engine does not propagate mounts between containers, as may be so in Docker Desktop: use an engine on Linux. corrupt works without -lossy-disks.`,
+      );
+    }
+  }
+
+  hasSeen({ path }: Disk): boolean {
+    return this.#seen.has(path);
   }
 
   #findVolumes(): Promise<string> {

@@ -43,6 +43,12 @@ export class ContainerLinks implements Links {
     await onEach([() => this.#startRouter(), startEmulator], (start) => start());
   }
 
+  /** The emulator does this by itself soon after a container is created. Call it to wait for that. */
+  async attachGuests(): Promise<void> {
+    for (const failure of await this.#emulator.client.call("attachGuests"))
+      this.onWarning(`${failure}. It cannot reach the Compose services there.`);
+  }
+
   setRules(rules: readonly Rule[], tested: readonly Rule[] = []): Promise<readonly string[]> {
     return this.#inOrder(async () => {
       await this.#repairEmulator();
@@ -86,7 +92,7 @@ export class ContainerLinks implements Links {
 
   async #startRouter(): Promise<void> {
     const engine = this.#engine as Engine;
-    const { plan, subnet } = engine;
+    const { plan, subnet, serviceAddresses } = engine;
     const routes = plan.parts.map(({ id, index, forwards }) => ({
       id,
       forwards,
@@ -94,7 +100,7 @@ export class ContainerLinks implements Links {
     }));
     await this.router.start(routerArguments(engine));
     if (this.#rules !== undefined) await this.router.client.call("setRules", forProxy(this.#rules));
-    await this.router.client.call("route", subnet, routes);
+    await this.router.client.call("route", subnet, routes, serviceAddresses);
   }
 
   async #startEmulator(): Promise<void> {
@@ -107,7 +113,10 @@ export class ContainerLinks implements Links {
         "a container with CAP_SYS_ADMIN, the engine's socket and the host's PID namespace, on Node 26.10 or newer";
       const remedy =
         "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
-      throw new Error(`partition, degrade and latency need ${needs} (${cause.message}). ${remedy}.`, { cause });
+      const users = this.#engine?.plan.hasProjectNetworks
+        ? "the networks of this Compose project"
+        : "partition, degrade and latency";
+      throw new Error(`${users} need ${needs} (${cause.message}). ${remedy}.`, { cause });
     });
     await this.#emulator.client.call("setRules", this.#rules === undefined ? null : forPackets(this.#rules), []);
   }

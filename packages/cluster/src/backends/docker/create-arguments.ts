@@ -21,6 +21,13 @@ export interface Engine {
   readonly project: Project;
   readonly plan: Plan;
   readonly subnet: string;
+  /** Those of the Compose services, on all of their networks. */
+  readonly serviceAddresses: readonly string[];
+}
+
+/** A Compose service may be called `router` too. */
+function sidecar(name: string, { project, plan }: Pick<Engine, "project" | "plan">): string[] {
+  return project.member(name, plan.compose === undefined ? name : `steppe-${name}`);
 }
 
 /** All volumes are created with the router, which keeps in-memory ones mounted while their containers are down. */
@@ -29,7 +36,7 @@ export function routerArguments({ project, plan, subnet }: Engine): string[] {
   const tmpfs = ["volume-opt=type=tmpfs", "volume-opt=device=tmpfs", `"volume-opt=o=size=${diskSizeMb}m,mode=755"`];
   const disk = diskSizeMb === undefined ? [] : tmpfs;
   return [
-    ...project.member(ROUTER),
+    ...sidecar(ROUTER, { project, plan }),
     ...COMMON,
     ...AS_ROOT,
     `--ip=${fixedAddress(subnet, 0)}`,
@@ -53,9 +60,16 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
     [project.nameOf(ROUTER), { controlPorts }],
     ...plan.parts.map(({ id, name }) => [project.nameOf(name), { id }]),
   ]);
-  const settings: Settings = { network: project.name, gateway: gatewayOf(subnet), latency: plan.latency, containers };
+  const withoutApi = [DISK_SERVER, ...plan.parts.flatMap((it) => (hasApi(it) ? [] : it.name))];
+  const settings: Settings = {
+    network: project.name,
+    gateway: gatewayOf(subnet),
+    latency: plan.latency,
+    containers,
+    unattached: withoutApi.map((name) => project.nameOf(name)),
+  };
   return [
-    ...project.member(EMULATOR),
+    ...sidecar(EMULATOR, { project, plan }),
     ...LOGS,
     "--no-healthcheck",
     "--user=0:0",
@@ -75,25 +89,45 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
   ];
 }
 
-/** `volumes` is the directory in which the engine keeps them. Only lossy disks need mounts. */
+/** `volumes` is the directory in which the engine keeps them. Only lossy disks need mounts, and their propagation. */
 export function diskServerArguments({ project, plan }: Engine, volumes: string): string[] {
   const forMounts = [
     "--cap-add=SYS_ADMIN",
     "--cap-add=FSETID",
     "--device=/dev/fuse",
     "--security-opt=apparmor=unconfined",
+    // To see which mounts the other containers have.
+    "--pid=host",
   ];
   return [
-    ...project.member(DISK_SERVER),
+    ...sidecar(DISK_SERVER, { project, plan }),
     ...COMMON,
     ...AS_ROOT,
     ...(plan.lossyDisks ? forMounts : []),
     "--security-opt=label=disable",
-    `--mount=type=bind,source=${volumes},target=${volumes},bind-propagation=rshared`,
+    `--mount=type=bind,source=${volumes},target=${volumes}${plan.lossyDisks ? ",bind-propagation=rshared" : ""}`,
     `--publish=127.0.0.1::${CONTROL_PORT}`,
     "--entrypoint=node",
     plan.image ?? defaultImages().steppe,
     `${CODE}/disk-process.js`,
+  ];
+}
+
+/** `mounts` give it the user's paths to read, and the volumes to fill. It has the Compose project's label, and ends with that. */
+export function copierArguments({ project, plan }: Engine, mounts: readonly string[]): string[] {
+  return [
+    `--name=${project.composeName}-steppe-copier`,
+    `--label=${project.composeLabel}`,
+    "--network=none",
+    ...COMMON,
+    ...AS_ROOT,
+    "--cap-add=FSETID",
+    "--security-opt=label=disable",
+    project.mount("code", CODE, "readonly"),
+    ...mounts,
+    "--entrypoint=node",
+    plan.image ?? defaultImages().steppe,
+    `${CODE}/copy-process.js`,
   ];
 }
 

@@ -19,7 +19,7 @@ function planned(options: ContainerOptions, id: string, env: NodeJS.ProcessEnv =
   const files = configFiles(container, plan, clusterConfig(container, peers));
   const args = processArguments(
     container,
-    { plan, project: new Project("/folder"), subnet: "10.1.0.0/24" },
+    { plan, project: new Project("/folder"), subnet: "10.1.0.0/24", serviceAddresses: [] },
     plan.image,
   );
   return { container, args, common: files["common.hcl"], config: JSON.parse(files["agent.json"] ?? "{}") };

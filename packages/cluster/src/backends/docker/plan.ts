@@ -5,7 +5,7 @@ import type { ComposeOptions } from "../../faults/compose-services.ts";
 import type { Role } from "../../process.ts";
 import { type AgentConfig, type ClusterOptions, checkOptions } from "../../topology/options.ts";
 import { type ProcessPlan, planTopology, type RegionPlan, regionOf } from "../../topology/topology.ts";
-import { hasSeparation } from "./compose/model.ts";
+import { planNetworks } from "./compose/networks.ts";
 import { type ComposeProject, checkServices, composeFiles } from "./compose/read-project.ts";
 import { CONTROL_PORT, type Forward } from "./router/protocol.ts";
 
@@ -34,6 +34,8 @@ export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network
   readonly publish: string;
   /** Has a `ROLE.hcl` for each role. Default: `deploy/config`. */
   readonly configFolder: string | undefined;
+  /** Its Compose project has networks besides the cluster's. */
+  readonly hasProjectNetworks?: boolean | undefined;
   /** Its containers. */
   readonly parts: readonly ContainerPlan[];
 }
@@ -56,7 +58,7 @@ const PORTS: Readonly<Record<Role, readonly number[]>> = {
   client: [],
 };
 const DISK_SIZE_MB_MIN = 16;
-const COMPOSE_KEYS = ["compose", "composeRegions", "composeProfiles"];
+const COMPOSE_KEYS = ["compose", "composeRegions", "composeProfiles", "composeMounts", "composeDns"];
 
 /** Throws for options that cannot work. */
 export function planContainers(
@@ -81,10 +83,10 @@ export function planContainers(
   );
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
-  // The emulator keeps a project's networks apart.
-  const network = (project !== undefined && hasSeparation(project.model)) || options.network;
-  const { composeRegions, composeProfiles } = options;
-  const compose = project && { compose: composeFiles(options), composeRegions, composeProfiles };
+  const hasProjectNetworks = project && planNetworks(project.model).some(({ isOfCluster }) => !isOfCluster);
+  // The emulator attaches the cluster's containers to those networks.
+  const network = hasProjectNetworks || options.network;
+  const compose = project && { ...composeSettingsOf(options), hasProjectNetworks };
   const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
   const image = options.image ?? (env.STEPPE_IMAGE || undefined);
   const publish = env.STEPPE_PUBLISH || "127.0.0.1";
@@ -106,6 +108,11 @@ export function planContainers(
     },
     warnings: [...unknown, ...warnings, ...(project?.warnings ?? [])],
   };
+}
+
+export function composeSettingsOf(options: ComposeOptions): ContainerSettings {
+  const { composeRegions, composeProfiles, composeMounts, composeDns } = options;
+  return { compose: composeFiles(options), composeRegions, composeProfiles, composeMounts, composeDns };
 }
 
 export function regionsOf({ parts }: Plan): RegionPlan[] {

@@ -7,6 +7,8 @@ import { readManifest, reserveEntry } from "../../folder/manifest.ts";
 import { docker, dockerLines, engineAddress, inspect } from "../../host/docker.ts";
 import { removeTaskContainers } from "../../tasks/container-tasks.ts";
 import { DISK_SERVER, type Commands as DiskCommands } from "./disks/protocol.ts";
+import { createOnFreeSubnet, subnetOf } from "./docker-network.ts";
+import { composeNameOf } from "./emulator/protocol.ts";
 import { JoinedContainers } from "./joined-containers.ts";
 import { Sidecar } from "./sidecar.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
@@ -33,13 +35,15 @@ export class Project {
   readonly label: string;
   /** The project name of the cluster's copy of the user's Compose project. */
   readonly composeName: string;
+  readonly composeLabel: string;
   readonly #folder: string;
 
   constructor(folder: string) {
     this.name = `steppe-${createHash("sha256").update(folder).digest("hex").slice(0, 8)}`;
     this.#folder = folder;
     this.label = labelOf(this.name);
-    this.composeName = `${this.name}-compose`;
+    this.composeName = composeNameOf(this.name);
+    this.composeLabel = labelOf(this.composeName);
   }
 
   /** The name of a service's container. */
@@ -48,14 +52,14 @@ export class Project {
   }
 
   /** Arguments of `docker create` that make a container a member. */
-  member(service: string): string[] {
+  member(service: string, hostname: string = service): string[] {
     return [
       `--name=${this.nameOf(service)}`,
-      `--hostname=${service}`,
+      `--hostname=${hostname}`,
       `--label=${this.label}`,
       `--label=com.docker.compose.service=${service}`,
       `--network=${this.name}`,
-      `--network-alias=${service}`,
+      `--network-alias=${hostname}`,
     ];
   }
 
@@ -71,24 +75,14 @@ export class Project {
     return new Map(lines.map((line) => line.split(" ") as [string, string]));
   }
 
-  /** Resolves with its subnet. Fixed addresses need an explicit subnet, so a trial network finds a free one first. */
+  /** Resolves with its subnet. */
   async createNetwork(): Promise<string> {
-    if ((await this.#list("network")).includes(this.name)) return await this.#subnet();
-    // The emulator steers only IPv4, and the engine's default may be both families.
-    const create = (...args: string[]) =>
-      docker("network", "create", "--ipv6=false", `--label=${this.label}`, ...args, this.name);
-    for (let attempt = 1; ; attempt++) {
-      await create();
-      const subnet = await this.#subnet();
-      await docker("network", "rm", this.name);
-      try {
-        await create(`--subnet=${subnet}`, `--gateway=${gatewayOf(subnet)}`, `--ip-range=${upperHalf(subnet)}`);
-        return subnet;
-      } catch (error) {
-        // Another cluster may have taken it in between.
-        if (attempt === ATTEMPTS) throw error;
-      }
-    }
+    if ((await this.#list("network")).includes(this.name)) return await subnetOf(this.name);
+    return await createOnFreeSubnet(this.name, this.label, (subnet) => [
+      `--subnet=${subnet}`,
+      `--gateway=${gatewayOf(subnet)}`,
+      `--ip-range=${upperHalf(subnet)}`,
+    ]);
   }
 
   /** An earlier release may have created the network with it. */
@@ -117,8 +111,8 @@ export class Project {
     await this.#removeAll("container", ["--force", "--volumes"]);
     removeTaskContainers(this.name);
     await this.#removeAll("volume");
-    await this.#disconnectOthers();
-    await this.#removeAll("network").catch((error: Error) => this.#tolerateMiscount(error));
+    await this.#removeNetworks(this.composeName);
+    await this.#removeNetworks(this.name);
   }
 
   /** Stops the server of the disks. One that was killed has left its mounts behind, and removes them at its next start. */
@@ -175,18 +169,23 @@ export class Project {
     }
   }
 
-  /** The user's own containers may have joined the network, which cannot be removed while they are on it. */
-  async #disconnectOthers(): Promise<void> {
-    for (const id of await dockerLines("ps", "--quiet", `--filter=network=${this.name}`)) {
-      // It may just have been removed. If not, removing the network reports it.
-      await docker("network", "disconnect", "--force", this.name, id).catch(() => undefined);
+  async #removeNetworks(project: string): Promise<void> {
+    const networks = await this.#list("network", project);
+    if (networks.length === 0) return;
+    // The user's own containers may have joined a network, which cannot be removed while they are on it.
+    for (const network of networks) {
+      for (const id of await dockerLines("ps", "--quiet", `--filter=network=${network}`)) {
+        // The container may just have been removed. If not, removing the network reports it.
+        await docker("network", "disconnect", "--force", network, id).catch(() => undefined);
+      }
     }
+    await this.#removeAll("network", [], project).catch((error: Error) => this.#tolerateMiscount(error, project));
   }
 
   /** Engines before 28 can lose count of a network's endpoints: https://github.com/moby/moby/issues/42119. */
-  async #tolerateMiscount(error: Error): Promise<void> {
+  async #tolerateMiscount(error: Error, project: string): Promise<void> {
     if (!error.message.includes("has active endpoints")) throw error;
-    const names = await this.#list("network");
+    const names = await this.#list("network", project);
     const counts = await dockerLines("network", "inspect", "--format={{len .Containers}}", ...names);
     if (counts.some((count) => count !== "0")) throw error;
     process.emitWarning(
@@ -198,13 +197,6 @@ export class Project {
     const names = await dockerLines(kind, "ls", `--filter=label=${labelOf(project)}`, ...LIST_FLAGS[kind]);
     // The label alone is no proof: any container inherits it from an image that Compose built for this project.
     return names.filter((name) => name.startsWith(project));
-  }
-
-  async #subnet(): Promise<string> {
-    const all = await docker("network", "inspect", "--format={{range .IPAM.Config}}{{.Subnet}} {{end}}", this.name);
-    const subnet = all.split(" ").find((it) => it.includes("."));
-    if (subnet === undefined) throw new Error(`the Docker network ${this.name} has no IPv4 subnet`);
-    return subnet;
   }
 }
 

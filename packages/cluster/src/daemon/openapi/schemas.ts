@@ -105,6 +105,8 @@ const STATUS: Readonly<Record<string, Schema>> = {
       "Its fixed TCP ports on this machine. The actual one differs if the wanted one was in use.",
       listOf(object({ wanted: INTEGER, actual: INTEGER })),
     ),
+    publishedUdp: optional(described("The same for UDP.", listOf(object({ wanted: INTEGER, actual: INTEGER })))),
+    liveCopies: optional(described("The paths that were copied for it while they were in use.", listOf(STRING))),
   }),
   ComposeContainer: objectOf<ComposeContainer>({
     name: STRING,
@@ -115,7 +117,7 @@ const STATUS: Readonly<Record<string, Schema>> = {
     restarts: optional(described("How often its restart policy has started it again since its last crash.", INTEGER)),
     startedAt: optional(described("When it last started, in ISO 8601.", STRING)),
     exitedAt: optional(described("When it last exited, in ISO 8601.", STRING)),
-    address: optional(described("The last that it had on the cluster's network.", STRING)),
+    address: optional(described("The last that it had on the first of its networks.", STRING)),
     port: optional(INTEGER),
   }),
   Link: objectOf<ClusterStatus["links"][number]>({
@@ -142,6 +144,8 @@ const STATUS: Readonly<Record<string, Schema>> = {
     compose: optional(listOf(STRING)),
     composeRegions: optional({ type: "object", additionalProperties: STRING }),
     composeProfiles: optional(listOf(STRING)),
+    composeMounts: optional({ type: "object", additionalProperties: STRING }),
+    composeDns: optional(STRING),
   }),
   NetworkSettings: objectOf<NetworkSettings>({
     latency: optional(described("The standing latencies, as given to `up -latency`.", STRING)),
@@ -156,6 +160,12 @@ const REPORT: Readonly<Record<string, Schema>> = {
     fault: optional(ref("Fault")),
     damage: optional(
       described("For power-loss and corrupt: the files that lost something.", listOf(ref("FileDamage"))),
+    ),
+    uncovered: optional(
+      described(
+        "For power-loss: why it says nothing about the data of the Compose services.",
+        listOf(object({ mount: optional(STRING), reason: STRING })),
+      ),
     ),
     lines: described("The report as text: what was done, then what was observed.", listOf(STRING)),
     effects: listOf(ref("Effect")),

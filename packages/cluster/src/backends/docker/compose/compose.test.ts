@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import { parseOperation } from "../../../faults/read-operation.ts";
 import { processesTargeted, withMachines } from "../../../faults/targets.ts";
+import { findTrees } from "./host-mounts.ts";
 import { findLimits } from "./limits.ts";
-import type { Model } from "./model.ts";
+import { allReplicas, formatModel, type Model, parseModel } from "./model.ts";
+import { pinnedHosts } from "./names.ts";
+import { type Network, planNetworks } from "./networks.ts";
 import { ownCopy } from "./own-copy.ts";
 import { checkServices, placeServices } from "./read-project.ts";
 
@@ -10,78 +13,162 @@ const on = (...names: string[]) => ({ networks: Object.fromEntries(names.map((it
 const inRegion = (region: string, more = {}) => ({ labels: { "steppe.region": region }, ...on("default"), ...more });
 const sharing = (network_mode: string) => ({ network_mode, networks: undefined });
 const volume = (source: string, read_only = false) => ({ volumes: [{ type: "volume", source, read_only }] });
-const bind = (source: string) => ({ volumes: [{ type: "bind", source }] });
+const bind = (source: string, read_only = false) => ({ volumes: [{ type: "bind", source, read_only }] });
+const DISGUISED = { volumes: { data: { driver_opts: { type: "none", o: "bind", device: "/shop/data" } } } };
 
-function limitsOf(app: object, db: object = {}, rest: object = {}) {
+function limitsOf(app: object, db: object = {}, rest: object = {}, choices = {}) {
   const model: Model = { services: { app: inRegion("us", app), db: inRegion("eu", db) }, ...rest };
-  return findLimits(model, placeServices(model, {}));
+  return findLimits(model, placeServices(model, {}), findTrees(model, "/shop", choices));
 }
 
-test.each<[string, object, object?, object?]>([
+/** The nth network is 10.0.n.0/24, and its members count from 1. */
+function networksOf(model: Model): Network[] {
+  return planNetworks(model).map((plan, n) => ({
+    ...plan,
+    copyName: `copy_${plan.key}`,
+    addresses: new Map(plan.members.map(({ id }, m) => [id, `10.0.${n}.${m + 1}`])),
+  }));
+}
+
+test.each<[string, object, object?, object?, object?]>([
   ["app has network_mode: host", sharing("host")],
   ["app shares its network_mode with db", sharing("service:db")],
   ["app shares its ipc with db", { ipc: "service:db" }],
   ["app shares its volumes_from with db", { volumes_from: ["db:ro"] }],
   ["app has volumes_from: container:other", { volumes_from: ["container:other:rw"] }],
-  ["app has external_links", { external_links: ["other"] }],
-  ["app is on the external network web", on("web"), {}, { networks: { web: { external: true } } }],
-  ["app is on the macvlan network lan", on("lan"), {}, { networks: { lan: { driver: "macvlan" } } }],
-  ["app is only on internal networks", on("back"), {}, { networks: { back: { internal: true } } }],
-  ["app has a fixed address on default", { networks: { default: { ipv4_address: "10.0.0.2" } } }],
   ["app can write to data, which db in eu would see", volume("data"), volume("data", true)],
+  ["db can write to /shop/data, which app in us would see", bind("/shop/data", true), bind("/shop/data")],
   [
-    "db can write to /tmp, which app in us would see",
-    { volumes: [{ type: "bind", source: "/tmp", read_only: true }] },
-    bind("/tmp"),
+    "by its mount of /shop/data/wal: pass -compose-mounts /shop/data/wal=copy",
+    bind("/shop/data"),
+    bind("/shop/data/wal", true),
   ],
-])("a project is refused if %s", (reason, ...project) => {
+  ["db can write to /shop/data, which app in us would see", bind("/shop", true), bind("/shop/data")],
+  ["app can write to /shop/data, which db in eu would see", volume("data"), bind("/shop/data", true), DISGUISED],
+  ["app can write to /shop, which db", bind("/shop"), bind("/shop/data", true), {}, { "*": "copy" }],
+])("a project is refused with: %s", (reason, ...project) => {
   expect(limitsOf(...project).refusals).toEqual([expect.stringContaining(reason)]);
 });
 
-test.each<[string, object, object?]>([
+test.each<[string, object, object?, object?, object?]>([
   ["a volume that nobody writes", volume("data", true), volume("data", true)],
   ["a configuration file", bind(import.meta.filename), bind(import.meta.filename)],
   ["a volume within one region", volume("data"), inRegion("us", volume("data"))],
+  ["directories whose names begin alike", bind("/shop/data"), bind("/shop/data2")],
+  [
+    "a directory below another region's, as a copy of its own",
+    bind("/shop"),
+    bind("/shop/data"),
+    {},
+    { "./data": "copy" },
+  ],
   ["no network", sharing("none")],
+  ["only an internal network", on("back"), {}, { networks: { back: { internal: true } } }],
+  ["a fixed address", { networks: { default: { ipv4_address: "10.0.0.2" } } }],
 ])("a project may have %s", (_, ...project) => expect(limitsOf(...project)).toEqual({ refusals: [], warnings: [] }));
 
 test.each<[string, object, object?, object?]>([
   ["app has no region", { labels: {}, ...sharing("host") }],
-  ["app can write to /tmp, which keeps its data", bind("/tmp")],
   ["app has the engine's socket", bind("/var/run/docker.sock")],
   ["app has a name for this machine", { extra_hosts: ["host.docker.internal=host-gateway"] }],
   ["app gets an empty volume", volume("data"), {}, { volumes: { data: { external: true } } }],
-])("the user is told that %s", (text, ...project) => {
+  ["in place of your rexray volume", volume("data"), {}, { volumes: { data: { driver: "rexray" } } }],
+  ["app loses its external_links", { external_links: ["other"] }],
+  ['did you mean "steppe.service"?', { labels: { "steppe.region": "us", "steppe.services": "store" } }],
+])("the user is warned: %s", (text, ...project) => {
   expect(limitsOf(...project)).toEqual({ refusals: [], warnings: [expect.stringContaining(text)] });
 });
 
-test("the cluster's copy has none of the user's names, and publishes on loopback", () => {
-  const ports = [
+test.each<[string, object]>([
+  ["in place of your external one", { external: true }],
+  ["in place of your macvlan one", { driver: "macvlan", ipam: { config: [{ subnet: "192.168.1.0/24" }] } }],
+  ["has no IPv6", { enable_ipv6: true, ipam: { config: [{ subnet: "fd00::/64" }] } }],
+  ["has another interface name than br-shop", { driver_opts: { "com.docker.network.bridge.name": "br-shop" } }],
+])("a network that the copy cannot have as it is becomes a plain bridge: %s", (text, web) => {
+  expect(planNetworks({ services: { app: on("web") }, networks: { web } })).toMatchObject([
+    { isOfCluster: true, pool: undefined, differences: [expect.stringContaining(text)] },
+  ]);
+});
+
+test("a model that Compose has printed is made one that Compose can read", () => {
+  const printed = `services:
+  app:
+    build: { ssh: ["k: /shop/key", default] }
+    depends_on: { debug: { required: false }, vpn: { required: true } }
+    network_mode: container:tunnel
+    volumes_from: ["container:tunnel:ro", "container:other"]
+    working_dir: /a$$b
+  vpn: { container_name: tunnel }`;
+  const model = parseModel(printed);
+  expect(model.services.app).toEqual({
+    build: { ssh: ["k=/shop/key", "default"] },
+    depends_on: { vpn: { required: true } },
+    network_mode: "service:vpn",
+    volumes_from: ["vpn:ro", "container:other"],
+    working_dir: "/a$b",
+  });
+  expect(formatModel(model)).toContain('"/a$$b"');
+});
+
+test("only a name that means one other container is pinned, at its address on the network that Docker prefers", () => {
+  const model: Model = {
+    networks: { a: { name: "a", internal: true }, b: { name: "b" }, c: { name: "c" } },
+    services: {
+      app: { ...on("a", "b"), links: ["pool:linked"], extra_hosts: ["own=10.9.9.9"] },
+      db: { networks: { a: { aliases: ["store", "linked", "own"] }, b: null, c: { aliases: ["far"] } } },
+      pool: { networks: { b: { aliases: ["store"] } }, scale: 2 },
+    },
+  };
+  const [app] = allReplicas(model);
+  const pinned = app && pinnedHosts(app, networksOf(model), "shop", () => true);
+  expect(pinned?.filter((it) => !/\.[ab]:/.test(it))).toEqual([
+    "db:10.0.0.2",
+    "shop-db-1:10.0.0.2",
+    "shop-pool-1:10.0.0.3",
+    "shop-pool-2:10.0.0.4",
+  ]);
+  expect(pinned).toContain("db.a:10.0.2.2");
+});
+
+test("the cluster's copy has none of the user's names in the engine, and publishes on loopback", () => {
+  const [web, dns] = [
     { target: 80, published: "8080" },
     { target: 53, published: "53", host_ip: "0.0.0.0", protocol: "udp" },
   ];
-  const app = inRegion("us", { container_name: "shop", ports, restart: "always", ...volume("data") });
+  const app = inRegion("us", { container_name: "front", ports: [web, dns], restart: "always", ...volume("data") });
   const model = { name: "shop", services: { app }, volumes: { data: { name: "shop_data", external: true } } };
-  const services = placeServices(model, { app: "eu" }).map((it) => ({
-    ...it,
-    published: [{ wanted: 8080, actual: 12_000 }],
-  }));
-  const copy = ownCopy(model, services, { name: "copy", network: "net", address: (n) => `10.0.0.${n + 5}` });
-  expect(JSON.parse(JSON.stringify(copy))).toEqual({
+  const volumes = { names: new Map(), mounts: new Map(), files: [] };
+  const site = { name: "copy", cluster: "net", networks: networksOf(model), volumes, pinsNames: true };
+  const copy = ownCopy(
+    model,
+    placeServices(model, { app: "eu" }),
+    { ...site, movedPorts: new Map([[web, 12_000]]) },
+    1,
+  );
+  expect(JSON.parse(formatModel(copy))).toEqual({
     name: "copy",
-    networks: { default: { name: "net", external: true } },
+    networks: { default: { name: "copy_default", external: true } },
     volumes: { data: {} },
     services: {
       app: {
         restart: "always",
         ...volume("data"),
+        deploy: { replicas: 1 },
         labels: { "steppe.cluster": "net", "steppe.region": "eu", "steppe.compose.machine": "eu/service:app" },
-        extra_hosts: ["app:10.0.0.5", "shop:10.0.0.5"],
-        networks: { default: { aliases: ["shop"], ipv4_address: "10.0.0.5" } },
-        ports: [{ target: 80, published: "12000", host_ip: "127.0.0.1" }, ports[1]],
+        extra_hosts: [],
+        networks: {
+          default: { aliases: ["front", "app.shop_default", "front.shop_default"], ipv4_address: "10.0.0.1" },
+        },
+        ports: [{ target: 80, published: "12000", host_ip: "127.0.0.1" }, dns],
       },
     },
   });
+});
+
+test("the region for all others goes to the services that have none, and share no network with one that has", () => {
+  const services = { app: {}, db: inRegion("eu"), sidecar: sharing("service:db"), tool: {} };
+  const placed = placeServices({ services } as Model, { "*": "us", tool: "" });
+  expect(placed.map(({ region }) => region)).toEqual(["us", "eu", "eu", undefined]);
 });
 
 test.each<[string, Model["services"], Record<string, string>?]>([

@@ -1,9 +1,12 @@
-// What a Compose project asks for that a cluster cannot keep, or that would get round its faults.
+// What a Compose project asks for that would get round a cluster's faults, or that its copy does not keep.
 
-import { statSync } from "node:fs";
 import { own } from "@steppe/model";
+import { didYouMean } from "@steppe/model/did-you-mean";
 import type { ComposeService } from "../../../faults/compose-services.ts";
-import { type Model, type Mount, networksOf, type ServiceModel, sharedService } from "./model.ts";
+import { JOINED_LABELS } from "../emulator/protocol.ts";
+import { type HostMount, hostMounts, isBelow, overlaps, type Tree } from "./host-mounts.ts";
+import { extraHostsOf, type Model, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import { isReplaced } from "./own-copy.ts";
 
 export interface Limits {
   readonly refusals: readonly string[];
@@ -12,39 +15,23 @@ export interface Limits {
 
 type Subject = ComposeService & { readonly model: ServiceModel };
 
-export function findLimits(model: Model, services: readonly ComposeService[]): Limits {
+const LABELS: readonly string[] = [JOINED_LABELS.region, ...Object.values(SERVICE_LABELS)];
+
+export function findLimits(model: Model, services: readonly ComposeService[], trees: readonly Tree[]): Limits {
   const all = services.map((it) => ({ ...it, model: own(model.services, it.name) as ServiceModel }));
   const about = (find: (subject: Subject) => Iterable<string>): string[] =>
     all.flatMap((it) => [...find(it)].map((text) => `${it.name} ${text}`));
+  const directories = directoriesOf(model);
   return {
-    refusals: about((it) => [
-      ...networkRefusals(it, model),
-      ...namespaceRefusals(it, all),
-      ...storageRefusals(it, all),
-    ]),
+    refusals: about((it) => [...namespaceRefusals(it, all), ...storageRefusals(it, all, directories, trees)]),
     warnings: about((it) => warnings(it, model)).map((it) => `The Compose service ${it}`),
   };
 }
 
-/** All services are on the cluster's one network, where only their separation is kept. */
-function* networkRefusals({ model: service, region }: Subject, { networks = {} }: Model): Iterable<string> {
-  const { network_mode: mode = "none", external_links = [] } = service;
-  if (region !== undefined && mode !== "none" && sharedService(mode) === undefined)
-    yield `has network_mode: ${mode}, which network faults do not reach: remove it, or give the service no region`;
-  if (external_links.length > 0) yield "has external_links, to containers that are not part of the project";
-  for (const [name, attachment] of Object.entries(service.networks ?? {})) {
-    const { external, driver = "bridge" } = own(networks, name) ?? {};
-    if (external) yield `is on the external network ${name}, which network faults do not reach`;
-    else if (driver !== "bridge") yield `is on the ${driver} network ${name}, which network faults do not reach`;
-    if (attachment?.ipv4_address ?? attachment?.ipv6_address)
-      yield `has a fixed address on ${name}, but the cluster assigns the addresses: reach it by its name`;
-  }
-  const names = networksOf(service);
-  if (names.length > 0 && names.every((name) => own(networks, name)?.internal))
-    yield "is only on internal networks, but the cluster's network leads to the outside: remove `internal`";
-}
-
 function* namespaceRefusals({ model: service, region }: Subject, all: readonly Subject[]): Iterable<string> {
+  const { network_mode: mode = "none" } = service;
+  if (region !== undefined && mode !== "none" && !/^(service|container):/.test(mode))
+    yield `has network_mode: ${mode}, which network faults do not reach: remove it, or give the service no region`;
   const volumes = (service.volumes_from ?? []).map((it) => it.replace(/:r[ow]$/, ""));
   const shared = [
     ...(["network_mode", "ipc", "pid"] as const).map((key) => [key, service[key] ?? ""] as const),
@@ -58,40 +45,57 @@ function* namespaceRefusals({ model: service, region }: Subject, all: readonly S
   }
 }
 
+/** Named volumes too. Single files are taken for configuration, which few Compose files bother to mount read-only. */
+function directoriesOf(model: Model): HostMount[] {
+  const ofHost = hostMounts(model);
+  const named = Object.entries(model.services).flatMap(([service, { volumes = [] }]) =>
+    volumes.flatMap((mount) => {
+      const isNamed = mount.type === "volume" && mount.source && !ofHost.some((it) => it.mount === mount);
+      const source = [mount.source, mount.volume?.subpath ?? []].flat().join("/");
+      return isNamed ? { service, mount, source, isFile: false } : [];
+    }),
+  );
+  return [...ofHost.filter(({ isFile }) => !isFile), ...named];
+}
+
 /** What one region writes, another could read during a partition. */
-function* storageRefusals({ model: service, region }: Subject, all: readonly Subject[]): Iterable<string> {
-  for (const mount of region === undefined ? [] : writtenDirectories(service)) {
-    const isSame = ({ type, source }: Mount): boolean => type === mount.type && source === mount.source;
-    const reader = all.find((it) => (it.region ?? region) !== region && it.model.volumes?.some(isSame));
-    if (reader !== undefined)
-      yield `can write to ${mount.source}, which ${reader.name} in ${reader.region} would see through a partition: mount it read-only, or put both in one region`;
+function* storageRefusals(
+  { name, region }: Subject,
+  all: readonly Subject[],
+  directories: readonly HostMount[],
+  trees: readonly Tree[],
+): Iterable<string> {
+  const regionOf = ({ service }: HostMount) => all.find((it) => it.name === service)?.region ?? region;
+  const treeOf = ({ mount }: HostMount) => trees.find(({ mounts }) => mounts.some((it) => it.mount === mount));
+  const innerOf = (one: HostMount, other: HostMount): HostMount => (isBelow(one.source, other.source) ? one : other);
+  const areApart = (one: HostMount, other: HostMount): boolean =>
+    treeOf(one) !== treeOf(other) && (treeOf(innerOf(one, other))?.choice ?? "shared") !== "shared";
+  for (const written of directories.filter((it) => region && it.service === name && !it.mount.read_only)) {
+    const read = directories.find(
+      (it) => regionOf(it) !== region && overlaps(it.source, written.source) && !areApart(it, written),
+    );
+    if (read === undefined) continue;
+    const isNested = read.source !== written.source && treeOf(written) !== undefined;
+    const remedy = isNested ? `pass -compose-mounts ${innerOf(read, written).source}=copy` : "mount it read-only";
+    yield `can write to ${written.source}, which ${read.service} in ${regionOf(read)} would see through a partition${isNested ? ` by its mount of ${read.source}` : ""}: ${remedy}, or put both in one region`;
   }
 }
 
-function* warnings({ model: service, region }: Subject, { volumes = {} }: Model): Iterable<string> {
+function* warnings({ model: service, region }: Subject, { volumes }: Model): Iterable<string> {
   if (region === undefined) yield "has no region, so it is outside all faults.";
+  for (const label of Object.keys(service.labels ?? {})) {
+    if (label.startsWith("steppe.") && !LABELS.includes(label))
+      yield `has the unknown label ${label}: expected one of ${LABELS.join(", ")}${didYouMean(label, LABELS)}`;
+  }
   for (const { type, source = "" } of service.volumes ?? []) {
-    if (type === "volume" && own(volumes, source)?.external)
-      yield `gets an empty volume in place of your external volume ${source}.`;
+    const volume = type === "volume" ? own(volumes, source) : undefined;
+    if (isReplaced(volume))
+      yield `gets an empty volume in place of your ${volume?.external ? "external" : volume?.driver} volume ${source}.`;
     if (source.endsWith("/docker.sock"))
       yield "has the engine's socket. Containers that it starts are outside all faults.";
   }
-  for (const { type, source = "" } of writtenDirectories(service)) {
-    const { device, type: fileSystem } = own(volumes, source)?.driver_opts ?? {};
-    const path = type === "bind" ? source : fileSystem === "tmpfs" ? undefined : device;
-    if (path !== undefined) yield `can write to ${path}, which keeps its data from one run to the next.`;
-  }
-  if (region !== undefined && JSON.stringify(service.extra_hosts ?? "").includes("host-gateway"))
+  if (service.external_links?.length)
+    yield "loses its external_links, since the copy does not reach your other containers.";
+  if (region !== undefined && extraHostsOf(service).some((it) => it.includes("host-gateway")))
     yield "has a name for this machine. Connections to published ports are outside all faults.";
-}
-
-/** Single files are taken for configuration, which few files bother to mount read-only. */
-function writtenDirectories({ volumes = [] }: ServiceModel): Mount[] {
-  const isDirectory = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? true;
-  return volumes.filter(
-    ({ type, source, read_only }) =>
-      source !== undefined &&
-      !read_only &&
-      (type === "volume" || (type === "bind" && !source.endsWith(".sock") && isDirectory(source))),
-  );
 }

@@ -1,94 +1,91 @@
-// The user's project as the cluster runs it: on the cluster's network, with no name of the original. Pure.
+// The user's project as the cluster runs it: nothing in the engine has a name of the original. Pure.
 import { own } from "@steppe/model";
 import type { ComposeService } from "../../../faults/compose-services.ts";
 import { COMPOSE_LABELS, JOINED_LABELS } from "../emulator/protocol.ts";
 import {
-  aliasesOf,
-  fixedPort,
-  hasSeparation,
-  isTcp,
+  allReplicas,
+  extraHostsOf,
   type Model,
-  networksOf,
   type Port,
+  type Replica,
   type ServiceModel,
+  type VolumeModel,
 } from "./model.ts";
+import { namesOn, pinnedHosts } from "./names.ts";
+import type { Network } from "./networks.ts";
+import { onLoopback } from "./ports.ts";
+import type { PrivateVolumes } from "./private-volumes.ts";
 
 export interface Site {
   /** Of the copy. Compose names its containers, volumes and built images after it. */
   readonly name: string;
-  readonly network: string;
-  /** The address of the nth service. */
-  address(n: number): string;
+  /** The name of the cluster's network. */
+  readonly cluster: string;
+  readonly networks: readonly Network[];
+  readonly volumes: PrivateVolumes;
+  readonly movedPorts: ReadonlyMap<Port, number>;
+  readonly pinsNames: boolean;
 }
 
-interface Member {
-  readonly placed: ComposeService;
-  readonly service: ServiceModel;
-  readonly networks: readonly string[];
-  readonly address: string | undefined;
-}
-
-/** For `docker compose --file`. */
-export function ownCopy(model: Model, services: readonly ComposeService[], site: Site): object {
-  const isSeparated = hasSeparation(model);
-  // A machine has the same address after a crash, and a store may have recorded it.
-  const members = services.map((placed, n): Member => {
+/**
+ * The model that creates the container with this number of each service. A Compose file cannot give the replicas of a
+ * service different names and addresses, so the copy is scaled up one at a time.
+ */
+export function ownCopy(model: Model, services: readonly ComposeService[], site: Site, number: number): object {
+  const { name: project = "" } = model;
+  const replicas = allReplicas(model);
+  const isPinned = ({ name }: Replica): boolean => !services.some((it) => it.name === name && it.completes);
+  const attachmentsOf = (replica: Replica): [string, object][] =>
+    site.networks.flatMap((network) => {
+      const ipv4_address = network.addresses.get(replica.id);
+      const given = own(replica.service.networks, network.key);
+      // Compose adds the first itself, and Docker the host name.
+      const aliases = namesOn(network, replica, project).slice(1);
+      return ipv4_address === undefined
+        ? []
+        : [[network.key, { ...given, aliases, ipv4_address, ipv6_address: undefined }]];
+    });
+  const copyOf = (placed: ComposeService): object => {
     const service = own(model.services, placed.name) as ServiceModel;
-    const networks = networksOf(service);
-    return {
-      placed,
-      service,
-      networks,
-      address: placed.replicas === 1 && networks.length > 0 ? site.address(n) : undefined,
-    };
-  });
-  const copyOf = (member: Member): object => {
-    const { placed, service, networks, address } = member;
-    const attachment = { aliases: aliasesOf(service), ipv4_address: address };
+    const scale = Math.min(number, placed.replicas);
+    const replica = replicas.find((it) => it.name === placed.name && it.number === scale);
+    const pinned = replica && site.pinsNames ? pinnedHosts(replica, site.networks, project, isPinned) : [];
     return {
       ...service,
       container_name: undefined,
+      external_links: undefined,
       profiles: undefined,
+      scale: undefined,
+      deploy: { ...service.deploy, replicas: scale },
       labels: {
         ...service.labels,
-        [JOINED_LABELS.cluster]: placed.region && site.network,
+        [JOINED_LABELS.cluster]: placed.region && site.cluster,
         [JOINED_LABELS.region]: placed.region,
         [JOINED_LABELS.process]: undefined,
         [COMPOSE_LABELS.machine]: placed.machine,
-        [COMPOSE_LABELS.networks]: isSeparated ? networks.join(",") : undefined,
       },
-      networks: networks.length === 0 ? undefined : { default: attachment },
-      extra_hosts: [...listOf(service.extra_hosts), ...hostsFor(member, members)],
-      ports: service.ports?.map((port) => publishedOnLoopback(port, placed)),
+      networks: replica && service.networks ? Object.fromEntries(attachmentsOf(replica)) : service.networks,
+      extra_hosts: [...extraHostsOf(service), ...pinned],
+      ports: service.ports?.map((port) => onLoopback(port, site.movedPorts)),
+      volumes: service.volumes?.map((mount) => site.volumes.mounts.get(mount) ?? mount),
     };
   };
-  const volumes = Object.entries(model.volumes ?? {});
   return {
     ...model,
     name: site.name,
-    services: Object.fromEntries(members.map((it) => [it.placed.name, copyOf(it)])),
-    networks: { default: { name: site.network, external: true } },
-    volumes: Object.fromEntries(volumes.map(([key, it]) => [key, { ...it, name: undefined, external: undefined }])),
+    services: Object.fromEntries(services.map((it) => [it.name, copyOf(it)])),
+    networks: Object.fromEntries(site.networks.map(({ key, copyName }) => [key, { name: copyName, external: true }])),
+    volumes: Object.fromEntries([
+      ...Object.entries(model.volumes ?? {}).map(([key, it]) => [
+        key,
+        isReplaced(it) ? {} : { ...it, name: undefined },
+      ]),
+      ...[...site.volumes.names].map(([key, name]) => [key, { name, external: true }]),
+    ]),
   };
 }
 
-/** The name of a crashed machine still resolves, whereas Docker's DNS forgets a container that is down. */
-function hostsFor({ networks }: Member, members: readonly Member[]): string[] {
-  const names = members
-    .filter((it) => it.networks.some((name) => networks.includes(name)))
-    .flatMap(({ placed, service, address }) =>
-      [...new Set([placed.name, ...aliasesOf(service)])].map((name) => ({ name, address })),
-    );
-  const isUnique = (name: string): boolean => names.filter((it) => it.name === name).length === 1;
-  return names.flatMap(({ name, address }) => (address !== undefined && isUnique(name) ? `${name}:${address}` : []));
-}
-
-/** Compose has printed `extra_hosts` as a map, and as a list. */
-function listOf(hosts: ServiceModel["extra_hosts"] = []): readonly string[] {
-  return Array.isArray(hosts) ? hosts : Object.entries(hosts).map((pair) => pair.join(":"));
-}
-
-function publishedOnLoopback(port: Port, { published }: ComposeService): Port {
-  const actual = isTcp(port) ? published.find(({ wanted }) => wanted === fixedPort(port))?.actual : undefined;
-  return { host_ip: "127.0.0.1", ...port, ...(actual !== undefined && { published: String(actual) }) };
+/** Another driver may lead to the user's data, and delete it with the copy's volume. */
+export function isReplaced(volume: VolumeModel | null | undefined): boolean {
+  return Boolean(volume?.external) || (volume?.driver ?? "local") !== "local";
 }

@@ -5,16 +5,21 @@ import { basename, dirname, join, resolve } from "node:path";
 import { own } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import {
+  ALL_OTHERS,
   type ComposeOptions,
   type ComposeService,
+  DNS_MODES,
   howToPlace,
   serviceMachine,
 } from "../../../faults/compose-services.ts";
 import { DEFAULT_REGIONS } from "../../../topology/options.ts";
 import { JOINED_LABELS } from "../emulator/protocol.ts";
 import { compose, warningIn } from "./command.ts";
+import { findTrees, type Tree } from "./host-mounts.ts";
 import { findLimits } from "./limits.ts";
-import { fixedPort, isTcp, type Model, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import { type Model, parseModel, replicasOf, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import { planNetworks } from "./networks.ts";
+import { protocolOf, publishedBy } from "./ports.ts";
 
 export interface ComposeProject {
   readonly model: Model;
@@ -23,8 +28,21 @@ export interface ComposeProject {
   readonly services: readonly ComposeService[];
   /** What a cluster has unless its regions are given: the usual three, or else those of the services. */
   readonly regions: readonly string[];
+  /** The user's own data that the services can write to. */
+  readonly trees: readonly Tree[];
+  /** Those that the file asks for. Only one network of the engine can have each. */
+  readonly subnets: readonly string[];
   readonly warnings: readonly string[];
 }
+
+const USUAL_NAME = /^(docker-)?compose\.ya?ml$/;
+/** Compose takes the first that exists, whichever usual name the main file has. */
+const OVERRIDES = [
+  "compose.override.yml",
+  "compose.override.yaml",
+  "docker-compose.override.yml",
+  "docker-compose.override.yaml",
+];
 
 /** Absolute. Undefined without Compose. */
 export function composeFiles({ compose: given = [] }: ComposeOptions): string[] | undefined {
@@ -36,27 +54,40 @@ export function composeFiles({ compose: given = [] }: ComposeOptions): string[] 
 
 /** Undefined without Compose. Rejects with every reason why the project cannot run under the faults. */
 export async function readCompose(options: ComposeOptions): Promise<ComposeProject | undefined> {
-  const { composeRegions = {}, composeProfiles = [] } = options;
+  const { composeRegions = {}, composeProfiles = [], composeMounts = {}, composeDns } = options;
   const files = composeFiles(options);
   if (files === undefined) {
-    if (Object.keys(composeRegions).length + composeProfiles.length === 0) return undefined;
-    throw new Error("the regions and profiles of Compose services require a Compose file: add -compose");
+    if (Object.keys({ ...composeRegions, ...composeMounts }).length + composeProfiles.length === 0 && !composeDns)
+      return undefined;
+    throw new Error("the regions, profiles, mounts and DNS of Compose services require a Compose file: add -compose");
   }
+  if (composeDns !== undefined && !DNS_MODES.includes(composeDns))
+    throw new Error(`the DNS of Compose services must be ${DNS_MODES.join(" or ")}, got ${JSON.stringify(composeDns)}`);
   const { directory, flags } = locate(files);
   const warnings: string[] = [];
   const onLine = (line: string): void => {
     const warning = warningIn(line);
     if (warning !== undefined && !/is obsolete/.test(warning)) warnings.push(`Compose: ${warning}`);
   };
-  const args = [...flags, ...composeProfiles.map((it) => `--profile=${it}`), "config", "--format=json"];
-  const model: Model = { services: {}, ...JSON.parse(await compose(args, { cwd: directory, onLine })) };
+  const args = [...flags, ...composeProfiles.map((it) => `--profile=${it}`), "config"];
+  const model = parseModel(await compose(args, { cwd: directory, onLine }));
   const services = placeServices(model, composeRegions);
-  const limits = findLimits(model, services);
+  const trees = findTrees(model, directory, composeMounts);
+  const limits = findLimits(model, services, trees);
   if (limits.refusals.length > 0)
     throw new Error([`${files.join(", ")} cannot run under Steppe's faults:`, ...limits.refusals].join("\n  "));
   const named = [...new Set(services.flatMap(({ region }) => region ?? []))];
   const regions = named.every((it) => DEFAULT_REGIONS.includes(it)) ? DEFAULT_REGIONS : named;
-  return { model, directory, services, regions, warnings: [...new Set([...warnings, ...limits.warnings])] };
+  const subnets = planNetworks(model).flatMap(({ pool }) => pool?.subnet ?? []);
+  return {
+    model,
+    directory,
+    services,
+    regions,
+    trees,
+    subnets,
+    warnings: [...new Set([...warnings, ...limits.warnings])],
+  };
 }
 
 /** Throws unless the cluster has the region of each service, and no service has the name of one of its own. */
@@ -80,8 +111,8 @@ function locate(files: readonly string[]): { directory: string; flags: string[] 
   const [first = ""] = files;
   if (files.length === 1 && statSync(first).isDirectory()) return { directory: first, flags: [] };
   const directory = dirname(first);
-  const stem = files.length === 1 ? /^((docker-)?compose)\.ya?ml$/.exec(basename(first))?.[1] : undefined;
-  const overrides = stem === undefined ? [] : ["yaml", "yml"].map((it) => join(directory, `${stem}.override.${it}`));
+  const overrides =
+    files.length === 1 && USUAL_NAME.test(basename(first)) ? OVERRIDES.map((it) => join(directory, it)) : [];
   return { directory, flags: [...files, ...overrides.filter(existsSync).slice(0, 1)].map((it) => `--file=${it}`) };
 }
 
@@ -91,38 +122,38 @@ export function placeServices({ services }: Model, given: Readonly<Record<string
   const regions = new Map(Object.entries(given));
   for (const [name, region] of regions) {
     if (typeof region !== "string") throw new Error(`the region of the service ${name} must be a string`);
-    if (!all.has(name))
+    if (!all.has(name) && name !== ALL_OTHERS)
       throw new Error(`unknown service ${name}: expected one of ${names.join(", ")}${didYouMean(name, names)}`);
   }
   const ownRegion = (name: string) => regions.get(name) ?? all.get(name)?.labels?.[JOINED_LABELS.region];
   const placed = [...all].map(([name, service]): ComposeService => {
     const owner = sharedService(service.network_mode) ?? name;
-    const region = (ownRegion(name) ?? ownRegion(owner)) || undefined;
+    const region = (ownRegion(name) ?? ownRegion(owner) ?? regions.get(ALL_OTHERS)) || undefined;
     return {
       name,
       region,
       machine: region && serviceMachine(region, owner),
       instanceOf: service.labels?.[SERVICE_LABELS.instanceOf] || undefined,
-      replicas: service.deploy?.replicas ?? service.scale ?? 1,
+      replicas: replicasOf(service),
       completes: [...all.values()].some(
         (it) => own(it.depends_on, name)?.condition === "service_completed_successfully",
       ),
       port: portOf(name, service),
-      published: (service.ports ?? []).filter(isTcp).flatMap((port) => {
-        const wanted = fixedPort(port);
-        return wanted === undefined ? [] : { wanted, actual: wanted };
-      }),
+      ...publishedBy(service),
     };
   });
   if (placed.some(({ region }) => region !== undefined)) return placed;
   const [example] = names;
   if (example === undefined) throw new Error("the Compose project has no service: enable one with -compose-profiles");
-  throw new Error(`no Compose service has a region. To put ${example} under the faults, ${howToPlace(example, "us")}`);
+  throw new Error(
+    `no Compose service has a region. To put ${example} under the faults, ${howToPlace(example, "us")}. A region alone, as in -compose-regions us,${example}=eu, is that of all other services`,
+  );
 }
 
 function portOf(name: string, { labels = {}, ports = [], expose = [] }: ServiceModel): number | undefined {
   const label = labels[SERVICE_LABELS.port];
-  if (label === undefined) return ports.find(isTcp)?.target ?? (Number.parseInt(expose[0] ?? "", 10) || undefined);
+  if (label === undefined)
+    return ports.find((it) => protocolOf(it) === "tcp")?.target ?? (Number.parseInt(expose[0] ?? "", 10) || undefined);
   if (/^[1-9]\d*$/.test(label) && Number(label) <= 65_535) return Number(label);
   throw new Error(`the label ${SERVICE_LABELS.port} of ${name} must be a port, got ${JSON.stringify(label)}`);
 }

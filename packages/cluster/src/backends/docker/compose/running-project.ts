@@ -4,17 +4,29 @@ import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { own } from "@steppe/model";
-import type { Disk } from "../../../disks/disks.ts";
-import { type ComposeContainer, type ComposeService, containerProblem } from "../../../faults/compose-services.ts";
+import {
+  type ComposeContainer,
+  type ComposeService,
+  containerProblem,
+  liveCopyHints,
+} from "../../../faults/compose-services.ts";
 import { dockerWith, inspectAll, LONG, streamDocker } from "../../../host/docker.ts";
-import { freePort, isPortFree } from "../../../host/ports.ts";
 import { onEach } from "../../../process.ts";
 import type { ClusterOptions } from "../../../topology/options.ts";
-import { joinedMachine } from "../emulator/protocol.ts";
+import type { Engine } from "../create-arguments.ts";
+import { isEmulated, joinedMachine } from "../emulator/protocol.ts";
 import type { Project } from "../project.ts";
 import { compose } from "./command.ts";
+import { type EngineMount, readMounts } from "./engine-mounts.ts";
+import { dataAt, describeTrees, hostMounts, type SettledTree, settleTrees, userOf } from "./host-mounts.ts";
+import { formatModel, type Model, type Port } from "./model.ts";
+import type { Network } from "./networks.ts";
+import { otherContainers } from "./other-containers.ts";
 import { ownCopy, type Site } from "./own-copy.ts";
+import { movePorts, publishedBy } from "./ports.ts";
+import { createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
+import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 
 interface Inspection {
   readonly Id: string;
@@ -22,6 +34,7 @@ interface Inspection {
   readonly RestartCount: number;
   readonly State: {
     readonly Status: string;
+    readonly Pid: number;
     readonly ExitCode: number;
     readonly StartedAt: string;
     readonly FinishedAt: string;
@@ -29,19 +42,37 @@ interface Inspection {
   };
   readonly Config: { readonly Labels: Readonly<Record<string, string>>; readonly ExposedPorts?: object | null };
   readonly HostConfig: { readonly NetworkMode: string };
-  readonly Mounts: readonly { readonly Type: string; readonly Source: string; readonly Destination: string }[];
-  readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>> | null };
+  readonly Mounts: readonly EngineMount[];
+  readonly NetworkSettings: {
+    readonly Networks: Readonly<
+      Record<string, { readonly IPAddress: string; readonly IPAMConfig?: { readonly IPv4Address?: string } | null }>
+    > | null;
+    readonly Ports: Readonly<Record<string, readonly { readonly HostPort: string }[] | null>> | null;
+  };
 }
 
-export interface Volumes {
-  /** Those that one machine has to itself. */
-  readonly disks: readonly (Disk & { readonly isRunning: boolean })[];
-  /** The others, such as `/data of db-1`. */
-  readonly shared: readonly string[];
+/** What the engine's records do not tell about a copy. A stored format, which a cluster of 0.3.0 lacks. */
+export interface CopyFacts {
+  /** Of all containers, on all networks. */
+  readonly addresses: readonly string[];
+  /** The user's paths that are shared only because no other container had them mounted. */
+  readonly sharedByDefault: readonly string[];
+  /** As `files` in `PrivateVolumes`. */
+  readonly privateFiles: readonly string[];
+}
+
+/** What the copy needs from its cluster while it is created. */
+export interface Host extends Progress {
+  readonly engine: Engine;
+  readonly networks: readonly Network[];
+  warn(text: string): void;
+  /** Sees the containers and their volumes exist. */
+  beforeStart(): Promise<void>;
 }
 
 type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
 
+const NO_FACTS: CopyFacts = { addresses: [], sharedByDefault: [], privateFiles: [] };
 const POLL_MS = 250;
 const PROGRESS_EVERY_MS = 5_000;
 /** Another run may take a port between the test and its use. */
@@ -53,52 +84,61 @@ const LAST_LINES = 10;
 /** @internal */
 export class RunningProject {
   services: readonly ComposeService[];
+  facts: CopyFacts;
   readonly #project: Project;
-  /** By container. One that is down has none in the engine. */
+  /** By container. In a cluster of 0.3.0, a replica that is down has none in the engine. */
   readonly #addresses = new Map<string, string>();
 
-  constructor(project: Project, services: readonly ComposeService[]) {
+  constructor(project: Project, services: readonly ComposeService[], facts: CopyFacts = NO_FACTS) {
     this.#project = project;
     this.services = services;
+    this.facts = facts;
   }
 
-  /** Resolves once each container runs and passes its health check, or has completed. `beforeStart` sees the volumes exist. */
-  async create(
-    { model, directory }: ComposeProject,
-    address: Site["address"],
-    progress: Progress,
-    beforeStart?: () => Promise<void>,
-  ): Promise<void> {
-    const { signal, onProgress } = progress;
-    const site = { name: this.#project.composeName, network: this.#project.name, address };
-    onProgress?.(`Starting the Compose services ${this.services.map(({ name }) => name).join(", ")}`);
-    const told = new Set<string>();
-    const onLine = (line: string): void => {
-      const [, name, action] = /(\S+)\s+(Building|Pulling|Waiting)\s*$/.exec(line.replace(`${site.name}-`, "")) ?? [];
-      const text = `  ${action === "Waiting" ? "Waiting for" : action} ${name}`;
-      if (action !== undefined && !told.has(text)) onProgress?.(text);
-      told.add(text);
-    };
-    const args = [`--project-name=${site.name}`, `--project-directory=${directory}`, "--file=-", "up"];
+  /** Resolves once each container runs and passes its health check, or has completed. */
+  async create(project: ComposeProject, host: Host): Promise<void> {
+    const { model, trees } = project;
+    const { engine, networks, signal, onProgress, warn } = host;
+    const { composeName: name, name: cluster } = this.#project;
+    const settled = settleTrees(trees, await otherContainers(cluster), engine.plan.lossyDisks ?? false);
+    for (const text of [...networks.flatMap((it) => it.differences), ...describeTrees(settled, hostMounts(model))])
+      warn(text);
+    const volumes = await createPrivateVolumes(settled, engine, host);
+    const sharedByDefault = settled.flatMap((it) => (it.mode === "shared" && it.choice === undefined ? it.source : []));
+    this.facts = { ...this.facts, sharedByDefault, privateFiles: volumes.files };
+    const pinsNames = engine.plan.composeDns !== "docker";
+    onProgress?.(`Starting the Compose services ${this.services.map((it) => it.name).join(", ")}`);
+    const ports = Object.values(model.services).flatMap((it) => it.ports ?? []);
     for (let attempt = 1; ; attempt++) {
-      this.services = await withFreePorts(this.services);
-      const input = JSON.stringify(ownCopy(model, this.services, site));
-      const up = (flag: string) => compose([...args, flag], { cwd: directory, input, signal, onLine });
-      if (beforeStart !== undefined) await up("--no-start").then(beforeStart);
-      const failure = await up("--detach").then(
-        () => undefined,
-        (error: Error) => error,
-      );
-      if (failure === undefined) return await this.#untilReady(progress);
+      const movedPorts = await movePorts(ports, await otherContainers(cluster));
+      this.services = project.services.map((it) => inCopy(it, model, movedPorts, settled));
+      const failure = await this.#up(project, { name, cluster, networks, volumes, movedPorts, pinsNames }, host);
+      if (failure === undefined) break;
       signal?.throwIfAborted();
       if (attempt === PORT_ATTEMPTS || !/already (allocated|in use)/.test(failure.message))
         throw await this.#explain(failure.message, (await this.#inspect()).filter(hasFailed));
       await this.#project.removeComposeContainers();
     }
+    for (const text of this.services.flatMap(describeMovedPorts)) warn(text);
+    const ready = await this.#untilReady(host);
+    const isPinned = (service: string): boolean =>
+      pinsNames && !this.services.some((it) => it.name === service && it.completes);
+    for (const { service } of ready.filter((it) => it.state === "completed" && it.address && isPinned(it.service)))
+      warn(
+        `The Compose service ${service} has exited, but its names still resolve. For Docker's own DNS, pass -compose-dns docker.`,
+      );
   }
 
   /** Compose finds their order in the containers' labels. */
   async start(progress: Progress): Promise<void> {
+    const others = await otherContainers(this.#project.name);
+    for (const path of this.facts.sharedByDefault) {
+      const user = userOf(path, others);
+      if (user !== undefined)
+        throw new Error(
+          `the cluster's Compose services write to ${path}, which the container ${user} now has mounted: stop that container, or delete the cluster and start a new one`,
+        );
+    }
     progress.onProgress?.("Starting the Compose services");
     await compose([`--project-name=${this.#project.composeName}`, "start"], progress);
     await this.#untilReady(progress);
@@ -114,33 +154,45 @@ export class RunningProject {
     return this.#describe(await this.#inspect());
   }
 
-  /** A container that has completed, such as one that prepares a volume, does not count as sharing it. */
-  async volumes(): Promise<Volumes> {
+  async disks(): Promise<ServiceDisks> {
     const all = await this.#inspect();
-    const uses = this.#describe(all).flatMap(({ service, machine, state }, n) => {
-      const container = all[n] as Inspection;
-      const completes = this.services.some((it) => it.name === service && it.completes);
-      const volumes = completes ? [] : container.Mounts.filter(({ Type }) => Type === "volume");
-      const isRunning = state === "running" || state === "paused" || state === "restarting";
-      return volumes.map((it) => ({ machine, path: it.Source, prefix: it.Destination, isRunning, container }));
-    });
-    const isShared = ({ path, container }: (typeof uses)[number]): boolean =>
-      uses.some((it) => it.path === path && it.container !== container);
-    return {
-      disks: uses.flatMap((it) => {
-        const { machine, path, prefix, isRunning } = it;
-        const isFirst = uses.find((other) => other.path === path) === it;
-        return machine !== undefined && isFirst && !isShared(it)
-          ? { machine, path, prefix, isNode: false, isRunning }
-          : [];
-      }),
-      shared: uses.flatMap((it) =>
-        it.machine && isShared(it) ? `${it.prefix} of ${this.#shortName(it.container)}` : [],
-      ),
+    const backingOf = await readMounts(all.flatMap(({ Mounts }) => Mounts));
+    const diskMount = (mount: EngineMount): DiskMount[] => {
+      const backing = backingOf(mount);
+      const isPrivateFile = this.facts.privateFiles.includes(mount.Source);
+      const kind = backing?.isVolume ? (isPrivateFile ? "file" : "directory") : backing && dataAt(backing.path);
+      return backing && kind
+        ? [{ ...backing, target: mount.Destination, isWritable: mount.RW, isFile: kind === "file" }]
+        : [];
     };
+    const users = this.#describe(all).map(({ service, machine, state }, n) => {
+      const container = all[n] as Inspection;
+      return {
+        name: this.#shortName(container),
+        machine,
+        pid: container.State.Pid,
+        isUp: state === "running" || state === "paused" || state === "restarting",
+        completes: this.services.some((it) => it.name === service && it.completes),
+        mounts: container.Mounts.flatMap(diskMount),
+      };
+    });
+    return new ServiceDisks(users);
   }
 
-  /** Of one of the containers that this name stands for on the cluster's network. */
+  /** Where the engine says that this TCP port of the host leads. */
+  async behindPort(hostPort: number): Promise<{ address: string; port: number } | undefined> {
+    const all = await this.#inspect();
+    const found = this.#describe(all).flatMap(({ address }, n) =>
+      Object.entries(all[n]?.NetworkSettings.Ports ?? {}).flatMap(([port, bindings]) =>
+        address && port.endsWith("/tcp") && bindings?.some((it) => Number(it.HostPort) === hostPort)
+          ? { address, port: Number.parseInt(port, 10) }
+          : [],
+      ),
+    );
+    return found[0];
+  }
+
+  /** Of one of the containers that this name stands for. */
   async addressOf(host: string): Promise<string | undefined> {
     const service = this.services.find(({ name }) => name === host);
     if (service === undefined) return undefined;
@@ -161,14 +213,48 @@ export class RunningProject {
     await onEach(await this.#inspect(), (it) => writeLog(it.Id, join(folder, `${this.#shortName(it)}.log`)));
   }
 
+  /** Resolves with the error, if the containers were created but did not start. */
+  async #up({ model, directory }: ComposeProject, site: Site, host: Host): Promise<Error | undefined> {
+    const { signal, onProgress } = host;
+    const reported = new Set<string>();
+    const onLine = (line: string): void => {
+      const [, name, action] = /(\S+)\s+(Building|Pulling|Waiting)\s*$/.exec(line.replace(`${site.name}-`, "")) ?? [];
+      const text = `  ${action === "Waiting" ? "Waiting for" : action} ${name}`;
+      if (action !== undefined && !reported.has(text)) onProgress?.(text);
+      reported.add(text);
+    };
+    const up = (number: number, ...rest: readonly string[]): Promise<string> => {
+      const args = [
+        `--project-name=${site.name}`,
+        `--project-directory=${directory}`,
+        "--file=-",
+        "up",
+        "--no-recreate",
+      ];
+      const input = formatModel(ownCopy(model, this.services, site, number));
+      return compose([...args, ...rest], { cwd: directory, input, signal, onLine });
+    };
+    const last = Math.max(1, ...this.services.map(({ replicas }) => replicas));
+    // The other services come last, so that their `links` find all replicas.
+    for (let number = 1; number < last; number++)
+      await up(number, "--no-start", "--", ...this.services.flatMap((it) => (it.replicas > number ? it.name : [])));
+    await up(last, "--no-start");
+    await host.beforeStart();
+    return await up(last, "--detach").then(
+      () => undefined,
+      (error: Error) => error,
+    );
+  }
+
   /** `up --wait` would reject a container that completes, such as a migration. */
-  async #untilReady({ signal, onProgress }: Progress): Promise<void> {
+  async #untilReady({ signal, onProgress }: Progress): Promise<ComposeContainer[]> {
     for (let toldMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal })) {
       const all = await this.#inspect();
       const failed = all.filter(hasFailed);
       if (failed.length > 0) throw await this.#explain("a Compose service did not come up", failed);
-      const awaited = this.#describe(all).find((it) => it.state !== "completed" && containerProblem(it) !== undefined);
-      if (awaited === undefined) return;
+      const containers = this.#describe(all);
+      const awaited = containers.find((it) => it.state !== "completed" && containerProblem(it) !== undefined);
+      if (awaited === undefined) return containers;
       if (performance.now() - toldMs < PROGRESS_EVERY_MS) continue;
       toldMs = performance.now();
       onProgress?.(`Waiting for the service ${awaited.service}, which ${containerProblem(awaited)}`);
@@ -182,7 +268,8 @@ export class RunningProject {
       const lines = (await lastOutput(it.Id, LAST_LINES)).trimEnd();
       return `${this.#shortName(it)} ${what}${lines && `. Its last output:\n${lines.replace(/^/gm, "  ")}`}`;
     });
-    return new Error([message, ...(await Promise.all(details))].join("\n"));
+    const services = this.services.filter(({ name }) => failed.some((it) => serviceOf(it) === name));
+    return new Error([message, ...(await Promise.all(details)), ...liveCopyHints(services)].join("\n"));
   }
 
   #describe(all: readonly Inspection[]): ComposeContainer[] {
@@ -190,9 +277,11 @@ export class RunningProject {
     return all.map((container) => {
       const { State, Config, HostConfig } = container;
       const name = container.Name.slice(1);
-      const service = Config.Labels["com.docker.compose.service"] ?? "";
+      const service = serviceOf(container);
       const owner = all.find(({ Id }) => HostConfig.NetworkMode === `container:${Id}`) ?? container;
-      const address = own(owner.NetworkSettings.Networks ?? {}, network)?.IPAddress || this.#addresses.get(name);
+      const [, first] =
+        Object.entries(owner.NetworkSettings.Networks ?? {}).find(([it]) => isEmulated(it, network)) ?? [];
+      const address = first?.IPAddress || first?.IPAMConfig?.IPv4Address || this.#addresses.get(name);
       if (address !== undefined) this.#addresses.set(name, address);
       const exposed = Object.keys(Config.ExposedPorts ?? {}).filter((it) => it.endsWith("/tcp"));
       const [lowest] = exposed.map((it) => Number.parseInt(it, 10)).sort((a, b) => a - b);
@@ -227,18 +316,34 @@ function hasFailed({ State: { Status, ExitCode, Health }, RestartCount }: Inspec
   return Status === "restarting" ? RestartCount >= RESTARTS_MAX : Status !== "created" && ExitCode !== 0;
 }
 
-async function withFreePorts(services: readonly ComposeService[]): Promise<ComposeService[]> {
-  const move = async ({ wanted }: { readonly wanted: number }) => ({
-    wanted,
-    actual: (await isPortFree(wanted)) ? wanted : await freePort(),
-  });
-  const moved: ComposeService[] = [];
-  for (const service of services) {
-    const published = [];
-    for (const port of service.published) published.push(await move(port));
-    moved.push({ ...service, published });
-  }
-  return moved;
+function serviceOf({ Config }: Inspection): string {
+  return Config.Labels["com.docker.compose.service"] ?? "";
+}
+
+function inCopy(
+  service: ComposeService,
+  { services }: Model,
+  movedPorts: ReadonlyMap<Port, number>,
+  trees: readonly SettledTree[],
+): ComposeService {
+  const liveCopies = trees.flatMap(({ name, mode, usedBy, mounts }) =>
+    mode === "copy" && usedBy !== undefined && mounts.some((it) => it.service === service.name) ? name : [],
+  );
+  return {
+    ...service,
+    ...publishedBy(own(services, service.name) ?? {}, movedPorts),
+    ...(liveCopies.length > 0 && { liveCopies }),
+  };
+}
+
+function describeMovedPorts({ name, published, publishedUdp = [] }: ComposeService): string[] {
+  return Object.entries({ Port: published, "UDP port": publishedUdp }).flatMap(([noun, ports]) =>
+    ports.flatMap(({ wanted, actual }) =>
+      wanted === actual
+        ? []
+        : `${noun} ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`,
+    ),
+  );
 }
 
 /** The engine gives the year 1 for what has not happened. */

@@ -26,8 +26,8 @@ export interface Route {
 
 export interface Commands {
   ping(): void;
-  /** Opens the ports that are not open yet. Tunnels may reach only that subnet. */
-  route(subnet: string, routes: readonly Route[]): Promise<void>;
+  /** Opens the ports that are not open yet. Tunnels may reach only that subnet, and the addresses of Compose services. */
+  route(subnet: string, routes: readonly Route[], serviceAddresses: readonly string[]): Promise<void>;
   /** Connections to a process that is down are refused. */
   setUp(id: string, isUp: boolean): void;
   setRules(rules: readonly Rule[]): void;

@@ -1,7 +1,7 @@
 // The program of the router container.
 //
 // The router carries all connections between processes, and mounts all volumes. Its control port requires a secret that
-// only users of the Docker engine can read, and its tunnels reach only containers on the cluster's network.
+// only users of the Docker engine can read, and its tunnels reach only the cluster's containers.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
@@ -19,6 +19,7 @@ if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 execFileSync("chmod", ["-R", "a+rX", CODE]);
 
 let subnet: string | undefined;
+let serviceAddresses: readonly string[] = [];
 let routes: readonly Route[] = [];
 const listeners = new Map<number, ProxyListener>();
 const proxy = new LinkProxy("0.0.0.0", (address) => routes.find((it) => it.address === address)?.id);
@@ -26,7 +27,8 @@ const disks = new Disks();
 
 const commands: Commands = {
   ping() {},
-  async route(newSubnet, newRoutes) {
+  async route(newSubnet, newRoutes, newServiceAddresses = []) {
+    serviceAddresses = newServiceAddresses;
     subnet = newSubnet;
     routes = newRoutes;
     for (const { id, forwards } of routes) {
@@ -50,7 +52,8 @@ const commands: Commands = {
   saveDisks: () => disks.save(),
 };
 
-const mayReach = (host: string): boolean => subnet !== undefined && isContainerAddress(subnet, host);
+const mayReach = (host: string): boolean =>
+  serviceAddresses.includes(host) || (subnet !== undefined && isContainerAddress(subnet, host));
 createControlPort({ secret, commands, mayReach }).listen(CONTROL_PORT, "0.0.0.0");
 
 /** JSON turns an unlimited rate into null. */

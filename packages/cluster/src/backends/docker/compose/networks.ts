@@ -1,0 +1,176 @@
+// The copy has the project's own networks, so Docker decides which names resolve and who reaches whom.
+//
+// 1. Docker prefers networks by name, for a name's address and for the default route. The copy's names keep that order.
+// 2. The first network is the cluster's own, unless it has settings. On the others, the cluster's containers are guests.
+// 3. Each container has a fixed address, since a machine has the same one after a crash, and a store may have recorded it.
+import { own } from "@steppe/model";
+import { createNetwork, createOnFreeSubnet } from "../docker-network.ts";
+import { COMPOSE_LABELS } from "../emulator/protocol.ts";
+import type { Project } from "../project.ts";
+import { addressesIn } from "../subnet.ts";
+import { allReplicas, type Model, type NetworkModel, type Pool, type Replica } from "./model.ts";
+
+export interface NetworkPlan {
+  readonly key: string;
+  /** Its name under `docker compose up`. */
+  readonly name: string;
+  readonly isInternal: boolean;
+  readonly isOfCluster: boolean;
+  readonly options: Readonly<Record<string, string>>;
+  readonly pool: (Pool & { readonly subnet: string }) | undefined;
+  readonly members: readonly Replica[];
+  /** How it differs from the user's, in words. */
+  readonly differences: readonly string[];
+}
+
+export interface Network extends NetworkPlan {
+  readonly copyName: string;
+  /** By the ID of a replica. */
+  readonly addresses: ReadonlyMap<string, string>;
+}
+
+const BRIDGE_NAME = "com.docker.network.bridge.name";
+/** The emulator and the router. */
+const GUESTS_MIN = 2;
+
+/** In Docker's order. */
+export function planNetworks(model: Model): NetworkPlan[] {
+  const replicas = allReplicas(model);
+  const keys = new Set(Object.values(model.services).flatMap(({ networks = {} }) => Object.keys(networks)));
+  const plans = [...keys].map((key) => {
+    const given = own(model.networks, key) ?? {};
+    const { external, driver = "bridge", name = `${model.name}_${key}` } = given;
+    // The subnet of a macvlan network is that of the user's LAN, whose route a bridge would take.
+    const { driver_opts = {}, ipam } = external || driver !== "bridge" ? {} : given;
+    const members = replicas.filter(({ service }) => Object.hasOwn(service.networks ?? {}, key));
+    return {
+      key,
+      name,
+      isInternal: given.internal ?? false,
+      options: Object.fromEntries(Object.entries(driver_opts).filter(([option]) => option !== BRIDGE_NAME)),
+      pool: ipam?.config?.find((it): it is Pool & { subnet: string } => it.subnet?.includes(".") ?? false),
+      members,
+      differences: [...differencesOf(given)].map((text) => `The Compose network ${key} ${text}`),
+    };
+  });
+  plans.sort((a, b) => Number(a.isInternal) - Number(b.isInternal) || (a.name < b.name ? -1 : 1));
+  return plans.map((it, n) => ({
+    ...it,
+    isOfCluster: n === 0 && !it.isInternal && it.pool === undefined && Object.keys(it.options).length === 0,
+  }));
+}
+
+function* differencesOf({ external, driver = "bridge", enable_ipv6, driver_opts }: NetworkModel): Iterable<string> {
+  if (external || driver !== "bridge")
+    yield `is a new bridge network in place of your ${external ? "external" : driver} one: it has other addresses, and none of your other containers.`;
+  if (enable_ipv6) yield "has no IPv6, which network faults would not reach.";
+  if (own(driver_opts, BRIDGE_NAME) !== undefined)
+    yield `has another interface name than ${own(driver_opts, BRIDGE_NAME)}.`;
+}
+
+/** Creates the project's networks, and by `createClusters` the cluster's, which resolves with its nth spare address. */
+export async function createNetworks(
+  plans: readonly NetworkPlan[],
+  project: Project,
+  createClusters: () => Promise<(n: number) => string>,
+): Promise<Network[]> {
+  const created = new Map<NetworkPlan, Network>();
+  // These come first, or another network could be given their subnets.
+  for (const plan of plans) {
+    const network = plan.pool && (await createOnOwnSubnet(plan, plan.pool, project));
+    if (network !== undefined) created.set(plan, network);
+  }
+  const addressAt = await createClusters();
+  for (const plan of plans.filter((it) => !created.has(it))) {
+    const addresses = plan.isOfCluster && new Map(plan.members.map(({ id }, n) => [id, addressAt(n)]));
+    created.set(plan, addresses ? { ...plan, copyName: project.name, addresses } : await createAnywhere(plan, project));
+  }
+  return plans.map((it) => created.get(it) as Network);
+}
+
+/** Undefined if the subnet is taken, or too small. */
+async function createOnOwnSubnet(
+  plan: NetworkPlan,
+  pool: NonNullable<NetworkPlan["pool"]>,
+  project: Project,
+): Promise<Network | undefined> {
+  const fixed = plan.members.flatMap(({ id, number, service }) => {
+    const address = number === 1 ? own(service.networks, plan.key)?.ipv4_address : undefined;
+    return address === undefined ? [] : [[id, address] as const];
+  });
+  const layout = layOut(plan, pool, new Map(fixed));
+  if (layout === undefined) return undefined;
+  const copyName = copyNameOf(plan, project);
+  try {
+    await createNetwork(copyName, [`--label=${project.composeLabel}`, ...layout.flags]);
+    return { ...plan, copyName, addresses: layout.addresses };
+  } catch (error) {
+    if (/overlap/i.test(String(error))) return undefined;
+    throw error;
+  }
+}
+
+async function createAnywhere(plan: NetworkPlan, project: Project): Promise<Network> {
+  const layoutOn = (subnet: string): Layout => {
+    const layout = layOut(plan, { subnet }, new Map());
+    if (layout === undefined) throw new Error(`the Docker subnet ${subnet} is too small for the network ${plan.key}`);
+    return layout;
+  };
+  const copyName = copyNameOf(plan, project);
+  const subnet = await createOnFreeSubnet(copyName, project.composeLabel, (it) => layoutOn(it).flags);
+  const moved =
+    plan.pool &&
+    `The subnet ${plan.pool.subnet} is in use or has no room for Steppe's containers, so the Compose network ${plan.key} has ${subnet} instead. Fixed addresses are not kept, and a service that has one in its configuration will not reach it.`;
+  return {
+    ...plan,
+    copyName,
+    addresses: layoutOn(subnet).addresses,
+    differences: [...plan.differences, ...(moved ? [moved] : [])],
+  };
+}
+
+interface Layout {
+  readonly addresses: ReadonlyMap<string, string>;
+  /** Of `docker network create`. */
+  readonly flags: readonly string[];
+}
+
+/** Assigns addresses from the lowest, as Docker does. Undefined if there are too few. */
+function layOut(
+  { members, isInternal, options }: NetworkPlan,
+  { subnet, ip_range: range = subnet, aux_addresses = {}, ...pool }: Pool & { readonly subnet: string },
+  fixed: ReadonlyMap<string, string>,
+): Layout | undefined {
+  const [gateway = ""] = pool.gateway === undefined ? addressesIn(subnet, range, "lowest") : [pool.gateway];
+  const reserved = new Set([gateway, ...Object.values(aux_addresses), ...fixed.values()]);
+  const addresses = new Map(fixed);
+  const unfixed = members.filter(({ id }) => !fixed.has(id));
+  const free = firstFree(addressesIn(subnet, range, "lowest"), reserved, unfixed.length);
+  for (const [n, address] of free.entries()) {
+    addresses.set(unfixed[n]?.id ?? "", address);
+    reserved.add(address);
+  }
+  const spare = firstFree(addressesIn(subnet, subnet, "highest"), reserved, GUESTS_MIN);
+  if (free.length < unfixed.length || spare.length < GUESTS_MIN) return undefined;
+  const flags = [
+    `--subnet=${subnet}`,
+    `--gateway=${gateway}`,
+    `--internal=${isInternal}`,
+    `--label=${COMPOSE_LABELS.reserved}=${[...reserved].join(",")}`,
+    ...Object.entries(options).map((pair) => `--opt=${pair.join("=")}`),
+  ];
+  return { addresses, flags };
+}
+
+function firstFree(candidates: Iterable<string>, taken: ReadonlySet<string>, count: number): string[] {
+  const free: string[] = [];
+  for (const address of candidates) {
+    if (free.length === count) break;
+    if (!taken.has(address)) free.push(address);
+  }
+  return free;
+}
+
+function copyNameOf({ name }: NetworkPlan, { composeName }: Project): string {
+  return `${composeName}_${name}`;
+}

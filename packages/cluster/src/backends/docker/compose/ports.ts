@@ -1,0 +1,55 @@
+// The ports that the copy publishes. Those of the user's own project may be in use.
+import type { ComposeService, PublishedPort } from "../../../faults/compose-services.ts";
+import { freePort, isPortFree, isUdpPortFree } from "../../../host/ports.ts";
+import type { Port, ServiceModel } from "./model.ts";
+import type { OtherContainer } from "./other-containers.ts";
+
+type Published = Pick<ComposeService, "published" | "publishedUdp">;
+
+const LOOPBACK = "127.0.0.1";
+const ANY_ADDRESS = /^(0\.0\.0\.0|::|)$/;
+
+/** `actual` gives the port to use in place of a fixed one. */
+export function publishedBy({ ports = [] }: ServiceModel, actual: ReadonlyMap<Port, number> = new Map()): Published {
+  const withProtocol = (protocol: string): PublishedPort[] =>
+    ports.flatMap((port) => {
+      const wanted = protocolOf(port) === protocol ? fixedPort(port) : undefined;
+      return wanted === undefined ? [] : { wanted, actual: actual.get(port) ?? wanted };
+    });
+  const publishedUdp = withProtocol("udp");
+  return { published: withProtocol("tcp"), ...(publishedUdp.length > 0 && { publishedUdp }) };
+}
+
+/** A free port for each fixed one that is in use. */
+export async function movePorts(ports: readonly Port[], others: readonly OtherContainer[]): Promise<Map<Port, number>> {
+  const moved = new Map<Port, number>();
+  for (const port of ports) if (await isInUse(port, others)) moved.set(port, await freePort());
+  return moved;
+}
+
+export function onLoopback(port: Port, moved: ReadonlyMap<Port, number>): Port {
+  const actual = moved.get(port);
+  return { host_ip: LOOPBACK, ...port, ...(actual !== undefined && { published: String(actual) }) };
+}
+
+export function protocolOf({ protocol = "tcp" }: Port): string {
+  return protocol;
+}
+
+async function isInUse(port: Port, others: readonly OtherContainer[]): Promise<boolean> {
+  const [wanted, protocol, { host_ip: host = LOOPBACK }] = [fixedPort(port), protocolOf(port), port];
+  if (wanted === undefined) return false;
+  // The engine knows of ports that this process can neither bind nor reach.
+  const isPublished = others
+    .flatMap(({ ports }) => ports)
+    .filter((it) => it.port === wanted && it.protocol === protocol)
+    .some((it) => it.host === host || ANY_ADDRESS.test(it.host) || ANY_ADDRESS.test(host));
+  if (isPublished) return true;
+  if (protocol === "udp") return !(await isUdpPortFree(wanted, host));
+  return !(await isPortFree(wanted, host.startsWith("127.") || host === "::1" ? host : LOOPBACK));
+}
+
+/** Undefined if the engine picks it. */
+function fixedPort({ published = "" }: Port): number | undefined {
+  return /^[1-9]\d*$/.test(published) ? Number(published) : undefined;
+}

@@ -1,0 +1,92 @@
+// Gives each tree that is not shared a volume of the copy, and leads its mounts there.
+import { basename, join, relative } from "node:path";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { csvField, docker, dockerLines, LONG, streamDocker } from "../../../host/docker.ts";
+import type { ClusterOptions } from "../../../topology/options.ts";
+import { copierArguments, type Engine } from "../create-arguments.ts";
+import type { CopyOrder } from "./copy-tree.ts";
+import { isBelow, isMissing, type SettledTree } from "./host-mounts.ts";
+import type { Mount } from "./model.ts";
+
+export interface PrivateVolumes {
+  /** The engine's name of each volume, by its key in the copy. */
+  readonly names: ReadonlyMap<string, string>;
+  /** What the copy has in place of a mount of the user's file. */
+  readonly mounts: ReadonlyMap<Mount, Mount>;
+  /** The sources of those of these mounts that are single files. */
+  readonly files: readonly string[];
+}
+
+interface Volume {
+  readonly tree: SettledTree;
+  readonly key: string;
+  readonly name: string;
+}
+
+export async function createPrivateVolumes(
+  all: readonly SettledTree[],
+  engine: Engine,
+  { signal, onProgress }: Pick<ClusterOptions, "signal" | "onProgress">,
+): Promise<PrivateVolumes> {
+  const { composeName, composeLabel } = engine.project;
+  const volumes = all
+    .filter(({ mode }) => mode !== "shared")
+    .map((tree, n): Volume => ({ tree, key: `steppe-private-${n}`, name: `${composeName}_steppe-private-${n}` }));
+  if (volumes.length === 0) return { names: new Map(), mounts: new Map(), files: [] };
+  await Promise.all(volumes.map(({ name }) => docker("volume", "create", `--label=${composeLabel}`, name)));
+  const paths = await dockerLines("volume", "inspect", "--format={{.Mountpoint}}", ...volumes.map(({ name }) => name));
+
+  // Mounting a path that does not exist would create it among the user's files.
+  const filled = volumes.filter(({ tree }) => tree.device !== undefined || !isMissing(tree.source));
+  const orders = filled.map((it) => orderFor(it, all));
+  const args = ["run", "--rm", ...copierArguments(engine, filled.flatMap(copierMounts)), JSON.stringify(orders)];
+  let reason = "";
+  const code = await streamDocker({ ...LONG, signal }, args, async ({ stdout, stderr }) => {
+    createInterface({ input: stdout }).on("line", (line) => onProgress?.(line));
+    reason = await text(stderr);
+  });
+  if (code !== 0) throw new Error(reason.trim() || `copying the bind mounts failed with exit code ${code}`);
+  const mounts = new Map(volumes.flatMap((it, n) => mountsInto(it, paths[n] ?? "")));
+  const files = volumes.flatMap(({ tree }) => tree.mounts.filter(({ isFile }) => isFile));
+  return {
+    names: new Map(volumes.map(({ key, name }) => [key, name])),
+    mounts,
+    files: files.flatMap(({ mount }) => mounts.get(mount)?.source ?? []),
+  };
+}
+
+function copierMounts({ tree: { source, device }, key, name }: Volume): string[] {
+  const options = Object.entries(device ?? {}).map((pair) => `volume-opt=${pair.join("=")}`);
+  const from = device === undefined ? ["type=bind", `source=${source}`] : ["type=volume", "volume-nocopy", ...options];
+  const mounts = [
+    [...from, `target=/from/${key}`, "readonly"],
+    ["type=volume", `source=${name}`, `target=/to/${key}`],
+  ];
+  return mounts.map((fields) => `--mount=${fields.map(csvField).join(",")}`);
+}
+
+function orderFor({ tree, key }: Volume, all: readonly SettledTree[]): CopyOrder {
+  const { name, source, isFile, mode, mounts } = tree;
+  const below = (others: readonly { readonly source: string }[]): string[] =>
+    others.flatMap((it) => (isBelow(it.source, source) ? relative(source, it.source) : []));
+  return {
+    name,
+    from: `/from/${key}`,
+    to: join("/to", key, isFile ? basename(source) : ""),
+    only: mode === "empty" ? below(mounts) : undefined,
+    hollow: isFile && mode === "empty" ? [""] : below(all),
+  };
+}
+
+/** Before Docker 26, only a bind mount of its path in the engine gives a part of a volume. */
+function mountsInto({ tree, key }: Volume, path: string): [Mount, Mount][] {
+  return tree.mounts.map(({ mount, source }) => {
+    const { target, read_only = false, type, volume } = mount;
+    const part = tree.isFile ? basename(source) : relative(tree.source, source);
+    // The image's files go into an empty volume, but not into an empty bind mount.
+    const whole = { type: "volume", source: key, volume: { nocopy: type === "bind" || Boolean(volume?.nocopy) } };
+    const ofPart = { type: "bind", source: join(path, part), bind: { create_host_path: true } };
+    return [mount, { ...(part === "" ? whole : ofPart), target, read_only }];
+  });
+}

@@ -1,0 +1,36 @@
+// Creates Docker networks on which containers can have fixed addresses.
+import { docker } from "../../host/docker.ts";
+
+const ATTEMPTS = 5;
+
+/** The emulator steers only IPv4, and the engine's default may be both families. */
+export async function createNetwork(name: string, flags: readonly string[]): Promise<void> {
+  await docker("network", "create", "--ipv6=false", ...flags, "--", name);
+}
+
+/** Resolves with the subnet. Fixed addresses need an explicit subnet, so a trial network finds a free one first. */
+export async function createOnFreeSubnet(
+  name: string,
+  label: string,
+  flagsFor: (subnet: string) => readonly string[],
+): Promise<string> {
+  for (let attempt = 1; ; attempt++) {
+    await createNetwork(name, [`--label=${label}`]);
+    const subnet = await subnetOf(name);
+    await docker("network", "rm", name);
+    try {
+      await createNetwork(name, [`--label=${label}`, ...flagsFor(subnet)]);
+      return subnet;
+    } catch (error) {
+      // Another cluster may have taken the subnet in between.
+      if (attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
+export async function subnetOf(name: string): Promise<string> {
+  const all = await docker("network", "inspect", "--format={{range .IPAM.Config}}{{.Subnet}} {{end}}", name);
+  const subnet = all.split(" ").find((it) => it.includes("."));
+  if (subnet === undefined) throw new Error(`the Docker network ${name} has no IPv4 subnet`);
+  return subnet;
+}
