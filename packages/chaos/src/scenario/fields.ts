@@ -1,5 +1,6 @@
 // The options of a scenario, declared once for reading files and flags, writing files, and checking the library's input.
 import { ISOLATIONS, MODELS } from "@steppe/checkers";
+import { DNS_MODES } from "@steppe/cluster";
 import { PROBE_EXPECTATIONS } from "../expectations/probes.ts";
 import { WRITE_EXPECTATIONS } from "../expectations/writes.ts";
 import type { Field, Fields } from "../schema/field-types.ts";
@@ -43,6 +44,8 @@ export const FIELDS = {
     compose: ["compose", types.PATHS],
     compose_regions: ["composeRegions", types.REGION_BY_SERVICE],
     compose_profiles: ["composeProfiles", types.TEXTS],
+    compose_mounts: ["composeMounts", types.MODE_BY_MOUNT],
+    compose_dns: ["composeDns", types.oneOf(DNS_MODES)],
   },
   job: {
     file: ["file", types.TEXT],

@@ -1,5 +1,6 @@
 // Checks a plan against a cluster, before anything is done to it.
 import {
+  ALL_OTHERS,
   checkServices,
   driversOf,
   LOSSY_DISKS,
@@ -96,7 +97,18 @@ export function withRequirements(plan: Plan): Plan {
     ...(isBare && { natsNodes: 0, clients: 0 }),
   };
   const given = Object.entries(cluster).filter(([, value]) => value !== undefined);
-  return { ...plan, cluster: { ...needed, ...Object.fromEntries(given) } };
+  const fitted = { ...plan, cluster: { ...needed, ...Object.fromEntries(given) } };
+  // With lossy disks, the cluster makes the copies by itself.
+  return !lossyDisks && kinds.some((it) => OPERATIONS[it].takesServices && OPERATIONS[it].isDestructive)
+    ? withCopies(fitted)
+    : fitted;
+}
+
+/** The plan in which the Compose services write to a copy of the user's data, except where the user has chosen. */
+export function withCopies(plan: Plan): Plan {
+  const { cluster, project } = plan;
+  if (!project?.trees?.length) return plan;
+  return { ...plan, cluster: { ...cluster, composeMounts: { [ALL_OTHERS]: "copy", ...cluster.composeMounts } } };
 }
 
 /** `crash db` is short for `crash service:db`. */

@@ -25,7 +25,9 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
   readonly name: string;
   readonly cluster: ClusterShape;
   /** Of the scenario's own `compose`. A running cluster may have services although the scenario names none. */
-  readonly project?: Pick<ComposeProject, "services" | "regions"> | undefined;
+  readonly project?:
+    | (Pick<ComposeProject, "services" | "regions"> & Partial<Pick<ComposeProject, "trees" | "subnets">>)
+    | undefined;
   readonly durationMs: number;
   readonly readyTimeoutMs: number;
   readonly jobs: readonly JobSpec[];

@@ -1,6 +1,14 @@
 // The types of a scenario's options: how each is validated, and how it is read from and written to a file.
 
-import { formatDuration, formatOperation, type Operation, parseDuration, VALUE_TYPES } from "@steppe/cluster";
+import {
+  formatDuration,
+  formatOperation,
+  MOUNT_MODES,
+  type Operation,
+  parseDuration,
+  readChoices,
+  VALUE_TYPES,
+} from "@steppe/cluster";
 import { didYouMean } from "@steppe/model/did-you-mean";
 
 export interface FieldType {
@@ -31,12 +39,11 @@ export const PATHS: FieldType = {
   expected: "a path, or a list of paths",
   accepts: (it) => TEXT.accepts(it) || TEXTS.accepts(it),
 };
-/** A flag gives it as a list of `db=eu`. */
-export const REGION_BY_SERVICE: FieldType = {
-  expected: "a region for each service, such as db=eu",
-  accepts: (it) => isObject(it) && Object.values(it).every((value) => typeof value === "string"),
-  read: (it) => (Array.isArray(it) ? Object.fromEntries(it.map((pair) => String(pair).split("=", 2))) : it),
-};
+export const REGION_BY_SERVICE: FieldType = choices("a region for each service, such as db=eu", () => true);
+export const MODE_BY_MOUNT: FieldType = choices(
+  `one of ${MOUNT_MODES.join(", ")} for each mount, such as ./data=copy`,
+  (it) => MOUNT_MODES.some((mode) => mode === it),
+);
 export const SWITCH: FieldType = { expected: "true or false", accepts: (it) => typeof it === "boolean" };
 export const OBJECT: FieldType = { expected: "an object", accepts: isObject };
 export const COUNT: FieldType = {
@@ -151,4 +158,16 @@ function asFlag(value: unknown): string {
 
 function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** A map, which may also be written as its flag is: `us,db=eu`. */
+function choices(expected: string, accepts: (value: string) => boolean): FieldType {
+  return {
+    expected,
+    accepts: (it) => isObject(it) && Object.values(it).every((value) => typeof value === "string" && accepts(value)),
+    read(it) {
+      const items = typeof it === "string" ? it.split(",").map((item) => item.trim()) : it;
+      return Array.isArray(items) ? readChoices(items.map(String)) : it;
+    },
+  };
 }

@@ -18,8 +18,11 @@ export function sharedResource({
   checks,
 }: Plan): string | undefined {
   if (cluster.httpPort) return `port ${cluster.httpPort}`;
-  const [published] = project?.services.flatMap((it) => it.published) ?? [];
+  const [published] = project?.services.flatMap((it) => [...it.published, ...(it.publishedUdp ?? [])]) ?? [];
   if (published !== undefined) return `the published port ${published.wanted}`;
+  if (project?.subnets?.length) return `the subnet ${project.subnets[0]}`;
+  const shared = project?.trees?.find(({ choice }) => choice === "shared");
+  if (shared !== undefined) return shared.name;
   // With `network` or in containers, each node has its own ports. Docker tasks publish theirs on this machine.
   const unconfined = cluster.network || cluster.docker ? [] : jobs;
   if (STATIC_PORT.test(JSON.stringify(cluster.dockerJobs ? jobs : unconfined))) return "a job's static port";

@@ -4,7 +4,7 @@
 // violations need only one fault in the right place, which random faults would take many trials to try. Each
 // pattern has a sweep too. Random trials of the operations alone then alternate with those that have the patterns, so
 // the patterns only add to the trials that a seed gives without them.
-import { fitPlan, newLayout, withRequirements } from "../scenario/fit.ts";
+import { fitPlan, newLayout, withCopies, withRequirements } from "../scenario/fit.ts";
 import {
   kindsOf,
   longestLeaseMs,
@@ -31,7 +31,8 @@ export function planTrials(scenario: Plan, seed: number, asked?: readonly string
     throw new Error("a search requires a job or a Compose file, at whose services to aim the faults");
   if (scenario.workloads.length + scenario.probes.length + scenario.checks.length === 0)
     throw new Error("nothing to test: specify a workload or a probe");
-  const { cluster } = withRequirements({ ...scenario, kinds: asked ?? SEARCH_KINDS });
+  // All trials must start from the same data.
+  const { cluster } = withCopies(withRequirements({ ...scenario, kinds: asked ?? SEARCH_KINDS }));
   const base = { ...scenario, cluster };
   const layout = newLayout(base);
   const { jobs, workloads, faults } = scenario;
