@@ -7,9 +7,15 @@ export { ContainerCluster, type ContainerClusterState } from "./backends/docker/
 export type { ContainerOptions } from "./backends/docker/plan.ts";
 export { Cluster, type ClusterState } from "./backends/process/cluster.ts";
 export type { BaseCluster, CutOptions, NetworkSettings, Performed, Region } from "./base-cluster.ts";
-export type { Corruption, FileDamage } from "./disks/disks.ts";
+export type { Corruption, FileDamage, Uncovered } from "./disks/disks.ts";
 export type { Fault } from "./faults/active-faults.ts";
-export type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
+export type {
+  ComposeContainer,
+  ComposeOptions,
+  ComposeService,
+  MountMode,
+  PublishedPort,
+} from "./faults/compose-services.ts";
 export type { FaultKind, Operation, OperationKind } from "./faults/operations.ts";
 export { type HttpResponse, type RequestOptions, request } from "./http/request.ts";
 export type { RunJobOptions, RunJobResult } from "./jobs/run-job.ts";

@@ -131,14 +131,7 @@ export class RunningProject {
 
   /** Compose finds their order in the containers' labels. */
   async start(progress: Progress): Promise<void> {
-    const others = await otherContainers(this.#project.name);
-    for (const path of this.facts.sharedByDefault) {
-      const user = userOf(path, others);
-      if (user !== undefined)
-        throw new Error(
-          `the cluster's Compose services write to ${path}, which the container ${user} now has mounted: stop that container, or delete the cluster and start a new one`,
-        );
-    }
+    await this.#rejectSecondWriter();
     progress.onProgress?.("Starting the Compose services");
     await compose([`--project-name=${this.#project.composeName}`, "start"], progress);
     await this.#untilReady(progress);
@@ -239,11 +232,25 @@ export class RunningProject {
     for (let number = 1; number < last; number++)
       await up(number, "--no-start", "--", ...this.services.flatMap((it) => (it.replicas > number ? it.name : [])));
     await up(last, "--no-start");
+    await this.#rejectSecondWriter();
     await host.beforeStart();
     return await up(last, "--detach").then(
       () => undefined,
       (error: Error) => error,
     );
+  }
+
+  /** The user's project, or another run, may have started during a build, or while the cluster was stopped. */
+  async #rejectSecondWriter(): Promise<void> {
+    const { sharedByDefault } = this.facts;
+    const others = sharedByDefault.length === 0 ? [] : await otherContainers(this.#project.name);
+    for (const path of sharedByDefault) {
+      const user = userOf(path, others);
+      if (user === undefined) continue;
+      throw new Error(
+        `the cluster's Compose services would write to ${path}, which the container ${user} now has mounted: stop that container, or start a new cluster, which gets a copy`,
+      );
+    }
   }
 
   /** `up --wait` would reject a container that completes, such as a migration. */
