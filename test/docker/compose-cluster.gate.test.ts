@@ -105,6 +105,20 @@ test("services without a common network do not reach each other", () => {
   expect([get("proxy-1", "app"), get("proxy-2", "db"), get("db-1", "proxy")]).toEqual(["", undefined, undefined]);
 });
 
+test("the cluster's containers and the services on a second network reach each other", async () => {
+  const serve = "wget -qO- proxy && echo guest >/tmp/index.html && exec httpd -f -h /tmp";
+  const { container } = await cluster.runContainer("guest", "--init", REDIS_IMAGE, "sh", "-c", serve);
+  const address = docker(
+    "inspect",
+    `--format={{(index .NetworkSettings.Networks "${cluster.networkName}").IPAddress}}`,
+    container,
+  );
+  await eventually(() => expect([get("proxy-1", "guest"), get("proxy-1", address)]).toEqual(["guest", "guest"]));
+  expect(get("proxy-2", "eu-api:4646/v1/regions")).toBe('["eu","us"]');
+  (await cluster.connect("proxy", 80)).destroy();
+  docker("rm", "--force", container);
+});
+
 test("a partition of one service spares a service without a region, and leaves the networks apart", async () => {
   const { id, containers } = await cluster.apply("partition db");
   expect(containers).toEqual([containerOf("db-1")]);

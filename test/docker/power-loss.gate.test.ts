@@ -1,5 +1,5 @@
 // `power-loss` and `corrupt` in a cluster of containers. The tests share it, in order.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ContainerCluster } from "@steppe/cluster";
@@ -13,14 +13,16 @@ const redis = (appendfsync: string) => ({
   command: `redis-server --dir /data --appendonly yes --appendfsync ${appendfsync}`,
   labels: { "steppe.region": "us" },
 });
+const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
 const PROJECT = {
   services: {
     safe: { ...redis("always"), volumes: ["named:/data"] },
     unsafe: { ...redis("no"), volumes: ["/data"] },
+    disguised: { ...redis("no"), volumes: ["disguised:/data"] },
+    shared: { ...redis("no"), volumes: ["./shared:/data"] },
   },
-  volumes: { named: {} },
+  volumes: { named: {}, disguised: { driver_opts: { type: "none", o: "bind", device: join(folder, "own") } } },
 };
-const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
 let cluster: ContainerCluster;
 let before: string[];
 
@@ -34,12 +36,15 @@ beforeAll(async () => {
   before = everything();
   const compose = join(folder, "compose.yaml");
   writeFileSync(compose, JSON.stringify(PROJECT));
+  mkdirSync(join(folder, "own/earlier"), { recursive: true, mode: 0o750 });
+  chownSync(join(folder, "own"), 70, 71);
   cluster = await ContainerCluster.start({
     regions: ["us"],
     natsNodes: 0,
     dockerJobs: true,
     lossyDisks: true,
     compose,
+    composeMounts: { disguised: "empty", "./shared": "shared" },
   });
 });
 
@@ -68,6 +73,24 @@ test("a power loss leaves what was synced, in Compose volumes and in a docker ta
     expect([cli("safe", "get", "order"), cli("unsafe", "get", "order")]).toEqual(["1", ""]);
     expect(inTask("cat /local/file")).toBe("kept");
   });
+});
+
+test("a power loss takes the data of a bind mount in disguise, which is private, and names one that is shared", async () => {
+  const inService = (script: string) =>
+    docker("exec", `${cluster.networkName}-compose-disguised-1`, "sh", "-c", script);
+  expect(inService("stat -c '%u:%g %a' /data; ls /data; echo lost >/data/file")).toBe("70:71 750\nappendonlydir");
+
+  expect(await cluster.powerLoss("disguised")).toContainEqual(
+    expect.objectContaining({ path: "/data/file", effect: "lost file" }),
+  );
+  expect(await cluster.perform("power-loss shared")).toMatchObject({
+    damage: [],
+    uncovered: [{ mount: "/data", reason: expect.stringContaining(`it is your own ${folder}/shared`) }],
+  });
+  expect([readdirSync(join(folder, "own")), readdirSync(join(folder, "shared"))]).toEqual([
+    ["earlier"],
+    ["appendonlydir"],
+  ]);
 });
 
 test("corrupt truncates a file in the volume of a service that is down", async () => {

@@ -22,3 +22,16 @@ tar -C "$1" -c . | docker import -c 'ENV PATH=/bin' -c 'CMD ["sleep","1000"]' - 
     rmSync(folder, { recursive: true });
   }
 }
+
+/** Adds what the shell script `fill` puts into its working directory. */
+export function buildOnSmallImage(name: string, fill: string, port: number): void {
+  importSmallImage(`${name}-base`);
+  const cwd = mkdtempSync(join(tmpdir(), "steppe-image-"));
+  try {
+    execFileSync("sh", ["-ec", fill], { cwd, stdio: ["ignore", "ignore", "pipe"] });
+    const input = `FROM ${name}-base\nCOPY . /\nEXPOSE ${port}\n`;
+    execFileSync("docker", ["build", "-q", "-t", name, "-f", "-", "."], { cwd, input, stdio: "pipe" });
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}

@@ -14,19 +14,14 @@ export interface Tier {
   readonly releases: readonly string[];
 }
 
-export const GATE: Tier = { name: "gate", command: ".ci/run", programs: [], releases: RELEASES.slice(-1) };
+const POSTGRES = "postgresql=18:initdb,postgres,pg_basebackup,psql";
+
+export const GATE: Tier = { name: "gate", command: ".ci/run", programs: [POSTGRES], releases: RELEASES.slice(-1) };
 
 export const RELEASE: Tier = {
   name: "release",
   command: "npm run test:release --",
-  programs: [
-    "traefik=3.7.1",
-    "etcd=3.4.16:etcd,etcdctl",
-    "postgresql=18:initdb,postgres,pg_basebackup,psql",
-    "pytest",
-    "go-nocgo:go",
-    "actionlint",
-  ],
+  programs: ["traefik=3.7.1", "etcd=3.4.16:etcd,etcdctl", POSTGRES, "pytest", "go-nocgo:go", "actionlint"],
   releases: RELEASES,
 };
 

@@ -1,0 +1,16 @@
+import { buildOnSmallImage } from "./small-image.ts";
+
+/** The programs stay at their paths, from which they find their libraries and data. */
+const FILL = `bin=$(dirname "$(realpath "$(command -v postgres)")")
+share=$("$bin/pg_config" --sharedir) lib=$("$bin/pg_config" --pkglibdir)
+set -- "$bin/postgres" "$bin/initdb" "$bin/psql" "$lib/plpgsql.so" "$lib/dict_snowball.so"
+cp -L --parents "$@" $(ldd "$@" | grep -o '/[^ ]* (' | tr -d '(' | sort -u) .
+cp -RL --parents "$share"/*.* "$share/timezonesets" "$share/tsearch_data" "$share/extension"/plpgsql* .
+mkdir -p bin
+ln -s "$bin/postgres" "$bin/initdb" "$bin/psql" bin
+chmod -R a+rX .`;
+
+/** Puts an image under the name that has this machine's busybox, postgres, initdb and psql. */
+export function buildPostgresImage(name: string): void {
+  buildOnSmallImage(name, FILL, 5432);
+}
