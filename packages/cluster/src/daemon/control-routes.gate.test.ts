@@ -1,7 +1,7 @@
 // The control API of a real cluster, against the OpenAPI document that it serves.
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv2020 } from "ajv/dist/2020.js";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { Cluster } from "../backends/process/cluster.ts";
 import { OPERATION_KINDS, OPERATIONS } from "../faults/operations.ts";
 import { readOperation } from "../faults/read-operation.ts";
@@ -115,7 +115,20 @@ test.each([
   expect(cluster.faults).toEqual([]);
 });
 
+test.each([
+  ["", "container is required"],
+  ["container=db-1", "the cluster has no Compose project"],
+  ...["", "0", "-1", "1.5", "all", "10001"].map((it) => [`container=db-1&lines=${it}`, "from 1 to 10000"]),
+])("a request for output with the query %j is refused with the reason", async (query, reason) => {
+  expect(await call("GET", `/v1/compose-output?${query}`)).toMatchObject({
+    status: 400,
+    body: { error: expect.stringContaining(reason) },
+  });
+});
+
 test("every route of the document responds as it says", async () => {
+  // A cluster of processes has no Compose project.
+  vi.spyOn(cluster, "composeOutput").mockResolvedValueOnce("ready\n");
   const requests = [
     ["POST", "/v1/operations?check=true", "crash us"],
     ["POST", "/v1/operations", "api-refuse us -count 1"],
@@ -123,6 +136,7 @@ test("every route of the document responds as it says", async () => {
     ["GET", "/v1/cluster"],
     ["GET", "/v1/allocations?region=us"],
     ["GET", "/v1/compose-containers"],
+    ["GET", "/v1/compose-output?container=db-1&lines=5"],
     ["GET", "/v1/command"],
     ["POST", "/v1/operations", "kill us"],
     ["GET", "/v1/cluster?leaders=false"],

@@ -12,6 +12,7 @@ import { openApiDocument, type RouteDescription } from "./openapi/document.ts";
 import { BOOLEAN, described, INTEGER, listOf, object, optional, ref, STRING } from "./openapi/json-schema.ts";
 
 const BODY_MAX = 64 * 1024;
+const OUTPUT_LINES_MAX = 10_000;
 const JSON_TYPE = "application/json";
 
 export interface Served {
@@ -94,6 +95,16 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     returns: { [JSON_TYPE]: listOf(ref("ComposeContainer")) },
     handle: ({ controls }) => controls.cluster.composeContainers(),
   }),
+  "GET /v1/compose-output": route({
+    id: "getComposeOutput",
+    summary: "Get the last lines that a container of a Compose service wrote to stdout and stderr, even if it is down.",
+    query: {
+      container: described("A name from /v1/compose-containers.", STRING),
+      lines: optional(described(`How many, from 1 to ${OUTPUT_LINES_MAX}. Default: 200.`, INTEGER)),
+    },
+    returns: { [JSON_TYPE]: object({ output: STRING }) },
+    handle: composeOutput,
+  }),
   "GET /v1/command": route({
     id: "getCommand",
     summary: "Get the start of a command line that runs a program on the network of a cluster of processes.",
@@ -170,6 +181,14 @@ function operationIn(body: string): Operation {
     throw new Error(`the request body is not valid JSON: ${(cause as Error).message}`, { cause });
   }
   return typeof value === "string" ? parseOperation(value) : readOperation(value);
+}
+
+async function composeOutput({ controls, query }: Exchange<"container" | "lines">): Promise<object> {
+  const { container, lines = "200" } = query;
+  if (!container) throw new Error("container is required: GET /v1/compose-containers lists the names");
+  if (!/^[1-9]\d*$/.test(lines) || Number(lines) > OUTPUT_LINES_MAX)
+    throw new Error(`lines must be a whole number from 1 to ${OUTPUT_LINES_MAX}, got ${JSON.stringify(lines)}`);
+  return { output: await controls.cluster.composeOutput(container, Number(lines)) };
 }
 
 /** Tied to the request, so that a caller that dies leaves no writer behind. */
