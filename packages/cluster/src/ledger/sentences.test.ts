@@ -22,6 +22,7 @@ const HEALTHY: Effect = {
   refusal: undefined,
   silentServers: [],
 };
+const COMPOSE_DB = "steppe-66dc8d13-compose-db-1";
 const QUIET: Facts = {
   operation: { kind: "heal" },
   effects: [HEALTHY],
@@ -153,12 +154,26 @@ const CASES: Readonly<Record<string, Cases>> = {
     replaced,
     tasks([FROZEN], [TASK]),
   ],
+  composeHit: [
+    "The Compose container db-1 is frozen.",
+    { operation: { kind: "freeze", target: "eu" }, containers: ["cache", COMPOSE_DB] },
+    { operation: { kind: "freeze", target: "eu" }, containers: ["my-compose-db-1"] },
+  ],
   containersHit: [
     "The joined containers cache and db are down.",
-    { operation: { kind: "crash", target: "eu" }, containers: ["cache", "db"] },
+    { operation: { kind: "crash", target: "eu" }, containers: ["cache", "db", COMPOSE_DB] },
     { operation: { kind: "crash", target: "eu" } },
   ],
-  containersRestored: ["The joined container db is running again.", { restoredContainers: ["db"] }, {}],
+  composeRestored: [
+    "The Compose container db-1 is running again.",
+    { restoredContainers: [COMPOSE_DB] },
+    { restoredContainers: ["db"] },
+  ],
+  containersRestored: [
+    "The joined container db is running again.",
+    { restoredContainers: ["db"] },
+    { restoredContainers: [COMPOSE_DB] },
+  ],
   failover: [
     'Job "web" has failover enabled, so allocations may move after this report.',
     { failoverJobs: ["web"] },

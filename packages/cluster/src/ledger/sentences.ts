@@ -30,6 +30,8 @@ type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | fal
 const NOTABLE_GAP_MS = 300;
 /** A report knows nothing of the user's data, and must not seem to vouch for it. */
 const OWN = "to Steppe's own state";
+/** The project name of the cluster's copy. Users know a container by the rest, such as `db-1`. */
+const COMPOSE_PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
 
 const OPERATION: Table<Facts> = {
   done: (facts) => !isHealed(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
@@ -110,9 +112,10 @@ const TASKS: Table<AllocationChanges> = {
 };
 
 const CONTAINERS: Table<Facts> = {
-  containersHit: ({ containers, operation }) =>
-    containersAre(containers, OPERATIONS[operation.kind].outage?.replace("crashed", "down") ?? "under this fault"),
-  containersRestored: ({ restoredContainers }) => containersAre(restoredContainers, "running again"),
+  composeHit: (it) => containersAre("Compose", ofCompose(it.containers), stateUnder(it.operation)),
+  containersHit: (it) => containersAre("joined", notOfCompose(it.containers), stateUnder(it.operation)),
+  composeRestored: (it) => containersAre("Compose", ofCompose(it.restoredContainers), "running again"),
+  containersRestored: (it) => containersAre("joined", notOfCompose(it.restoredContainers), "running again"),
 };
 
 const FAILOVER: Table<readonly string[]> = {
@@ -199,9 +202,21 @@ function writes(count: number): string {
   return `${counted(count, "acknowledged write")} ${OWN}`;
 }
 
-function containersAre(names: readonly string[], state: string): string | false {
+function ofCompose(names: readonly string[]): string[] {
+  return names.filter((it) => COMPOSE_PREFIX.test(it)).map((it) => it.replace(COMPOSE_PREFIX, ""));
+}
+
+function notOfCompose(names: readonly string[]): string[] {
+  return names.filter((it) => !COMPOSE_PREFIX.test(it));
+}
+
+function stateUnder({ kind }: Operation): string {
+  return OPERATIONS[kind].outage?.replace("crashed", "down") ?? "under this fault";
+}
+
+function containersAre(origin: string, names: readonly string[], state: string): string | false {
   const [noun, verb] = names.length === 1 ? ["container", "is"] : ["containers", "are"];
-  return names.length > 0 && `The joined ${noun} ${new Intl.ListFormat("en").format(names)} ${verb} ${state}.`;
+  return names.length > 0 && `The ${origin} ${noun} ${new Intl.ListFormat("en").format(names)} ${verb} ${state}.`;
 }
 
 function seconds(ms: number): string {
