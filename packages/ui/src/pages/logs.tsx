@@ -1,15 +1,14 @@
 // Output of tasks: followed, searched, downloaded, of several allocations together.
 import { useSignal } from "@preact/signals";
 import { readLines } from "@steppe/api-client";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { address, choose, type JobName, to } from "../address.ts";
-import { colourPieces } from "../ansi.ts";
 import { api } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { filterOf } from "../filter.ts";
 import { Action } from "../parts/action.tsx";
+import { type LogLine, LogView } from "../parts/log-view.tsx";
 import { Problem, reasonOf } from "../parts/problem.tsx";
-import { Search } from "../parts/search.tsx";
 
 /** Browsers have six connections to a host: one is for events, one for all else. */
 const TOGETHER_MAX = 4;
@@ -24,10 +23,8 @@ export interface Source {
   readonly name: string;
 }
 
-interface Line {
-  readonly key: number;
+interface Line extends LogLine {
   readonly source: number;
-  readonly text: string;
 }
 
 interface TaskLogsProps {
@@ -95,9 +92,7 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
   const lines = useSignal<readonly Line[]>([]);
   const failure = useSignal<Error | undefined>(undefined);
   const retries = useSignal(0);
-  const search = useSignal("");
   const isFollowing = useSignal(true);
-  const box = useRef<HTMLPreElement>(null);
   useEffect(() => {
     const over = new AbortController();
     lines.value = [];
@@ -126,24 +121,17 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
       clearInterval(timer);
     };
   }, [type, region, retries.value]);
-  const wanted = search.value.toLowerCase();
-  const shown = wanted === "" ? lines.value : lines.value.filter(({ text }) => text.toLowerCase().includes(wanted));
-  const lastTop = useRef(0);
-  useLayoutEffect(() => {
-    if (!isFollowing.value || box.current === null) return;
-    box.current.scrollTo(0, box.current.scrollHeight);
-    lastTop.current = box.current.scrollTop;
-  }, [shown, isFollowing.value]);
-  // Only scrolling up stops following: the event of our own scrolling can arrive after the content has grown again.
-  const onScroll = ({ currentTarget: it }: { readonly currentTarget: HTMLElement }) => {
-    if (it.scrollHeight - it.scrollTop - it.clientHeight < 40) isFollowing.value = true;
-    else if (it.scrollTop < lastTop.current) isFollowing.value = false;
-    lastTop.current = it.scrollTop;
-  };
+  const sourceOf = ({ source }: Line) => (
+    <a class={`source s${source}`} href={to(["allocations", sources[source]?.allocation ?? ""], { region })}>
+      {sources[source]?.name}
+    </a>
+  );
   return (
-    <section class="card logs" aria-label="Logs">
-      <div class="filters">
-        <Search label="Filter lines" value="" onChange={(it) => (search.value = it)} />
+    <LogView
+      lines={lines.value}
+      isFollowing={isFollowing}
+      sourceOf={sources.length > 1 ? sourceOf : undefined}
+      choices={
         <select
           aria-label="Stream"
           value={type}
@@ -152,40 +140,19 @@ function Logs({ region, sources }: { readonly region: string; readonly sources: 
           <option>stdout</option>
           <option>stderr</option>
         </select>
-        <button type="button" aria-pressed={isFollowing.value} onClick={() => (isFollowing.value = !isFollowing.value)}>
-          {isFollowing.value ? "Following" : "Follow"}
-        </button>
-        <Action run={() => download(region, sources, type)}>Download</Action>
-      </div>
-      {failure.value && (
-        <p class="problem" role="alert">
-          {reasonOf(failure.value)}{" "}
-          <button type="button" onClick={() => retries.value++}>
-            Retry
-          </button>
-        </p>
-      )}
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys */}
-      <pre ref={box} role="log" aria-live="off" tabIndex={0} onScroll={onScroll}>
-        {shown.length === 0 && !failure.value && (
-          <span class="faint">{wanted === "" ? "No output yet." : "No matching lines."}</span>
-        )}
-        {shown.map(({ key, source, text }) => (
-          <div key={key}>
-            {sources.length > 1 && (
-              <a class={`source s${source}`} href={to(["allocations", sources[source]?.allocation ?? ""], { region })}>
-                {sources[source]?.name}
-              </a>
-            )}
-            {colourPieces(text).map((piece, n) => (
-              <span key={n} class={piece.style}>
-                {piece.text}
-              </span>
-            ))}
-          </div>
-        ))}
-      </pre>
-    </section>
+      }
+      actions={<Action run={() => download(region, sources, type)}>Download</Action>}
+      notice={
+        failure.value && (
+          <p class="problem" role="alert">
+            {reasonOf(failure.value)}{" "}
+            <button type="button" onClick={() => retries.value++}>
+              Retry
+            </button>
+          </p>
+        )
+      }
+    />
   );
 }
 
