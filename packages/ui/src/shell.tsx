@@ -5,6 +5,7 @@ import { isLive } from "./api/changes.ts";
 import { Allocation } from "./pages/allocation.tsx";
 import { Client } from "./pages/client.tsx";
 import { Clients } from "./pages/clients.tsx";
+import { ComposeContainerPage } from "./pages/compose.tsx";
 import { Evaluations } from "./pages/evaluations.tsx";
 import { Job } from "./pages/job.tsx";
 import { Jobs } from "./pages/jobs.tsx";
@@ -48,6 +49,7 @@ const PAGES: readonly Page[] = [
     show: Evaluations,
   },
   { path: "services", name: "Services", show: Services },
+  { path: "compose", show: ComposeContainerPage },
   { path: "variables", name: "Variables", show: Variables },
 ];
 

@@ -3,6 +3,7 @@
 import { signal } from "@preact/signals";
 import { tokenHeader } from "@steppe/api-client";
 import type { ClusterEvent, ClusterStatus, Operation } from "@steppe/cluster";
+import { useEffect } from "preact/hooks";
 import { about } from "../regions.ts";
 import { token } from "./request.ts";
 
@@ -18,8 +19,17 @@ export const events = signal<readonly ClusterEvent[]>([]);
 /** What this tab asked for, until its report is there. The controls work through it in order. */
 export const underWay = signal<readonly Operation[]>([]);
 
+/** Keeps `cluster` and `events` current while the calling page is shown. */
+export function useControls(): void {
+  useEffect(() => {
+    const over = new AbortController();
+    followFaults(over.signal);
+    return () => over.abort();
+  }, [token.value]);
+}
+
 /** Follows them until the signal aborts. From another machine, or without the token that they may require, nothing is shown. */
-export function followFaults(signal: AbortSignal): void {
+function followFaults(signal: AbortSignal): void {
   const { Controls } = about.value;
   if (Controls === null) return;
   const source = new EventSource(`${Controls}/v1/events?${new URLSearchParams({ token: token.value })}`);
@@ -60,11 +70,12 @@ async function refresh(): Promise<void> {
   cluster.value = await ask<ClusterStatus>("cluster?leaders=false").catch(() => cluster.value);
 }
 
-async function ask<T>(path: string, options?: RequestInit): Promise<T> {
+/** The cause of a refusal is its HTTP status. */
+export async function ask<T>(path: string, options?: RequestInit): Promise<T> {
   const headers = tokenHeader(token.value);
   const response = await fetch(`${about.value.Controls}/v1/${path}`, { ...options, headers }).catch(() => {
     throw new Error("The cluster's control API is unreachable. Check it with `steppe cluster status`.");
   });
-  if (!response.ok) throw new Error(((await response.json()) as { error: string }).error);
+  if (!response.ok) throw new Error(((await response.json()) as { error: string }).error, { cause: response.status });
   return (await response.json()) as T;
 }

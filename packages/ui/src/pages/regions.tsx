@@ -1,9 +1,10 @@
-import { useEffect } from "preact/hooks";
-import { cluster, followFaults } from "../api/faults.ts";
-import { api, quietApi, token } from "../api/request.ts";
+import { useComposeContainers } from "../api/compose.ts";
+import { cluster, useControls } from "../api/faults.ts";
+import { api, quietApi } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
 import { Problem } from "../parts/problem.tsx";
 import { regions } from "../regions.ts";
+import { OutsideRegions } from "./regions/compose-list.tsx";
 import { Faults } from "./regions/faults.tsx";
 import { RegionCard } from "./regions/region-card.tsx";
 import { OtherServers } from "./regions/region-controls.tsx";
@@ -25,11 +26,8 @@ export function Regions() {
   const jobs = useLoaded("moved jobs", (signal) => quietApi.call("GET /v1/jobs/regions", { namespace: "*", signal }), {
     everyMs: 3000,
   });
-  useEffect(() => {
-    const over = new AbortController();
-    followFaults(over.signal);
-    return () => over.abort();
-  }, [token.value]);
+  useControls();
+  const compose = useComposeContainers();
   const known = (members.value?.Members ?? []).filter(({ Status }) => Status !== "left");
   // Until it is known which there are, those of the last visit.
   const names = stored.value?.map(({ Name }) => Name) ?? [...regions.value.keys()];
@@ -39,6 +37,7 @@ export function Regions() {
       <h1>Regions</h1>
       <OtherServers />
       <Problem of={members} what="the servers" />
+      {compose.error && <Problem of={compose} what="the Compose containers" />}
       <div class="cards">
         {sorted.map((name) => (
           <RegionCard
@@ -49,9 +48,11 @@ export function Regions() {
               sorted.length > 1 && !statuses.error ? statuses.value?.find(({ Name }) => Name === name) : undefined
             }
             jobs={jobs.error ? [] : (jobs.value ?? [])}
+            containers={compose.rows.filter(({ service }) => service.region === name)}
             reload={statuses.reload}
           />
         ))}
+        <OutsideRegions containers={compose.rows.filter(({ service }) => service.region === undefined)} />
       </div>
       <div class="beside">
         <RegionMap names={sorted} />

@@ -1,4 +1,5 @@
 import { address, to, toJob } from "../address.ts";
+import { cluster, useControls } from "../api/faults.ts";
 import { isDark, read } from "../api/read.ts";
 import { EVERYWHERE } from "../api/request.ts";
 import { useLoaded } from "../api/use-loaded.ts";
@@ -7,8 +8,9 @@ import { Copied } from "../parts/copied.tsx";
 import { Missing } from "../parts/missing.tsx";
 import { Problem } from "../parts/problem.tsx";
 import { Table } from "../parts/table.tsx";
+import { ComposeTable } from "./compose.tsx";
 
-/** What jobs offer, in all regions; `services/NAME` shows where. */
+/** What jobs offer, in all regions; `services/NAME` shows where. A local cluster's Compose services come first. */
 export function Services() {
   const { path, query } = address.value;
   const [, name] = path;
@@ -21,6 +23,8 @@ function regionText(region: string): string {
 }
 
 function List() {
+  useControls();
+  const hasCompose = Boolean(cluster.value?.composeServices?.length);
   const loaded = useLoaded(
     "services",
     (signal) => read("GET /v1/services", { region: EVERYWHERE, namespace: "*", signal }),
@@ -32,11 +36,15 @@ function List() {
   return (
     <>
       <h1>Services</h1>
+      {hasCompose && <ComposeTable />}
       <section class="card" aria-label="Services">
+        {hasCompose && <h2>Services of jobs</h2>}
         <Problem of={loaded} what="the services" />
         <Missing regions={missing} />
         <Copied />
-        {loaded.value && rows.length === 0 && <p class="faint">No services are registered.</p>}
+        {loaded.value && rows.length === 0 && (
+          <p class="faint">{hasCompose ? "No job has registered a service." : "No services are registered."}</p>
+        )}
         {rows.length > 0 && (
           <Table heads={["Service", "Namespace", "Regions", "Tags"]}>
             {[...named].map(([key, places]) => {

@@ -1,6 +1,7 @@
 import type { ClusterStatus } from "@steppe/cluster";
 import { formatOperation, isUndoneBy, OPERATIONS } from "@steppe/cluster/operations";
 import { type ClusterEvent, cluster, events, perform, underWay } from "../../api/faults.ts";
+import { describeContainers } from "../../compose.ts";
 import { Action } from "../../parts/action.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { OperationForm } from "./operation-form.tsx";
@@ -46,7 +47,7 @@ function InEffect({ faults }: Pick<ClusterStatus, "faults">) {
             <span class="faint">{id}</span>
             <code>{formatOperation(operation)}</code>
             {OPERATIONS[operation.kind].counterpart && <span class="faint">does not affect tasks</span>}
-            {containers && <span class="faint">joined containers: {containers.join(", ")}</span>}
+            {containers && <span class="faint">{describeContainers(containers)}</span>}
             <Action label={`Undo ${formatOperation(operation)}`} run={() => perform({ kind: "undo", id })}>
               Undo
             </Action>

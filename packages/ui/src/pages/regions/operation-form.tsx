@@ -8,6 +8,7 @@ import {
   VALUE_TYPES,
 } from "@steppe/cluster/operations";
 import { perform, underWay } from "../../api/faults.ts";
+import { targetsOf } from "../../compose.ts";
 import { Action } from "../../parts/action.tsx";
 
 /** Any operation that the cluster can do. It builds a command line, so it accepts and refuses what the command does. */
@@ -73,13 +74,19 @@ export function OperationForm({ status }: { readonly status: ClusterStatus }) {
 }
 
 /** Undefined where the value is typed. */
-function choicesOf({ regions }: ClusterStatus, kind: OperationKind, parameter: Parameter): string[] | undefined {
+function choicesOf(status: ClusterStatus, kind: OperationKind, parameter: Parameter): string[] | undefined {
+  const { regions, composeServices = [] } = status;
   if (parameter.type !== "name") return undefined;
   if (OPERATIONS[kind].scope === "region") return regions.map(({ name }) => name);
   const parts = regions
     .flatMap((it) => it.parts)
     .filter(({ role }) => OPERATIONS[kind].roles?.some((it) => it === role) ?? true);
-  return [...(parameter.isRequired ? [] : [""]), ...regions.map(({ name }) => name), ...parts.map(({ id }) => id)];
+  return [
+    ...(parameter.isRequired ? [] : [""]),
+    ...regions.map(({ name }) => name),
+    ...(OPERATIONS[kind].takesServices ? targetsOf(composeServices) : []),
+    ...parts.map(({ id }) => id),
+  ];
 }
 
 function wordsOf({ flag, type }: Parameter, text: string): string[] {

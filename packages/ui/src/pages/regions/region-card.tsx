@@ -3,11 +3,13 @@ import { to } from "../../address.ts";
 import { unanswered } from "../../api/changes.ts";
 import { api } from "../../api/request.ts";
 import { useLoaded } from "../../api/use-loaded.ts";
+import type { ContainerRow } from "../../compose.ts";
 import { counted } from "../../counted.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { about, note, regions, type Seen } from "../../regions.ts";
 import { isBehindDeadAgent } from "./behind-dead-agent.ts";
+import { ComposeList } from "./compose-list.tsx";
 import { summaryFromCopy } from "./copied-summary.ts";
 import { Failover } from "./failover.tsx";
 import { MovedJobs } from "./moved-jobs.tsx";
@@ -24,11 +26,12 @@ interface RegionCardProps {
   readonly status: RegionStatus | undefined;
   /** The multiregion jobs of all regions. */
   readonly jobs: readonly JobRegions[];
+  readonly containers: readonly ContainerRow[];
   readonly reload: () => void;
 }
 
 /** One region as it is now, or as it was when it was last heard of. */
-export function RegionCard({ name, members, status, jobs, reload }: RegionCardProps) {
+export function RegionCard({ name, members, status, jobs, containers, reload }: RegionCardProps) {
   useLoaded(`region ${name}`, (signal) => learn(name, signal), { topics: ["Node"], region: name, everyMs: 2000 });
   const { seen, failure = unanswered.value.get(name) } = regions.value.get(name) ?? {};
   const isDark = failure !== undefined || status?.Reachable === false;
@@ -42,6 +45,8 @@ export function RegionCard({ name, members, status, jobs, reload }: RegionCardPr
         {name === about.value.Region && <span class="faint">serves this UI</span>}
         {isDark ? <Badge status={absence} /> : seen && <Badge status={status?.Status ?? "reachable"} />}
       </header>
+      {/* Above the notice on old data: the engine gives these states, also for a region that is dark. */}
+      <ComposeList containers={containers} />
       {isDark && (
         <p class="old" role="status">
           {seen === undefined ? (

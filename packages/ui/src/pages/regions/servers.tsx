@@ -1,5 +1,4 @@
 import type { Member } from "@steppe/api-client";
-import type { ProcessStatus } from "@steppe/cluster";
 import { OPERATIONS } from "@steppe/cluster/operations";
 import { cluster, perform } from "../../api/faults.ts";
 import { Action } from "../../parts/action.tsx";
@@ -36,7 +35,7 @@ export function Servers({ region, members, leader = "", isDark }: ServersProps) 
             <span class={`dot ${state ? "bad" : isDark ? "off" : "good"}`} />
             {name} {state && !isAllAlike && <Badge status={state} />}
             {!isDark && !state && isSame(member?.Name ?? "", leader) && <Badge status="leader" />}
-            {broken && <Revive part={broken} />}
+            {broken && <Revive target={broken.id} state={broken.state} />}
           </li>
         );
       })}
@@ -44,14 +43,20 @@ export function Servers({ region, members, leader = "", isDark }: ServersProps) 
   );
 }
 
-function Revive({ part: { id, state } }: { readonly part: ProcessStatus }) {
+interface ReviveProps {
+  readonly target: string;
+  readonly name?: string;
+  readonly state: string;
+}
+
+export function Revive({ target, name = target, state }: ReviveProps) {
   const isStalled = OPERATIONS.resume.states?.some((it) => it === state);
   const verb = isStalled ? "Resume" : "Restart";
   return (
     <Action
-      label={`${verb} ${id}`}
+      label={`${verb} ${name}`}
       disabled={state === "starting"}
-      run={() => perform({ kind: isStalled ? "resume" : "restart", target: id })}
+      run={() => perform({ kind: isStalled ? "resume" : "restart", target })}
     >
       {verb}
     </Action>

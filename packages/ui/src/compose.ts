@@ -1,0 +1,59 @@
+// The Compose services of a local cluster, by the names that their user knows.
+import type { ClusterStatus, ComposeContainer, ComposeService } from "@steppe/cluster";
+import { OPERATIONS } from "@steppe/cluster/operations";
+
+/** The project name of the cluster's copy. */
+const PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
+
+export interface ContainerRow {
+  /** Such as `db-1`. */
+  readonly name: string;
+  readonly service: ComposeService;
+  readonly container: ComposeContainer;
+  /** `crashed` or `frozen` under a fault; else the health of a running container; else Docker's state. */
+  readonly state: string;
+  /** Whether a fault keeps the container down. */
+  readonly isHeld: boolean;
+}
+
+export function rowsOf(
+  { composeServices = [], faults = [] }: Partial<Pick<ClusterStatus, "composeServices" | "faults">>,
+  containers: readonly ComposeContainer[],
+): ContainerRow[] {
+  return containers.flatMap((container) => {
+    const service = composeServices.find(({ name }) => name === container.service);
+    if (service === undefined) return [];
+    const outages = faults.flatMap(({ operation, containers: hit }) =>
+      hit?.includes(container.name) ? (OPERATIONS[operation.kind].outage ?? []) : [],
+    );
+    const outage = outages.includes("crashed") ? "crashed" : outages[0];
+    // Docker keeps a health status for a container that is down.
+    const state = outage ?? (container.state === "running" ? (container.health ?? "running") : container.state);
+    return { name: shortName(container.name), service, container, state, isHeld: outage !== undefined };
+  });
+}
+
+/** Each service that has a region, and each of its containers if it has several. Services on one machine appear once. */
+export function targetsOf(services: readonly ComposeService[]): string[] {
+  const targets = services.flatMap(({ machine, replicas }) => {
+    if (machine === undefined || replicas === 0) return [];
+    return [machine, ...Array.from({ length: replicas > 1 ? replicas : 0 }, (_, n) => `${machine}/${n + 1}`)];
+  });
+  return [...new Set(targets)];
+}
+
+/** The containers that a fault hit: `Compose containers: db-1, db-2; joined containers: cache`. */
+export function describeContainers(names: readonly string[]): string {
+  const groups = Map.groupBy(names, (it) => (PREFIX.test(it) ? "Compose" : "joined"));
+  return [...groups].map(([origin, group]) => `${origin} containers: ${group.map(shortName).join(", ")}`).join("; ");
+}
+
+export function describePorts({ published }: ComposeService): string {
+  return published
+    .map(({ wanted, actual }) => (actual === wanted ? actual : `${actual} (${wanted} was in use)`))
+    .join(", ");
+}
+
+function shortName(container: string): string {
+  return container.replace(PREFIX, "");
+}
