@@ -1,4 +1,5 @@
 // What the web page loads of this package. Nothing here may import Node's modules.
+export { describeContainers, shortName } from "./faults/compose-services.ts";
 export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation } from "./faults/read-operation.ts";

@@ -20,12 +20,14 @@ export {
   ALL_OTHERS,
   containerProblem,
   DNS_MODES,
+  describeContainers,
   liveCopyHints,
   MOUNT_MODES,
   readChoices,
   rejectOutsider,
   serviceNames,
   servicesNamed,
+  shortName,
 } from "./faults/compose-services.ts";
 export { isFault, LOSSY_DISKS, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";

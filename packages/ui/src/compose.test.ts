@@ -1,6 +1,7 @@
 import type { ComposeContainer, ComposeService } from "@steppe/cluster";
+import { describeContainers } from "@steppe/cluster/operations";
 import { expect, test } from "vitest";
-import { describeContainers, describePorts, rowsOf, targetsOf } from "./compose.ts";
+import { describePorts, rowsOf, targetsOf } from "./compose.ts";
 
 const NAME = "steppe-66dc8d13-compose-db-1";
 const DB: ComposeService = {

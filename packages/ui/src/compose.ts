@@ -1,9 +1,6 @@
 // The Compose services of a local cluster, by the names that their user knows.
 import type { ClusterStatus, ComposeContainer, ComposeService } from "@steppe/cluster";
-import { OPERATIONS } from "@steppe/cluster/operations";
-
-/** The project name of the cluster's copy. */
-const PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
+import { OPERATIONS, shortName } from "@steppe/cluster/operations";
 
 export interface ContainerRow {
   /** Such as `db-1`. */
@@ -42,18 +39,8 @@ export function targetsOf(services: readonly ComposeService[]): string[] {
   return [...new Set(targets)];
 }
 
-/** The containers that a fault hit: `Compose containers: db-1, db-2; joined containers: cache`. */
-export function describeContainers(names: readonly string[]): string {
-  const groups = Map.groupBy(names, (it) => (PREFIX.test(it) ? "Compose" : "joined"));
-  return [...groups].map(([origin, group]) => `${origin} containers: ${group.map(shortName).join(", ")}`).join("; ");
-}
-
-export function describePorts({ published }: ComposeService): string {
-  return published
-    .map(({ wanted, actual }) => (actual === wanted ? actual : `${actual} (${wanted} was in use)`))
-    .join(", ");
-}
-
-function shortName(container: string): string {
-  return container.replace(PREFIX, "");
+export function describePorts({ published, publishedUdp = [] }: ComposeService): string {
+  const describe = ({ wanted, actual }: ComposeService["published"][number], suffix: string): string =>
+    `${actual}${suffix}${actual === wanted ? "" : ` (${wanted} was in use)`}`;
+  return [...published.map((it) => describe(it, "")), ...publishedUdp.map((it) => describe(it, "/udp"))].join(", ");
 }

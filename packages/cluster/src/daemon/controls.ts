@@ -126,11 +126,11 @@ export class Controls {
     const report = await reportOn(cluster, operation, async () => {
       performed = await cluster.perform(operation);
     });
-    const { damage } = performed;
+    const { damage, uncovered = [] } = performed;
     const ofDisks =
-      damage?.length === 0
+      damage?.length === 0 && uncovered.length === 0
         ? ["Nothing was lost: all changes were synced, or survived by the seed."]
-        : describeDamage(damage ?? []);
+        : [...describeDamage(damage ?? []), ...uncovered.map(({ reason }) => `Not tested: ${reason}.`)];
     const head = { id: this.#events.length + 1, time: new Date().toISOString(), operation };
     const event = { ...head, ...performed, ...report, lines: report.lines.toSpliced(1, 0, ...ofDisks) };
     this.#events.push(event);

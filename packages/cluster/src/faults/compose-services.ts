@@ -83,6 +83,8 @@ export interface ComposeContainer {
 }
 
 const PREFIX = "service:";
+/** The project name of a cluster's copy, which differs in each run. */
+const COPY_PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
 
 /** Reads the items of a flag such as `-compose-regions us,db=eu`, in which a value alone is that of all others. */
 export function readChoices(items: readonly string[]): Record<string, string> {
@@ -128,6 +130,22 @@ export function rejectOutsider({ name }: ComposeService): never {
 
 export function howToPlace(service: string, region: string): string {
   return `give it the label steppe.region: ${region}, or pass -compose-regions ${service}=${region}`;
+}
+
+export function isComposeContainer(name: string): boolean {
+  return COPY_PREFIX.test(name);
+}
+
+/** `db-1` for a container of a Compose service. Any other name is returned as it is. */
+export function shortName(container: string): string {
+  return container.replace(COPY_PREFIX, "");
+}
+
+/** The containers that a fault hit: `Compose containers: db-1, db-2; joined containers: cache`. */
+export function describeContainers(names: readonly string[]): string {
+  const originOf = (name: string): string => (isComposeContainer(name) ? "Compose" : "joined");
+  const namesOf = (origin: string): string[] => names.filter((it) => originOf(it) === origin).map(shortName);
+  return [...new Set(names.map(originOf))].map((it) => `${it} containers: ${namesOf(it).join(", ")}`).join("; ");
 }
 
 /** Why services may have failed to start, and the remedy. */

@@ -17,7 +17,7 @@ export const TARGET: Parameter = {
   field: "target",
   type: "name",
   isRequired: true,
-  help: "The region or process to act on.",
+  help: "The region or process to act on, or for some operations a Compose service.",
 };
 
 /** Processes, the links between them, clients' requests to their HTTP APIs, a whole region, or other faults. */

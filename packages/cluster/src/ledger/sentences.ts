@@ -1,4 +1,5 @@
 // Every sentence that a report can print. Each row returns its sentence if the observations support it.
+import { isComposeContainer, shortName } from "../faults/compose-services.ts";
 import { OPERATIONS, type Operation } from "../faults/operations.ts";
 import type { AllocationChanges } from "./allocations.ts";
 import type { Effect } from "./observe.ts";
@@ -30,8 +31,6 @@ type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | fal
 const NOTABLE_GAP_MS = 300;
 /** A report knows nothing of the user's data, and must not seem to vouch for it. */
 const OWN = "to Steppe's own state";
-/** The project name of the cluster's copy. Users know a container by the rest, such as `db-1`. */
-const COMPOSE_PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
 
 const OPERATION: Table<Facts> = {
   done: (facts) => !isHealed(facts) && OPERATIONS[facts.operation.kind].describe(facts.operation),
@@ -203,11 +202,11 @@ function writes(count: number): string {
 }
 
 function ofCompose(names: readonly string[]): string[] {
-  return names.filter((it) => COMPOSE_PREFIX.test(it)).map((it) => it.replace(COMPOSE_PREFIX, ""));
+  return names.filter(isComposeContainer).map(shortName);
 }
 
 function notOfCompose(names: readonly string[]): string[] {
-  return names.filter((it) => !COMPOSE_PREFIX.test(it));
+  return names.filter((it) => !isComposeContainer(it));
 }
 
 function stateUnder({ kind }: Operation): string {

@@ -2,6 +2,7 @@ import {
   type ClusterStatus,
   type ComposeService,
   callControls,
+  describeContainers,
   findControls,
   formatOperation,
   readState,
@@ -42,7 +43,7 @@ export async function statusOf(folder: string): Promise<Status> {
 export function describeStatus({ regions, links, faults, network, token, composeServices = [] }: Status): string[] {
   const faultLines = faults.map(
     ({ id, operation, containers }) =>
-      `${id}  ${formatOperation(operation)}${containers ? `  (joined containers: ${containers.join(", ")})` : ""}`,
+      `${id}  ${formatOperation(operation)}${containers ? `  (${describeContainers(containers)})` : ""}`,
   );
   return [
     ...partsTable(regions),

@@ -1,7 +1,6 @@
 import type { ClusterStatus } from "@steppe/cluster";
-import { formatOperation, isUndoneBy, OPERATIONS } from "@steppe/cluster/operations";
+import { describeContainers, formatOperation, isUndoneBy, OPERATIONS } from "@steppe/cluster/operations";
 import { type ClusterEvent, cluster, events, perform, underWay } from "../../api/faults.ts";
-import { describeContainers } from "../../compose.ts";
 import { Action } from "../../parts/action.tsx";
 import { Ago } from "../../parts/times.tsx";
 import { OperationForm } from "./operation-form.tsx";

@@ -166,8 +166,8 @@ test("the cluster's copy has none of the user's names in the engine, and publish
 });
 
 test("the region for all others goes to the services that have none, and share no network with one that has", () => {
-  const services = { app: {}, db: inRegion("eu"), sidecar: sharing("service:db"), tool: {} };
-  const placed = placeServices({ services } as Model, { "*": "us", tool: "" });
+  const services = { app: {}, db: inRegion("eu"), sidecar: { network_mode: "service:db" }, tool: {} };
+  const placed = placeServices({ services }, { "*": "us", tool: "" });
   expect(placed.map(({ region }) => region)).toEqual(["us", "eu", "eu", undefined]);
 });
 

@@ -53,3 +53,13 @@ async function isInUse(port: Port, others: readonly OtherContainer[]): Promise<b
 function fixedPort({ published = "" }: Port): number | undefined {
   return /^[1-9]\d*$/.test(published) ? Number(published) : undefined;
 }
+
+export function describeMovedPorts({ name, published, publishedUdp = [] }: ComposeService): string[] {
+  return Object.entries({ Port: published, "UDP port": publishedUdp }).flatMap(([noun, ports]) =>
+    ports.flatMap(({ wanted, actual }) =>
+      wanted === actual
+        ? []
+        : `${noun} ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`,
+    ),
+  );
+}

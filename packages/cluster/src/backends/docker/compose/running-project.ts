@@ -1,6 +1,6 @@
 // The cluster's copy of a Compose project in the engine. Faults reach its containers as joined ones.
 
-import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { own } from "@steppe/model";
@@ -10,46 +10,25 @@ import {
   containerProblem,
   liveCopyHints,
 } from "../../../faults/compose-services.ts";
-import { dockerWith, inspectAll, LONG, streamDocker } from "../../../host/docker.ts";
+import { dockerWith, inspectAll, LONG } from "../../../host/docker.ts";
 import { onEach } from "../../../process.ts";
 import type { ClusterOptions } from "../../../topology/options.ts";
 import type { Engine } from "../create-arguments.ts";
 import { isEmulated, joinedMachine } from "../emulator/protocol.ts";
 import type { Project } from "../project.ts";
 import { compose } from "./command.ts";
+import { lastOutput, writeLog } from "./container-output.ts";
 import { type EngineMount, readMounts } from "./engine-mounts.ts";
 import { dataAt, describeTrees, hostMounts, type SettledTree, settleTrees, userOf } from "./host-mounts.ts";
+import { hasFailed, type Inspection, serviceOf, timeOf } from "./inspection.ts";
 import { formatModel, type Model, type Port } from "./model.ts";
 import type { Network } from "./networks.ts";
 import { otherContainers } from "./other-containers.ts";
 import { ownCopy, type Site } from "./own-copy.ts";
-import { movePorts, publishedBy } from "./ports.ts";
+import { describeMovedPorts, movePorts, publishedBy } from "./ports.ts";
 import { createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
-
-interface Inspection {
-  readonly Id: string;
-  readonly Name: string;
-  readonly RestartCount: number;
-  readonly State: {
-    readonly Status: string;
-    readonly Pid: number;
-    readonly ExitCode: number;
-    readonly StartedAt: string;
-    readonly FinishedAt: string;
-    readonly Health?: { readonly Status: string };
-  };
-  readonly Config: { readonly Labels: Readonly<Record<string, string>>; readonly ExposedPorts?: object | null };
-  readonly HostConfig: { readonly NetworkMode: string };
-  readonly Mounts: readonly EngineMount[];
-  readonly NetworkSettings: {
-    readonly Networks: Readonly<
-      Record<string, { readonly IPAddress: string; readonly IPAMConfig?: { readonly IPv4Address?: string } | null }>
-    > | null;
-    readonly Ports: Readonly<Record<string, readonly { readonly HostPort: string }[] | null>> | null;
-  };
-}
 
 /** What the engine's records do not tell about a copy. A stored format, which a cluster of 0.3.0 lacks. */
 export interface CopyFacts {
@@ -77,8 +56,6 @@ const POLL_MS = 250;
 const PROGRESS_EVERY_MS = 5_000;
 /** Another run may take a port between the test and its use. */
 const PORT_ATTEMPTS = 3;
-/** A service may exit a few times until another is up, which is what its restart policy is for. */
-const RESTARTS_MAX = 8;
 const LAST_LINES = 10;
 
 /** @internal */
@@ -318,15 +295,6 @@ export class RunningProject {
   }
 }
 
-function hasFailed({ State: { Status, ExitCode, Health }, RestartCount }: Inspection): boolean {
-  if (Status === "running") return Health?.Status === "unhealthy";
-  return Status === "restarting" ? RestartCount >= RESTARTS_MAX : Status !== "created" && ExitCode !== 0;
-}
-
-function serviceOf({ Config }: Inspection): string {
-  return Config.Labels["com.docker.compose.service"] ?? "";
-}
-
 function inCopy(
   service: ComposeService,
   { services }: Model,
@@ -341,34 +309,4 @@ function inCopy(
     ...publishedBy(own(services, service.name) ?? {}, movedPorts),
     ...(liveCopies.length > 0 && { liveCopies }),
   };
-}
-
-function describeMovedPorts({ name, published, publishedUdp = [] }: ComposeService): string[] {
-  return Object.entries({ Port: published, "UDP port": publishedUdp }).flatMap(([noun, ports]) =>
-    ports.flatMap(({ wanted, actual }) =>
-      wanted === actual
-        ? []
-        : `${noun} ${wanted} is in use, so the Compose service ${name} has port ${actual} instead.`,
-    ),
-  );
-}
-
-/** The engine gives the year 1 for what has not happened. */
-function timeOf(text: string): string | undefined {
-  return Date.parse(text) > 0 ? new Date(text).toISOString() : undefined;
-}
-
-async function lastOutput(container: string, lines: number): Promise<string> {
-  const chunks: Buffer[] = [];
-  await streamDocker({}, ["logs", `--tail=${lines}`, container], ({ stdout, stderr }) => {
-    for (const stream of [stdout, stderr]) stream.on("data", (chunk: Buffer) => chunks.push(chunk));
-  });
-  return Buffer.concat(chunks).toString();
-}
-
-async function writeLog(container: string, path: string): Promise<void> {
-  const file = openSync(path, "w", 0o600);
-  await streamDocker({}, ["logs", "--timestamps", container], ({ stdout, stderr }) => {
-    for (const stream of [stdout, stderr]) stream.on("data", (piece: Buffer) => writeSync(file, piece));
-  }).finally(() => closeSync(file));
 }

@@ -1,0 +1,42 @@
+// The engine's record of a Compose container.
+import type { EngineMount } from "./engine-mounts.ts";
+
+export interface Inspection {
+  readonly Id: string;
+  readonly Name: string;
+  readonly RestartCount: number;
+  readonly State: {
+    readonly Status: string;
+    readonly Pid: number;
+    readonly ExitCode: number;
+    readonly StartedAt: string;
+    readonly FinishedAt: string;
+    readonly Health?: { readonly Status: string };
+  };
+  readonly Config: { readonly Labels: Readonly<Record<string, string>>; readonly ExposedPorts?: object | null };
+  readonly HostConfig: { readonly NetworkMode: string };
+  readonly Mounts: readonly EngineMount[];
+  readonly NetworkSettings: {
+    readonly Networks: Readonly<
+      Record<string, { readonly IPAddress: string; readonly IPAMConfig?: { readonly IPv4Address?: string } | null }>
+    > | null;
+    readonly Ports: Readonly<Record<string, readonly { readonly HostPort: string }[] | null>> | null;
+  };
+}
+
+/** A service may exit a few times until another is up, which is what its restart policy is for. */
+const RESTARTS_MAX = 8;
+
+export function hasFailed({ State: { Status, ExitCode, Health }, RestartCount }: Inspection): boolean {
+  if (Status === "running") return Health?.Status === "unhealthy";
+  return Status === "restarting" ? RestartCount >= RESTARTS_MAX : Status !== "created" && ExitCode !== 0;
+}
+
+export function serviceOf({ Config }: Inspection): string {
+  return Config.Labels["com.docker.compose.service"] ?? "";
+}
+
+/** The engine gives the year 1 for what has not happened. */
+export function timeOf(text: string): string | undefined {
+  return Date.parse(text) > 0 ? new Date(text).toISOString() : undefined;
+}
