@@ -23,7 +23,7 @@ export function detailsOf(
   result: ChaosResult,
   { histories = [], lost, serviceLogs = [] }: DetailSources = {},
 ): Details {
-  const { expectations, faults, tasks = [], durationMs } = result;
+  const { expectations, faults, tasks = [], containers = [], durationMs } = result;
   // Final reads, steps at the end, and the restarts of tasks come after the test.
   const ends = [
     ...[...expectations.flatMap((it) => it.violations).flatMap((it) => it.witness ?? []), ...faults].map(
@@ -31,6 +31,7 @@ export function detailsOf(
     ),
     ...histories.map(({ operations }) => operations.reduce((most, { start, end = start }) => Math.max(most, end), 0)),
     ...tasks.map(({ changes }) => changes.at(-1)?.atMs ?? 0),
+    ...containers.map(({ samples }) => samples.at(-1)?.atMs ?? 0),
   ];
   const widthMs = ends.reduce((most, ms) => Math.max(most, ms), durationMs);
   const activities = durationMs === 0 ? [] : histories.map((it) => activityOf(it, lost?.get(it.name) ?? [], widthMs));

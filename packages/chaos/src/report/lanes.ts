@@ -5,7 +5,7 @@ import { type Content, type Markup, markup } from "./markup.ts";
 
 /** An interval in a lane. Time that no observation covers is `unknown`. */
 export interface Span {
-  readonly kind: "fault" | "passing" | "failing" | "value" | "errors" | "unknown";
+  readonly kind: "fault" | "passing" | "failing" | "value" | "idle" | "errors" | "unknown";
   readonly startMs: number;
   readonly endMs: number;
   readonly text: string;
@@ -34,7 +34,7 @@ export function drawSpans(spans: readonly Span[], widthMs: number): Markup[] {
 
 /** Moments, each with its text as a tooltip. */
 export function drawTicks(
-  kind: "lost" | "replaced" | "line",
+  kind: "lost" | "replaced" | "restarted" | "line",
   ticks: readonly { readonly atMs: number; readonly text: string }[],
   widthMs: number,
 ): Markup[] {

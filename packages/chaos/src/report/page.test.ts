@@ -147,6 +147,6 @@ test("the page lists every lost value, and keeps reads, writes and instances apa
 test("what concerns Steppe's own servers comes last", () => {
   const page = renderPage(resultSaying("a"), detailsSaying("a")).replaceAll("&#39;", "'");
   const titles = (tag: string) => [...page.matchAll(new RegExp(`([^>]*)</${tag}>`, "g"))].map(([, it]) => it);
-  expect(titles("h3").slice(-3)).toEqual(["Tasks", "Log lines", "Steppe's own servers in a"]);
+  expect(titles("h3").slice(-4)).toEqual(["Compose containers", "Tasks", "Log lines", "Steppe's own servers in a"]);
   expect(titles("h2").at(-1)).toBe("Writes to Steppe's own state");
 });

@@ -1,12 +1,45 @@
-// The service's tasks and logs on the timeline.
+// The service's containers, tasks and logs on the timeline.
 import { groupBy } from "@steppe/checkers";
-import type { TaskTimeline } from "../schema/result.ts";
+import { counted } from "@steppe/cluster";
+import type { ChaosResult, ContainerSample, ContainerTimeline, TaskTimeline } from "../schema/result.ts";
 import type { Details } from "./details.ts";
 import { drawSpans, drawTicks, group, lane, type Span } from "./lanes.ts";
 import type { Content } from "./markup.ts";
 
-export function taskGroup(tasks: readonly TaskTimeline[], widthMs: number): Content {
-  const lanes = tasks.map((task) => {
+const CONTAINER_SPANS: Readonly<Record<ContainerSample["state"], Span["kind"]>> = {
+  up: "value",
+  starting: "idle",
+  unhealthy: "errors",
+  paused: "fault",
+  down: "failing",
+  unknown: "unknown",
+};
+
+export function containerGroup(containers: readonly ContainerTimeline[], widthMs: number): Content {
+  const lanes = containers.map(({ name, region, samples, restartsAtMs }) => {
+    const spans = samples.map(
+      ({ atMs, state, exitCode }, n): Span => ({
+        kind: exitCode === 0 ? "idle" : CONTAINER_SPANS[state],
+        text: exitCode === undefined ? state : `${state}: exit code ${exitCode}`,
+        startMs: atMs,
+        endMs: samples[n + 1]?.atMs ?? widthMs,
+      }),
+    );
+    const restarts = restartsAtMs.map((atMs) => ({ atMs, text: "restarted by its restart policy" }));
+    const count = restarts.length === 0 ? "" : `, ${counted(restarts.length, "restart")}`;
+    return lane(`${name} in ${region ?? "no region"}${count}`, [
+      drawSpans(spans, widthMs),
+      drawTicks("restarted", restarts, widthMs),
+    ]);
+  });
+  return lanes.length > 0 && group("Compose containers", lanes);
+}
+
+export function taskGroup({ tasks = [], containers = [] }: ChaosResult, widthMs: number): Content {
+  const hasOwnRow = ({ task, allocation }: TaskTimeline): boolean =>
+    allocation === undefined && containers.some(({ name }) => name === task);
+  const others = tasks.filter((it) => !hasOwnRow(it));
+  const lanes = others.map((task) => {
     const replacements = task.changes.filter(({ kind }) => kind === "replacement");
     return lane(taskLabel(task), [
       drawSpans(taskSpans(task, widthMs), widthMs),

@@ -86,6 +86,7 @@ strong { color: var(--tone); white-space: nowrap }
 .moment { position: absolute; z-index: 2; width: 3px; height: 100%; margin-left: -1px; background: var(--value) }
 .moment.lost { background: var(--bad) }
 .moment.replaced { width: 14px; margin-left: -7px; background: var(--ink); clip-path: polygon(50% 0, 100% 50%, 50% 100%, 0 50%) }
+.moment.restarted { top: -4px; width: 10px; height: 8px; margin-left: -5px; background: var(--ink); clip-path: polygon(0 0, 100% 0, 50% 100%) }
 .bands div { position: absolute; z-index: -1; top: 22px; height: 1000rem; background: color-mix(in srgb, var(--warn) 7%, var(--sheet)) }
 .axis { display: none }
 .tick { position: absolute; top: 22px; height: 1000rem; border-left: 1px solid var(--line) }
@@ -101,6 +102,7 @@ strong { color: var(--tone); white-space: nowrap }
 .failing { z-index: 2; background: var(--bad); color: var(--sheet) }
 .value { background: linear-gradient(to top, color-mix(in srgb, var(--value) 25%, var(--sheet)) var(--level, 100%), var(--sheet) 0); box-shadow: inset 1px -1px var(--value) }
 .unknown { z-index: 1; background: repeating-linear-gradient(-45deg, var(--faint) 0 10%, var(--sheet) 0 50%) 0 0 / 6px 6px }
+.idle { background: var(--ground); box-shadow: inset 1px -1px var(--faint) }
 .errors { background: var(--ground); box-shadow: inset 2px -1px var(--bad) }
 .witness { z-index: 2; min-width: 6px; translate: -3px; border-radius: 3px; background: var(--bad) }
 .caption { position: absolute; padding: 0 9px; overflow: hidden; line-height: 22px; white-space: nowrap; text-overflow: ellipsis }

@@ -1,4 +1,4 @@
-// Faults, workloads, probes, tasks and logs on one time axis, and Steppe's own servers last.
+// Faults, workloads, probes, containers, tasks and logs on one time axis, and Steppe's own servers last.
 import { percentile } from "@steppe/checkers";
 import {
   type ChaosResult,
@@ -12,7 +12,7 @@ import type { Details } from "./details.ts";
 import { formatTime } from "./format.ts";
 import { drawSpans, group, lane, percent, type Span } from "./lanes.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
-import { logGroup, taskGroup } from "./service-lanes.ts";
+import { containerGroup, logGroup, taskGroup } from "./service-lanes.ts";
 import { claimSpans, witnessGroups } from "./workload-lanes.ts";
 
 type Change = Omit<Span, "endMs">;
@@ -53,7 +53,8 @@ export function renderTimeline(result: ChaosResult, details: Details): Markup {
     result.probes.map((it) =>
       group(`Probe ${it.name}`, [spans("result", probeSpans(it, durationMs)), latencyLane(it, widthMs)]),
     ),
-    taskGroup(result.tasks ?? [], widthMs),
+    containerGroup(result.containers ?? [], widthMs),
+    taskGroup(result, widthMs),
     logGroup(details),
     result.regions.map((it) =>
       group(`Steppe's own servers in ${it.name}`, [

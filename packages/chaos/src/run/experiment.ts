@@ -30,13 +30,21 @@ import { unlessAborted } from "../workloads/attempt.ts";
 import type { ClientContext } from "../workloads/context.ts";
 import { Prober } from "../workloads/prober.ts";
 import { WorkloadRunner } from "../workloads/workload-runner.ts";
+import { ContainerWatcher } from "./container-watcher.ts";
 import type { RunContext } from "./context.ts";
 import { judgeHits } from "./hits.ts";
 import { judgeComposeServices, judgeJobs } from "./job-recovery.ts";
 import { submitJobs } from "./jobs.ts";
 import { recordJobs, rejectRollbacks } from "./leftovers.ts";
 import { Monitor } from "./monitor.ts";
-import { notesOnKinds, notesOnOtherJobs, notesOnPlan, notesOnReplacements, notesOnWrites } from "./notes.ts";
+import {
+  notesOnKinds,
+  notesOnOtherJobs,
+  notesOnPlan,
+  notesOnReplacements,
+  notesOnRestarts,
+  notesOnWrites,
+} from "./notes.ts";
 import { TaskWatcher } from "./task-watcher.ts";
 import { Timeline } from "./timeline.ts";
 import { PACES, type TrialObserver } from "./trial.ts";
@@ -84,6 +92,7 @@ export class Experiment {
   readonly #errors: string[] = [];
   readonly #notes: string[] = [];
   #tasks: TaskWatcher | undefined;
+  #containers: ContainerWatcher | undefined;
   #lost: ReportOptions["lost"];
   #start: { readonly time: string; readonly clockMs: number } | undefined;
 
@@ -141,7 +150,7 @@ export class Experiment {
     await Promise.all(workloads.map((it) => it.stop()));
     if (this.#isOnCourse(timeline)) await this.#guard(() => timeline.finish(this.#interrupt));
     const remaining = workloads.length > 0 && this.#isOnCourse(timeline) && (await this.#guard(() => this.#running()));
-    if (!this.#interrupt.aborted) await this.#tasks?.refresh();
+    if (!this.#interrupt.aborted) await Promise.all([this.#tasks?.refresh(), this.#containers?.refresh()]);
     this.#closed.abort();
     await Promise.all([programs.close(), monitoring]);
     return await this.#conclude(timeline, { seen, ledger, ofJobs, running, remaining: remaining || [] });
@@ -176,8 +185,10 @@ export class Experiment {
         skipped,
       });
     const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...timeline.injector.kinds];
+    const containers = this.#containers?.timelines;
     const notes = [
       ...this.#notes,
+      ...notesOnRestarts(containers),
       ...workloads.flatMap(notesOnWorkload),
       ...notesOnReplacements(this.#context, running, remaining),
       ...notesOnOtherJobs(this.#context, running),
@@ -191,7 +202,8 @@ export class Experiment {
       faults,
       expectations: [...ofClients, ...ofJobs, ...ofWrites, ...ofRecovery, ...ofHits],
       ...(activity.length > 0 && { workloads: activity }),
-      tasks: this.#tasks?.timelines(timeline.injector.applied),
+      tasks: this.#tasks && [...(this.#containers?.tasks ?? []), ...this.#tasks.timelines(timeline.injector.applied)],
+      ...(containers && { containers }),
       ledger,
       notes,
     };
@@ -228,7 +240,7 @@ export class Experiment {
 
   /** Resolves with the allocations that run when the test begins. */
   async #prepare({ steadyState }: Timeline, since: string): Promise<Allocation[]> {
-    const { plan, target, regions, signal, log, note } = this.#context;
+    const { plan, target, regions, pace, signal, log, note } = this.#context;
     for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
     const record = () => this.#isDisposable || recordJobs(this.#context);
@@ -240,6 +252,8 @@ export class Experiment {
     const running = await this.#running();
     // An installation seldom syncs its files, and a real disk would have had them for long.
     if (target.lossyDisks) for (const region of regions) await target.apply({ kind: "sync", target: region });
+    if (target.composeServices?.length && pace.logPollMs !== undefined)
+      this.#containers = await ContainerWatcher.start(this.#context, this.#closed.signal);
     log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
     this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
     return running;

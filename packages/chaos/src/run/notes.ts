@@ -1,8 +1,8 @@
 // Why a verdict may not mean what its reader takes it to mean.
-import { formatOperation, OPERATIONS, type OperationKind } from "@steppe/cluster";
+import { counted, formatOperation, OPERATIONS, type OperationKind } from "@steppe/cluster";
 import { abbreviate } from "../report/format.ts";
 import { isSameJob } from "../schema/job.ts";
-import type { ExpectationResult, WriteSummary } from "../schema/result.ts";
+import type { ContainerTimeline, ExpectationResult, WriteSummary } from "../schema/result.ts";
 import type { Allocation } from "../target/inventory.ts";
 import type { RunContext } from "./context.ts";
 import { isUnderTest } from "./hits.ts";
@@ -59,6 +59,15 @@ export function notesOnReplacements(
   return [
     `These allocations were replaced during the run: ${names}. A replacement starts with an empty directory, so data may be missing through no fault of the service. To keep an allocation while its node is down, give its group a \`disconnect\` block with \`lost_after\` and \`replace = false\`.`,
   ];
+}
+
+/** A restart can be too quick for a probe, and the service counts as recovered after it. */
+export function notesOnRestarts(containers: readonly ContainerTimeline[] = []): string[] {
+  const counts = containers.flatMap(({ name, restartsAtMs: { length } }) =>
+    length === 0 ? [] : `${name} (${counted(length, "time")})`,
+  );
+  if (counts.length === 0) return [];
+  return [`These containers exited during the run, and their restart policy restarted them: ${counts.join(", ")}.`];
 }
 
 export function notesOnWrites(ledger: WriteSummary | undefined, judged: readonly ExpectationResult[]): string[] {

@@ -1,4 +1,4 @@
-// Records the starts, exits and replacements of the tasks and Compose containers under test, for the report.
+// Records the starts, exits and replacements of the tasks under test, for the report.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AllocListStub } from "@steppe/api-client";
 import { OPERATIONS } from "@steppe/cluster";
@@ -6,11 +6,8 @@ import { agentOf, readRegion } from "@steppe/cluster/jobs";
 import type { PlannedStep } from "../scenario/steps.ts";
 import type { FaultRecord, TaskChange, TaskTimeline } from "../schema/result.ts";
 import { LogClock } from "../target/log-clock.ts";
-import { linesOf } from "../target/output.ts";
-import { spawnGroup } from "../target/program.ts";
 import type { RunContext } from "./context.ts";
 import { isUnderTest } from "./hits.ts";
-import { withoutProject } from "./injector.ts";
 
 /** Task events carry their own times, and the servers keep the last ten. */
 const POLL_MS = 2_000;
@@ -24,12 +21,7 @@ const KINDS = new Map<string, TaskChange["kind"]>([
   ["Terminated", "exit"],
   ["Killed", "exit"],
   ["Driver Failure", "exit"],
-  ["start", "start"],
-  ["die", "exit"],
 ]);
-/** `read` ends with this process, however that ends. */
-const DOCKER_EVENTS =
-  'docker events --filter event=start --filter event=die --filter "$0" --format "{{json .}}" & read _; kill $!';
 
 export class TaskWatcher {
   readonly logClock: LogClock;
@@ -48,7 +40,6 @@ export class TaskWatcher {
     this.logClock = new LogClock(target, now);
     // These end by the signal. A report without their rows still has its verdict.
     for (const region of regions) this.#watch(region, signal).catch(() => undefined);
-    if (target.composeServices?.length) this.#watchContainers(signal).catch(() => undefined);
   }
 
   /** Takes a last look. */
@@ -128,20 +119,6 @@ export class TaskWatcher {
     });
     await Promise.all(samples);
     return (pace.logPollMs ?? POLL_MS) * Math.max(1, samples.length / ALLOCATIONS_AT_FULL_PACE);
-  }
-
-  async #watchContainers(signal: AbortSignal): Promise<void> {
-    const { networkName } = this.#context.target;
-    const filter = `label=com.docker.compose.project=${networkName}-compose`;
-    for await (const line of linesOf(
-      spawnGroup(["/bin/sh", "-c", DOCKER_EVENTS, filter], undefined, {}, signal).stdout,
-    )) {
-      const { Action, Actor } = JSON.parse(line.toString());
-      const { name, exitCode, "com.docker.compose.service": service } = Actor.Attributes;
-      const head = { task: withoutProject(name, networkName), name: service, machine: "compose" };
-      const text = Action === "start" ? "started" : `exited: Exit Code: ${exitCode}`;
-      this.#add(head, { kind: KINDS.get(Action) ?? "exit", atMs: this.#context.now(), text });
-    }
   }
 
   #add(head: Omit<TaskTimeline, "changes">, change: TaskChange): void {

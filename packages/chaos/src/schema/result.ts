@@ -25,6 +25,8 @@ export interface ChaosResult {
   readonly workloads?: readonly WorkloadResult[] | undefined;
   /** The tasks under test, of up to 20 allocations in each region, and the Compose containers that exited or started. */
   readonly tasks?: readonly TaskTimeline[] | undefined;
+  /** Every container of the Compose project. Absent if there is none, or if the test never began. */
+  readonly containers?: readonly ContainerTimeline[] | undefined;
   readonly regions: readonly RegionTimeline[];
   /** The acknowledged writes to Steppe's own jobs and variables, not to your service. Absent if they were not checked. */
   readonly ledger?: WriteSummary | undefined;
@@ -200,6 +202,28 @@ export interface TaskChange {
   readonly kind: "start" | "exit" | "replacement";
   readonly atMs: number;
   readonly text: string;
+}
+
+/** The states and restarts of one Compose container, from the start of the test until the services have recovered. */
+export interface ContainerTimeline {
+  /** Such as `db-1`. */
+  readonly name: string;
+  readonly service: string;
+  /** Absent if it is outside all faults. */
+  readonly region?: string | undefined;
+  /** Changes only: each sample holds until the next, and the last one to the end. */
+  readonly samples: readonly ContainerSample[];
+  /** When its restart policy started it again. The end of a `crash` is not such a restart. */
+  readonly restartsAtMs: readonly number[];
+}
+
+/** A container's state at one moment. */
+export interface ContainerSample {
+  readonly atMs: number;
+  /** `starting` and `unhealthy` are by its health check. `unknown` means that Docker stopped reporting. */
+  readonly state: "up" | "starting" | "unhealthy" | "paused" | "down" | "unknown";
+  /** For `down`, if it is known. */
+  readonly exitCode?: number | undefined;
 }
 
 /** A region's leader and allocation count over the run. */

@@ -15,6 +15,7 @@ import type {
 import { planTopology } from "@steppe/cluster";
 import type { WriteSummary } from "../schema/result.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
+import type { ComposeEvent } from "./compose-events.ts";
 
 /** What a chaos run needs to know about a process. */
 export type TargetProcess = Pick<ClusterProcess, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
@@ -44,6 +45,8 @@ export interface ChaosTarget {
   perform?(operation: Operation): Promise<Performed>;
   liveAllocations(region: string): Promise<readonly string[]>;
   composeContainers?(): Promise<readonly ComposeContainer[]>;
+  /** @internal Default: those of `docker events`. */
+  composeEvents?(signal: AbortSignal): AsyncIterable<ComposeEvent>;
   connect(host: string, port: number): Promise<Duplex>;
   /** @internal Rejects for any other address. Default: `connect`. */
   connectToTask?(host: string, port: number): Promise<Duplex>;

@@ -71,6 +71,9 @@ export function resultSaying(text: string): ChaosResult {
     workloads: [{ name: text, model: text, clients: [client] }],
     regions: [{ name: text, samples: [{ atMs: 0, leader: `server ${text}`, allocations: 1 }] }],
     tasks: [{ task: text, name: text, machine: text, changes: [{ kind: "exit", atMs: 1, text }] }],
+    containers: [
+      { name: `${text}-1`, service: text, region: text, samples: [{ atMs: 0, state: "up" }], restartsAtMs: [1] },
+    ],
     ledger: { ...ledgerWith(), findings: [{ kind: "lost", region: text, time: "", text }] },
     notes: [text],
     logs: [{ name: text, path: "logs/a.log" }],

@@ -1,12 +1,23 @@
-// Clusters for the runner's tests: one that only keeps a list of faults, and one that also has a job.
-import { once } from "node:events";
+// Clusters for the runner's tests: one that only keeps a list of faults, one with a job, and one with Compose services.
+import { EventEmitter, on, once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { type AddressInfo, connect } from "node:net";
-import { type Fault, formatOperation, isFault, OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
+import { setImmediate } from "node:timers/promises";
+import {
+  type ComposeContainer,
+  type ComposeService,
+  type Fault,
+  formatOperation,
+  isFault,
+  OPERATIONS,
+  type Operation,
+  processesTargeted,
+} from "@steppe/cluster";
 import { onTestFinished } from "vitest";
 import { planScenario } from "../../scenario/plan.ts";
 import type { ChaosResult } from "../../schema/result.ts";
 import type { Scenario } from "../../schema/scenario.ts";
+import type { ComposeEvent } from "../../target/compose-events.ts";
 import { type ChaosTarget, expectedLayout, type TargetProcess } from "../../target/target.ts";
 import { Experiment, type ExperimentOptions } from "../experiment.ts";
 import { checkPlan } from "../run-chaos.ts";
@@ -72,6 +83,74 @@ export async function serve(listener: RequestListener): Promise<number> {
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");
   return (server.address() as AddressInfo).port;
+}
+
+/** The Compose services `app` in us, which publishes port 8080, `db` in eu, and `proxy` in no region. All respond. */
+export class ComposeCluster extends FakeCluster {
+  override containers = {};
+  override parts = expectedLayout({ regions: ["us", "eu"], clients: 0, natsNodes: 0 }).processes.map((it) => ({
+    ...it,
+    http: "",
+    directHttp: "",
+    rpc: "",
+  }));
+  readonly composeServices = Object.entries({ app: "us", db: "eu", proxy: undefined }).map(
+    ([name, region]): ComposeService => ({
+      name,
+      region,
+      machine: region && `${region}/service:${name}`,
+      instanceOf: undefined,
+      replicas: 1,
+      completes: false,
+      port: 80,
+      published: name === "app" ? [{ wanted: 8080, actual: 8080 }] : [],
+    }),
+  );
+  readonly #events = new EventEmitter();
+  readonly #changes = new Map<string, Partial<ComposeContainer>>();
+
+  static async start(): Promise<ComposeCluster> {
+    const [cluster, port] = [new ComposeCluster(), await serve((_, response) => response.end())];
+    const { connect } = cluster;
+    cluster.connect = () => connect("127.0.0.1", port);
+    return cluster;
+  }
+
+  async composeContainers(): Promise<ComposeContainer[]> {
+    return this.composeServices.map(({ name: service, machine, port }) => {
+      const running = { state: "running", health: undefined, restarts: 0, address: "127.0.0.1", port };
+      return { name: `${service}-1`, service, machine, ...running, ...this.#changes.get(`${service}-1`) };
+    });
+  }
+
+  async *composeEvents(signal: AbortSignal): AsyncIterable<ComposeEvent> {
+    for await (const [event] of on(this.#events, "event", { signal, close: ["end"] })) yield event;
+  }
+
+  /** Changes what the engine says of a container. */
+  change(name: string, change: Partial<ComposeContainer>): void {
+    this.#changes.set(name, { ...this.#changes.get(name), ...change });
+  }
+
+  /** Resolves once the watcher has handled the event. Without an event, the engine stops reporting. */
+  async report(event?: ComposeEvent): Promise<void> {
+    this.#events.emit(event === undefined ? "end" : "event", event);
+    await setImmediate();
+  }
+
+  override async apply(operation: Operation): Promise<undefined> {
+    await super.apply(operation);
+    const { outage } = OPERATIONS[operation.kind];
+    const targets: unknown[] = "target" in operation ? [operation.target] : [];
+    const hit = this.composeServices.filter((it) => targets.includes(it.region) || targets.includes(it.machine));
+    for (const { name } of outage === undefined ? [] : hit)
+      await this.report({ name: `${name}-1`, action: outage === "crashed" ? "die" : "pause" });
+  }
+
+  override run(scenario: Scenario, options?: ExperimentOptions): Promise<ChaosResult> {
+    const expect = { maxJobRecoveryMs: 0, minHits: 0, ...scenario.expect };
+    return super.run({ probes: [{ run: () => true }], ...scenario, expect }, options);
+  }
 }
 
 /**
