@@ -1,5 +1,5 @@
 // The report as one HTML file. It has no script, and its content security policy allows no request.
-import type { ChaosResult, LogFile, Verdict } from "../schema/result.ts";
+import { type ChaosResult, type LogFile, type Verdict, withoutIncidentals } from "../schema/result.ts";
 import { type Details, detailsOf } from "./details.ts";
 import { FILES } from "./folder.ts";
 import { formatTime } from "./format.ts";
@@ -56,7 +56,7 @@ export function renderPage(result: ChaosResult, details: Details = detailsOf(res
 <link rel="icon" href="data:,">
 <title>${HEADLINES[result.verdict]}: ${result.name}</title>
 <style>${STYLE}</style>
-<main>${header(result)}${sections}</main>
+<main>${header(withoutIncidentals(result))}${sections}</main>
 </html>
 `.source;
 }

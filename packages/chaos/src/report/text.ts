@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
 import { describeDamage } from "@steppe/cluster";
-import type { ChaosResult, ExpectationResult, FaultRecord } from "../schema/result.ts";
+import { type ChaosResult, type ExpectationResult, type FaultRecord, withoutIncidentals } from "../schema/result.ts";
 import { shellQuote } from "../shell-quote.ts";
 import { FILES } from "./folder.ts";
 import { formatStep, witnessLines } from "./format.ts";
@@ -15,12 +15,13 @@ const STATUS_WIDTH = "unchecked  ".length;
 
 /** Formats a result as `steppe chaos run` prints it. Useful as the message of an assertion. */
 export function describeResult(result: ChaosResult): string {
-  const { expectations, notes, report, durationMs } = result;
+  const shown = withoutIncidentals(result);
+  const { expectations, notes, report, durationMs } = shown;
   const sections = [
     describeSteps(result.faults),
     durationMs === 0 ? [] : expectations.flatMap(describeExpectation),
     notes.map((note) => `Note: ${note}`),
-    [describeVerdict(result), ...(report === undefined ? [] : describeReport(report))],
+    [describeVerdict(shown), ...(report === undefined ? [] : describeReport(report))],
   ];
   return printable(sections.flatMap((lines) => lines.join("\n") || []).join("\n\n"));
 }

@@ -5,6 +5,7 @@
 // the steps at the `end`, the wait for the probes and workloads to recover, and the checks at the `end`.
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { decide } from "../expectations/verdict.ts";
@@ -43,6 +44,7 @@ import {
   notesOnPlan,
   notesOnReplacements,
   notesOnRestarts,
+  notesOnUnchecked,
   notesOnWrites,
 } from "./notes.ts";
 import { TaskWatcher } from "./task-watcher.ts";
@@ -176,18 +178,23 @@ export class Experiment {
     const skipped = faults.flatMap(({ text, error }) =>
       error === undefined ? [] : `could not apply "${text}": ${error}`,
     );
-    const { verdict, error } =
+    const decideWith = (writes: readonly ExpectationResult[]) =>
       this.#failure() ??
-      decide({
-        required: [...ofClients, ...ofRecovery],
-        optional: [...ofJobs, ...ofWrites],
-        premises: ofHits,
-        skipped,
-      });
+      decide({ required: [...ofClients, ...ofRecovery], optional: [...ofJobs, ...writes], premises: ofHits, skipped });
+    const { verdict, error } = decideWith(ofWrites);
+    // A run without jobs is about the user's services, unless its verdict rests on Steppe's own writes.
+    const isAboutWrites =
+      plan.jobs.length > 0 || (verdict !== "violated" && !isDeepStrictEqual(decideWith([]), decideWith(ofWrites)));
+    const marked = ofWrites.map((it) =>
+      isAboutWrites || it.status === "violated" ? it : { ...it, isIncidental: true as const },
+    );
+    const ofUnchecked = notesOnUnchecked(ledger);
+    const isQuiet = !isAboutWrites && marked.every(({ isIncidental }) => isIncidental);
     const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...timeline.injector.kinds];
     const containers = this.#containers?.timelines;
     const notes = [
       ...this.#notes,
+      ...ofUnchecked,
       ...notesOnRestarts(containers),
       ...workloads.flatMap(notesOnWorkload),
       ...notesOnReplacements(this.#context, running, remaining),
@@ -200,12 +207,13 @@ export class Experiment {
       ...emptyResult(plan, verdict, error),
       ...seen,
       faults,
-      expectations: [...ofClients, ...ofJobs, ...ofWrites, ...ofRecovery, ...ofHits],
+      expectations: [...ofClients, ...ofJobs, ...marked, ...ofRecovery, ...ofHits],
       ...(activity.length > 0 && { workloads: activity }),
       tasks: this.#tasks && [...(this.#containers?.tasks ?? []), ...this.#tasks.timelines(timeline.injector.applied)],
       ...(containers && { containers }),
       ledger,
       notes,
+      ...(isQuiet && ofUnchecked.length > 0 && { incidentalNotes: ofUnchecked }),
     };
   }
 
@@ -299,17 +307,13 @@ export class Experiment {
   }
 
   async #checkLedger(since: string): Promise<WriteSummary> {
-    const { target, now, log, note } = this.#context;
-    log("checking the acknowledged writes to Steppe's own state");
+    const { plan, target, now, log } = this.#context;
+    if (plan.jobs.length > 0) log("checking the acknowledged writes to Steppe's own state");
     let ledger = await target.ledger.check({ since });
     for (const endMs = now() + LEDGER_TIMEOUT_MS; ledger.unchecked > 0 && now() < endMs; ) {
       await sleep(LEDGER_POLL_MS, undefined, { signal: this.#interrupt });
       ledger = await target.ledger.check({ since });
     }
-    if (ledger.unchecked > 0)
-      note(
-        `${ledger.unchecked} of the acknowledged writes to Steppe's own state could not be checked, and may be lost.`,
-      );
     return ledger;
   }
 

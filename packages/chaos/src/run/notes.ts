@@ -70,6 +70,13 @@ export function notesOnRestarts(containers: readonly ContainerTimeline[] = []): 
   return [`These containers exited during the run, and their restart policy restarted them: ${counts.join(", ")}.`];
 }
 
+export function notesOnUnchecked(ledger: WriteSummary | undefined): string[] {
+  if (!ledger?.unchecked) return [];
+  return [
+    `${ledger.unchecked} of the acknowledged writes to Steppe's own state could not be checked, and may be lost.`,
+  ];
+}
+
 export function notesOnWrites(ledger: WriteSummary | undefined, judged: readonly ExpectationResult[]): string[] {
   if (!ledger?.lost || judged.every(({ status }) => status !== "violated")) return [];
   return [

@@ -32,6 +32,8 @@ export interface ChaosResult {
   readonly ledger?: WriteSummary | undefined;
   /** Remarks that are not violations, such as writes that could not be checked. */
   readonly notes: readonly string[];
+  /** Those of `notes` that are about an expectation with `isIncidental`, and are left out with it. */
+  readonly incidentalNotes?: readonly string[] | undefined;
   readonly logs: readonly LogFile[];
   /** The report's directory, if a report was written. */
   readonly report?: string | undefined;
@@ -48,6 +50,17 @@ export interface ExpectationResult {
   /** For a check that held: when it first passed. */
   readonly heldAtMs?: number | undefined;
   readonly violations: readonly Violation[];
+  /**
+   * It is about Steppe's own state in a run without jobs, and has no part in the verdict. The printed result and the HTML
+   * report leave it out.
+   */
+  readonly isIncidental?: true | undefined;
+}
+
+/** The result as it is shown to a reader. */
+export function withoutIncidentals(result: ChaosResult): ChaosResult {
+  const expectations = result.expectations.filter(({ isIncidental }) => !isIncidental);
+  return { ...result, expectations, notes: result.notes.filter((it) => !result.incidentalNotes?.includes(it)) };
 }
 
 export function unchecked(name: string, observed: string): ExpectationResult {
