@@ -47,6 +47,7 @@ import {
   notesOnUnchecked,
   notesOnWrites,
 } from "./notes.ts";
+import { notesOnSparedProbes } from "./spared-probes.ts";
 import { TaskWatcher } from "./task-watcher.ts";
 import { Timeline } from "./timeline.ts";
 import { PACES, type TrialObserver } from "./trial.ts";
@@ -192,10 +193,12 @@ export class Experiment {
     const isQuiet = !isAboutWrites && marked.every(({ isIncidental }) => isIncidental);
     const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...timeline.injector.kinds];
     const containers = this.#containers?.timelines;
+    const applied = timeline.injector.applied.flatMap(([step, { error }]) => (error === undefined ? step : []));
     const notes = [
       ...this.#notes,
       ...ofUnchecked,
       ...notesOnRestarts(containers),
+      ...notesOnSparedProbes(this.#context, timeline.isComplete ? applied : [], containers),
       ...workloads.flatMap(notesOnWorkload),
       ...notesOnReplacements(this.#context, running, remaining),
       ...notesOnOtherJobs(this.#context, running),
