@@ -12,6 +12,8 @@ interface Watched {
   readonly changes: TaskChange[];
   /** As of the last look that found a new start. */
   seen: ComposeContainer;
+  /** The times of its starts since that look. */
+  readonly startsMs: number[];
   /** Its state unless it is paused. */
   awake: ContainerSample["state"];
 }
@@ -41,7 +43,7 @@ export class ContainerWatcher {
       const sample = { atMs: 0, state, ...(seen.state === "completed" && { exitCode: 0 }) };
       const head = { name: withoutProject(name, context.target.networkName), service };
       const timeline = { ...head, region: machine && regionOf(machine), samples: [sample], restartsAtMs: [] };
-      this.#watched.set(name, { timeline, changes: [], seen, awake: state === "paused" ? "up" : state });
+      this.#watched.set(name, { timeline, changes: [], seen, startsMs: [], awake: state === "paused" ? "up" : state });
     }
   }
 
@@ -62,10 +64,9 @@ export class ContainerWatcher {
     this.#isLookQueued = true;
     this.#looking = this.#looking.then(async () => {
       this.#isLookQueued = false;
-      const atMs = this.#context.now();
       // The next look finds the same restarts.
       const containers = await this.#context.target.composeContainers?.().catch(() => undefined);
-      for (const it of containers ?? []) this.#countRestarts(it, atMs);
+      for (const it of containers ?? []) this.#countRestarts(it);
     });
     return this.#looking;
   }
@@ -87,6 +88,7 @@ export class ContainerWatcher {
       case "start":
         watched.changes.push({ kind: "start", atMs, text: "started" });
         watched.awake = watched.seen.health === undefined ? "up" : "starting";
+        watched.startsMs.push(atMs);
         void this.refresh();
         break;
       case "die":
@@ -106,16 +108,19 @@ export class ContainerWatcher {
     samples.push({ atMs: this.#context.now(), state, ...(exitCode !== undefined && { exitCode: Number(exitCode) }) });
   }
 
-  #countRestarts(container: ComposeContainer, atMs: number): void {
+  #countRestarts(container: ComposeContainer): void {
     const watched = this.#watched.get(container.name);
     if (watched === undefined || container.startedAt === watched.seen.startedAt) return;
     const [before, after] = [restartsOf(watched.seen), restartsOf(container)];
+    const startsMs = watched.startsMs.splice(0);
     watched.seen = container;
     // Docker resets the count when a crash ends.
     const added = after < before ? after : after - before;
     if (added === 0) return;
     const { name, restartsAtMs } = watched.timeline;
-    restartsAtMs.push(...Array<number>(added).fill(atMs));
+    // A look may be ahead of the events.
+    while (startsMs.length < added) startsMs.push(this.#context.now());
+    restartsAtMs.push(...startsMs.slice(-added));
     this.#context.log(`${name} was restarted by its restart policy (${counted(restartsAtMs.length, "time")} so far)`);
   }
 }
