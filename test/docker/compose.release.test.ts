@@ -58,6 +58,9 @@ test("cluster up -compose: the commands and a chaos run name its services, and d
   const { expectations } = await chaos<ChaosResult>(3, run, cwd);
   expect(expectations.slice(0, 3).map(({ status }) => status)).toEqual(["violated", "held", "held"]);
 
+  const other = await steppeIn(cwd, ["chaos", "run", "-compose", join(ROOT, "examples/redis"), "-probe", "true"]);
+  expect(other.stderr).toContain(`has another Compose project (${SHOP}`);
+
   expect(await cluster("down")).toMatchObject({ code: 0 });
   expect(everything()).toEqual(before);
 });
@@ -78,7 +81,13 @@ test("the README's three uses work as pasted, in a row", async () => {
   const [, commands = ""] = /With Docker, in the same clone:\n\n```sh\n([^`]+)```/.exec(readPage("README.md")) ?? [];
   const [before, env] = [everything(), { ...process.env, XDG_CACHE_HOME: newFolder() }];
   const script = commands.replace(/^bin\/steppe chaos .*/m, '$& || echo "exit $?"');
-  const output = execFileSync("sh", ["-ec", script], { cwd: ROOT, env, encoding: "utf8", stdio: "pipe" });
-  expect(output).toMatch(/Ready after.*"Name":"eu-client-1".*^VIOLATED.*^exit 3$.*Stopped the cluster/ms);
+  const output = execFileSync("sh", ["-ec", `exec 2>&1\n${script}`], {
+    cwd: ROOT,
+    env,
+    encoding: "utf8",
+    stdio: "pipe",
+  });
+  expect(output).toMatch(/Ready after.*"Name":"eu-client-1".*Stopped the cluster.*^VIOLATED.*^exit 3$/ms);
+  expect(output).not.toMatch(/running cluster|own state/);
   expect(everything()).toEqual(before);
 });

@@ -37,6 +37,9 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
   const running = await findRunning(folder, flags);
   if (running === undefined) return onNewCluster(plan, flags, flags.dir && folder, log);
   const differences = shapeDifferences(plan.cluster, layoutOf(running).shape);
+  const ofProject = projectDifference(plan, running);
+  if (ofProject !== undefined && flags.dir !== undefined)
+    throw new UsageError(`the cluster running in ${folder} ${ofProject}: omit -dir, or use another one`);
   const needsAnother = differences.length > 0 && flags.dir === undefined;
   // A Compose file says what to test, so like a scenario file it may need another cluster, or fit this one.
   const given = givenUpFlags(flags)
@@ -48,7 +51,11 @@ export async function chooseCluster(plan: Plan, flags: ChaosFlags, log: Log): Pr
     );
   }
   if (needsAnother) {
-    log(`Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`);
+    log(
+      ofProject === undefined
+        ? `Not using the running cluster, because it does not match the scenario: ${differences.join("; ")}`
+        : `The running cluster ${ofProject}, so this run starts a temporary cluster beside it`,
+    );
     return onNewCluster(plan, flags, undefined, log);
   }
   const checked = await checkPlan(running, plan);
@@ -77,6 +84,14 @@ export async function chooseTrialCluster(first: Plan, flags: ChaosFlags): Promis
     }
   };
   return { run, shared: sharedResource({ ...first, cluster: { httpPort: httpPortOf(first), ...first.cluster } }) };
+}
+
+/** Undefined if the cluster has the plan's Compose files, or the plan names none. */
+function projectDifference({ cluster: { compose } }: Plan, running: RemoteTarget): string | undefined {
+  const { shape } = layoutOf(running);
+  if (shapeDifferences({ compose }, shape).length === 0) return undefined;
+  if (shape.compose === undefined) return "has no Compose project";
+  return `has another Compose project (${[shape.compose].flat().join(", ")})`;
 }
 
 function httpPortOf({ probes, jobs }: Plan): number {
