@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { renderPage } from "../report/page.ts";
 import { describeResult } from "../report/text.ts";
 import type { ChaosResult } from "../schema/result.ts";
-import type { ComposeEvent } from "../target/compose-events.ts";
+import type { ComposeEvent } from "../target/target.ts";
 import { ComposeCluster } from "./testing/fake-cluster.ts";
 
 type Happening = readonly [ComposeEvent["action"], Partial<ComposeContainer>?];

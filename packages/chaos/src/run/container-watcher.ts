@@ -2,8 +2,8 @@
 // count tells a restart policy from a step or a command, so that count is read after each start.
 import { type ComposeContainer, counted } from "@steppe/cluster";
 import type { ContainerSample, ContainerTimeline, TaskChange, TaskTimeline } from "../schema/result.ts";
-import { type ComposeEvent, composeEvents } from "../target/compose-events.ts";
-import { regionOf } from "../target/target.ts";
+import { composeEvents } from "../target/compose-events.ts";
+import { type ComposeEvent, regionOf } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
 import { withoutProject } from "./injector.ts";
 

@@ -1,18 +1,9 @@
 // What happens to the containers of a Compose project, as the engine reports it. Polling would miss a quick restart.
 import { linesOf } from "./output.ts";
 import { spawnGroup } from "./program.ts";
-import type { ChaosTarget } from "./target.ts";
+import type { ChaosTarget, ComposeEvent } from "./target.ts";
 
 const COMPOSE_ACTIONS = ["start", "die", "pause", "unpause", "healthy", "unhealthy"] as const;
-
-/** @internal */
-export interface ComposeEvent {
-  /** The container's full name. */
-  readonly name: string;
-  readonly action: (typeof COMPOSE_ACTIONS)[number];
-  readonly exitCode?: string | undefined;
-}
-
 const FILTERS = ["start", "die", "pause", "unpause", "health_status"].map((it) => `--filter=event=${it}`);
 /** `read` ends with this process, however that ends. */
 const DOCKER_EVENTS = '(docker events --format "{{json .}}" "$@"; kill 0) & read _; kill 0';

@@ -15,7 +15,6 @@ import type {
 import { planTopology } from "@steppe/cluster";
 import type { WriteSummary } from "../schema/result.ts";
 import type { ClusterShape } from "../schema/scenario.ts";
-import type { ComposeEvent } from "./compose-events.ts";
 
 /** What a chaos run needs to know about a process. */
 export type TargetProcess = Pick<ClusterProcess, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
@@ -52,6 +51,14 @@ export interface ChaosTarget {
   connectToTask?(host: string, port: number): Promise<Duplex>;
   commandIn?(name?: string): Promise<readonly string[]>;
   saveLogs(folder: string): Promise<void>;
+}
+
+/** @internal A change of a Compose container. */
+export interface ComposeEvent {
+  /** The container's full name. */
+  readonly name: string;
+  readonly action: "start" | "die" | "pause" | "unpause" | "healthy" | "unhealthy";
+  readonly exitCode?: string | undefined;
 }
 
 export const CLUSTER_IN_USE =

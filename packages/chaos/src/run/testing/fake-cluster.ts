@@ -17,8 +17,7 @@ import { onTestFinished } from "vitest";
 import { planScenario } from "../../scenario/plan.ts";
 import type { ChaosResult } from "../../schema/result.ts";
 import type { Scenario } from "../../schema/scenario.ts";
-import type { ComposeEvent } from "../../target/compose-events.ts";
-import { type ChaosTarget, expectedLayout, type TargetProcess } from "../../target/target.ts";
+import { type ChaosTarget, type ComposeEvent, expectedLayout, type TargetProcess } from "../../target/target.ts";
 import { Experiment, type ExperimentOptions } from "../experiment.ts";
 import { checkPlan } from "../run-chaos.ts";
 
