@@ -113,10 +113,8 @@ export class ContainerLinks implements Links {
         "a container with CAP_SYS_ADMIN, the engine's socket and the host's PID namespace, on Node 26.10 or newer";
       const remedy =
         "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
-      const users = this.#engine?.plan.hasProjectNetworks
-        ? "the networks of this Compose project"
-        : "partition, degrade and latency";
-      throw new Error(`${users} need ${needs} (${cause.message}). ${remedy}.`, { cause });
+      const also = this.#engine?.plan.hasProjectNetworks ? " So do this Compose project's networks." : "";
+      throw new Error(`partition, degrade and latency need ${needs} (${cause.message}).${also} ${remedy}.`, { cause });
     });
     await this.#emulator.client.call("setRules", this.#rules === undefined ? null : forPackets(this.#rules), []);
   }

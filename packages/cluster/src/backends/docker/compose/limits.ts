@@ -5,8 +5,7 @@ import { didYouMean } from "@steppe/model/did-you-mean";
 import type { ComposeService } from "../../../faults/compose-services.ts";
 import { JOINED_LABELS } from "../emulator/protocol.ts";
 import { type HostMount, hostMounts, isBelow, overlaps, type Tree } from "./host-mounts.ts";
-import { extraHostsOf, type Model, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
-import { isReplaced } from "./own-copy.ts";
+import { extraHostsOf, isReplaced, type Model, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
 
 export interface Limits {
   readonly refusals: readonly string[];

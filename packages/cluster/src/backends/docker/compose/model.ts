@@ -142,3 +142,8 @@ export function extraHostsOf({ extra_hosts: hosts = [] }: ServiceModel): readonl
 export function sharedService(mode: string | undefined): string | undefined {
   return /^service:(.+)/.exec(mode ?? "")?.[1];
 }
+
+/** Whether the copy gets a plain volume in its place. Another driver may lead to the user's data, and delete it with the copy's volume. */
+export function isReplaced(volume: VolumeModel | null | undefined): boolean {
+  return Boolean(volume?.external) || (volume?.driver ?? "local") !== "local";
+}

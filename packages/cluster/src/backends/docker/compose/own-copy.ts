@@ -5,11 +5,11 @@ import { COMPOSE_LABELS, JOINED_LABELS } from "../emulator/protocol.ts";
 import {
   allReplicas,
   extraHostsOf,
+  isReplaced,
   type Model,
   type Port,
   type Replica,
   type ServiceModel,
-  type VolumeModel,
 } from "./model.ts";
 import { namesOn, pinnedHosts } from "./names.ts";
 import type { Network } from "./networks.ts";
@@ -83,9 +83,4 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
       ...[...site.volumes.names].map(([key, name]) => [key, { name, external: true }]),
     ]),
   };
-}
-
-/** Another driver may lead to the user's data, and delete it with the copy's volume. */
-export function isReplaced(volume: VolumeModel | null | undefined): boolean {
-  return Boolean(volume?.external) || (volume?.driver ?? "local") !== "local";
 }
