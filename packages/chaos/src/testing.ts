@@ -7,6 +7,8 @@ export type {
   AllocationRecord,
   ChaosResult,
   ClientActivity,
+  ContainerSample,
+  ContainerTimeline,
   ExpectationResult,
   FaultRecord,
   InstanceCounts,

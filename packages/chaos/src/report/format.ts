@@ -66,6 +66,7 @@ export function formatStep(step: FaultRecord, hitsMax = Infinity): string {
   const head = `${step.text} at ${formatTime(effectMsOf(step))}`;
   if (step.error !== undefined) return `${head} failed: ${step.error}`;
   if (step.leaks !== undefined) return `${head} had a way round it: ${abbreviate(step.leaks)}`;
+  if (step.uncovered !== undefined) return `${head} did not reach the services' data`;
   const hits = formatHits(step);
   if (hits === undefined) return head;
   if (hits.length === 0) return `${head} hit no task`;

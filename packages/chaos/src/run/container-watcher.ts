@@ -1,11 +1,10 @@
 // Records the states and restarts of the Compose containers. The engine's events give the states. Only the restart
 // count tells a restart policy from a step or a command, so that count is read after each start.
-import { type ComposeContainer, counted } from "@steppe/cluster";
+import { type ComposeContainer, counted, shortName } from "@steppe/cluster";
 import type { ContainerSample, ContainerTimeline, TaskChange, TaskTimeline } from "../schema/result.ts";
 import { composeEvents } from "../target/compose-events.ts";
 import { type ComposeEvent, regionOf } from "../target/target.ts";
 import type { RunContext } from "./context.ts";
-import { withoutProject } from "./injector.ts";
 
 interface Watched {
   readonly timeline: ContainerTimeline & { readonly samples: ContainerSample[]; readonly restartsAtMs: number[] };
@@ -41,7 +40,7 @@ export class ContainerWatcher {
       const { name, service, machine } = seen;
       const state = stateOf(seen);
       const sample = { atMs: 0, state, ...(seen.state === "completed" && { exitCode: 0 }) };
-      const head = { name: withoutProject(name, context.target.networkName), service };
+      const head = { name: shortName(name), service };
       const timeline = { ...head, region: machine && regionOf(machine), samples: [sample], restartsAtMs: [] };
       this.#watched.set(name, { timeline, changes: [], seen, startsMs: [], awake: state === "paused" ? "up" : state });
     }

@@ -40,6 +40,7 @@ import { recordJobs, rejectRollbacks } from "./leftovers.ts";
 import { Monitor } from "./monitor.ts";
 import {
   notesOnKinds,
+  notesOnNames,
   notesOnOtherJobs,
   notesOnPlan,
   notesOnReplacements,
@@ -198,6 +199,7 @@ export class Experiment {
       ...this.#notes,
       ...ofUnchecked,
       ...notesOnRestarts(containers),
+      ...notesOnNames(this.#context, containers),
       ...notesOnSparedProbes(this.#context, timeline.isComplete ? applied : [], containers),
       ...workloads.flatMap(notesOnWorkload),
       ...notesOnReplacements(this.#context, running, remaining),

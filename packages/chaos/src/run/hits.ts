@@ -26,7 +26,7 @@ import { kindOf } from "../workloads/probe-kinds.ts";
 import type { RunContext } from "./context.ts";
 import { jobsIn } from "./leftovers.ts";
 
-type Hits = { -readonly [Key in "allocations" | "alsoHit" | "leaks" | "hasHit"]?: FaultRecord[Key] };
+type Hits = { -readonly [Key in "allocations" | "alsoHit" | "leaks" | "uncovered" | "hasHit"]?: FaultRecord[Key] };
 
 interface Reach {
   readonly nodes: readonly string[];
@@ -66,7 +66,9 @@ export function addHits(record: Hits, hits: Hits): void {
   if (hits.allocations !== undefined) record.allocations = [...allocations.values()];
   if (alsoHit.size > 0) record.alsoHit = [...alsoHit];
   if (hits.leaks?.length) record.leaks = [...new Set([...(record.leaks ?? []), ...hits.leaks])];
-  record.hasHit = record.leaks === undefined && Boolean(record.hasHit || hits.hasHit || alsoHit.size > 0);
+  if (hits.uncovered?.length) record.uncovered = hits.uncovered;
+  record.hasHit =
+    (record.leaks ?? record.uncovered) === undefined && Boolean(record.hasHit || hits.hasHit || alsoHit.size > 0);
 }
 
 /** `running` are the allocations that ran when the test began. `applied` is undefined if it did not run to its end. */
@@ -80,6 +82,8 @@ export function judgeHits(
   if (minHits === 0 || (expect.minHits === undefined && !steps.some((it) => it.do && isFault(it.do.kind)))) return [];
   const name = `${minHits === 1 ? "a step hits" : `${minHits} steps hit`} something under test`;
   if (applied === undefined) return [unchecked(name, "not reached")];
+  const untested = untestedDisks(applied.map(([, record]) => record));
+  if (untested.length > 0) return [unchecked("a power loss reaches the services' data", untested.join("; "))];
   // Steppe cannot see what the user's own fault does, and has to take the user's word for it.
   const hits = applied.filter(([step, { hasHit, error }]) => hasHit ?? (Boolean(step.undo ?? step.run) && !error));
   const observed = `${hits.length} of ${counted(steps.length, "step")} did`;
@@ -100,6 +104,13 @@ export function judgeHits(
   const example = services[0]?.name ?? `job:${tested[0]?.job ?? "NAME"}`;
   const remedy = `Use a fault such as \`crash ${example}\`, or -aim with a seed. To test that the service is independent of the target, set -min-hits 0`;
   return [unchecked(name, `${misses}.${places} ${remedy}`)];
+}
+
+/** Other steps that hit do not make up for these. A service without a volume is excused if another lost power with one. */
+function untestedDisks(records: readonly FaultRecord[]): string[] {
+  const hasReached = records.some(({ damage, hasHit }) => damage !== undefined && hasHit);
+  const all = records.flatMap(({ uncovered = [] }) => uncovered);
+  return [...new Set(all.flatMap(({ mount, reason }) => (mount === undefined && hasReached ? [] : reason)))];
 }
 
 /** A run without jobs tests whatever the cluster runs. */

@@ -6,6 +6,9 @@ import {
   type Operation,
   type OperationKind,
   onEach,
+  type Performed,
+  shortName,
+  type Uncovered,
   undoRank,
 } from "@steppe/cluster";
 import { inContext, messageOf } from "../errors.ts";
@@ -30,11 +33,6 @@ interface Injection {
 
 /** Of the processes that a selector stands for. */
 const ROLES = { node: "client", servers: "server", region: undefined } as const;
-
-/** `db-1` for a Compose service, whose full name differs in each run. */
-export function withoutProject(container: string, network: string | undefined): string {
-  return container.replace(`${network}-compose-`, "");
-}
 
 /** Carries out steps, and knows which of the cluster's faults are this run's. */
 export class Injector {
@@ -158,23 +156,31 @@ export class Injector {
     record.startMs = now();
     // Machines go down together, or a quorum would outlast the first of them.
     const together = OPERATIONS[written.kind].outage === undefined ? operations.map((it) => [it]) : [operations];
-    for (const group of together) await onEach(group, (it) => this.#inject(it, injection));
-    if (record.damage?.length === 0)
+    const gaps: (readonly Uncovered[])[] = [];
+    for (const group of together) await onEach(group, async (it) => void gaps.push(await this.#inject(it, injection)));
+    // A service without a volume only crashes, which is no gap beside others that did lose power.
+    const hasDisk = gaps.some((it) => it.length === 0) || Boolean(record.allocations?.length);
+    const uncovered = gaps.flat().filter(({ mount }) => mount !== undefined || !hasDisk);
+    addHits(record, { uncovered });
+    for (const { reason } of uncovered) this.#context.note(`"${record.text}" did not test the data: ${reason}.`);
+    if (record.damage?.length === 0 && uncovered.length === 0)
       this.#context.note(
         `"${record.text}" lost nothing: all changes on its disks were synced, or survived by the seed.`,
       );
   }
 
-  async #inject(operation: Operation, injection: Injection): Promise<void> {
+  /** Resolves with the data that a power loss could not take. */
+  async #inject(operation: Operation, injection: Injection): Promise<readonly Uncovered[]> {
     const { target } = this.#context;
     const earlier = target.faults.map(({ id }) => id);
     try {
-      const { damage } = await (target.perform?.(operation) ??
-        target.apply(operation).then(() => ({ damage: undefined })));
+      const performed = target.perform?.(operation) ?? target.apply(operation).then((fault): Performed => ({ fault }));
+      const { damage, uncovered = [] } = await performed;
       if (damage !== undefined) injection.record.damage = [...(injection.record.damage ?? []), ...damage];
       // The machine is down by then, so no task is hit.
       if (damage !== undefined && OPERATIONS[operation.kind].isDestructive)
         addHits(injection.record, { alsoHit: damage.map(({ machine }) => `the disk of ${machine}`) });
+      return uncovered;
     } finally {
       // An operation that fails on some processes leaves a fault on the others.
       const text = formatOperation(operation);
@@ -182,7 +188,7 @@ export class Injector {
       if (fault !== undefined) {
         injection.ids.push(fault.id);
         injection.undo = () => this.#undoAll(injection);
-        const alsoHit = fault.containers?.map((it) => `container ${withoutProject(it, target.networkName)}`);
+        const alsoHit = fault.containers?.map((it) => `container ${shortName(it)}`);
         addHits(injection.record, { alsoHit });
       }
     }

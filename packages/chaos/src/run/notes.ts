@@ -70,6 +70,16 @@ export function notesOnRestarts(containers: readonly ContainerTimeline[] = []): 
   return [`These containers exited during the run, and their restart policy restarted them: ${counts.join(", ")}.`];
 }
 
+/** Under Compose itself, a service that is down is harder on the others. */
+export function notesOnNames({ target }: RunContext, containers: readonly ContainerTimeline[] = []): string[] {
+  const hasGoneDown = ({ samples }: ContainerTimeline): boolean =>
+    samples.slice(1).some(({ state }) => state === "down");
+  if (target.containers?.composeDns !== undefined || containers.length < 2 || !containers.some(hasGoneDown)) return [];
+  return [
+    "The names of containers went on resolving while they were down, as those of machines do. Under Compose itself they do not: to test that, pass -compose-dns docker.",
+  ];
+}
+
 export function notesOnUnchecked(ledger: WriteSummary | undefined): string[] {
   if (!ledger?.unchecked) return [];
   return [

@@ -1,7 +1,7 @@
 // A passing probe is not enough to begin: a fault that hits eu before the job in us is up would fail a sound service.
 // The run also waits for a task that keeps crashing, and until a singleton is registered in all its reachable regions.
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
+import { formatDuration, isSingleton, type JobSpec, liveCopyHints, OPERATIONS, regionsOf } from "@steppe/cluster";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import { ComposeServices } from "./compose-services.ts";
@@ -45,11 +45,12 @@ export class SteadyState {
       return [...ofJobs, ...ofRestarts, ...ofClients, ...ofCompose];
     });
     const worst = worstOf(left);
-    if (worst === "fatal") throw new Error(`the test cannot start:${listed(left)}`);
-    if (worst === "pending") throw new Error(`not ready within ${formatDuration(plan.readyTimeoutMs)}:${listed(left)}`);
+    const reasons = [listed(left), ...liveCopyHints(target.composeServices ?? [])].join("\n");
+    if (worst === "fatal") throw new Error(`the test cannot start:${reasons}`);
+    if (worst === "pending") throw new Error(`not ready within ${formatDuration(plan.readyTimeoutMs)}:${reasons}`);
     for (const it of warmUps) it.finish();
     this.startedWith = left;
-    if (left.length > 0) note(`The test started despite these problems:${listed(left)}`);
+    if (left.length > 0) note(`The test started despite these problems:${reasons}`);
   }
 
   /** Waits for recovery from a fault. A service that fails to recover once is not waited for again. */

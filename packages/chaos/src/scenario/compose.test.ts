@@ -1,6 +1,7 @@
 import type { ComposeService } from "@steppe/cluster";
 import { expect, test } from "vitest";
 import type { Scenario } from "../schema/scenario.ts";
+import { sharedResource } from "../search/shared-resources.ts";
 import { planTrials } from "../search/trials.ts";
 import { checkForNewCluster, withRequirements } from "./fit.ts";
 import { formatScenario } from "./format.ts";
@@ -103,4 +104,38 @@ test("a scenario file names its Compose files from its own directory, and a repl
   expect(cluster).toEqual({ compose: ["/project/a.yaml"], composeRegions: { db: "eu" }, composeProfiles: ["edge"] });
   const replay = formatScenario({ ...(await withServices({})), cluster });
   expect(parseScenario(replay, "/elsewhere/scenario.hcl").cluster).toEqual(cluster);
+});
+
+test("a scenario file may write a map as its flag does", () => {
+  const text = `cluster {\n compose_regions = "us, db=eu"\n compose_mounts = ["empty", "./a=b=shared"]\n}`;
+  expect(parseScenario(text, "/project/scenario.hcl").cluster).toEqual({
+    composeRegions: { "*": "us", db: "eu" },
+    composeMounts: { "*": "empty", "./a=b": "shared" },
+  });
+});
+
+test("corrupt and a search copy the bind mounts for which the user has not chosen, and a crash does not", async () => {
+  const planOf = async (...steps: string[]): Promise<Plan> => {
+    const plan = await withServices({ steps });
+    const trees = [
+      { source: "/logs", name: "/logs", isFile: false, device: undefined, choice: "shared", mounts: [] },
+    ] as const;
+    return {
+      ...plan,
+      cluster: { composeMounts: { "/logs": "shared" } },
+      project: { services: SHOP, regions: REGIONS, trees },
+    };
+  };
+  const trial = planTrials(await planOf(), 1)(0);
+  const plans = [
+    withRequirements(await planOf("crash db", "corrupt db")),
+    trial,
+    withRequirements(await planOf("crash db")),
+  ];
+  expect(plans.map(({ cluster }) => cluster.composeMounts)).toEqual([
+    { "*": "copy", "/logs": "shared" },
+    { "*": "copy", "/logs": "shared" },
+    { "/logs": "shared" },
+  ]);
+  expect(sharedResource(trial)).toBe("/logs");
 });

@@ -1,6 +1,6 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
 import type { Dependency, Outage } from "@steppe/checkers";
-import type { FileDamage, WriteCounts } from "@steppe/cluster";
+import type { FileDamage, Uncovered, WriteCounts } from "@steppe/cluster";
 
 /** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
@@ -146,6 +146,8 @@ export interface FaultRecord {
   readonly leaks?: readonly string[] | undefined;
   /** For `power-loss` and `corrupt`: the files that lost something. */
   readonly damage?: readonly FileDamage[] | undefined;
+  /** For `power-loss`: the data of Compose services that it could not take. It then counts as having hit nothing. */
+  readonly uncovered?: readonly Uncovered[] | undefined;
   /** Whether it hit something under test. Absent for a command or function, whose effect Steppe cannot observe. */
   readonly hasHit?: boolean | undefined;
 }

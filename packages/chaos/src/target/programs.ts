@@ -28,6 +28,9 @@ interface RunOptions {
   readonly onStart?: (group: number) => unknown;
 }
 
+/** Waits up to 10 s for the container's last interface, since a Compose project's networks are attached after its creation. */
+const WHEN_ATTACHED = 'n=0; until [ -e "/sys/class/net/$0" ] || [ $((n += 1)) -gt 10 ]; do sleep 1; done; exec "$@"';
+
 export class Programs {
   readonly #target: ChaosTarget;
   readonly #closed = new AbortController();
@@ -100,8 +103,12 @@ export class Programs {
     // The place's container ends with this process, so the command gets a copy.
     const env = { ...(await this.#environment(place)), ...own };
     const inspect = ["docker", "inspect", "--format={{json .}}", await this.#containerAt(place)];
-    const { Name, Image, Config, HostConfig } = JSON.parse(await outputOf(spawnGroup(inspect, undefined, {}, signal)));
-    const [file, ...args] = command;
+    const { Name, Image, Config, HostConfig, NetworkSettings } = JSON.parse(
+      await outputOf(spawnGroup(inspect, undefined, {}, signal)),
+    );
+    const interfaces = Object.keys(NetworkSettings.Networks).length;
+    const [file, ...args] =
+      interfaces > 1 ? ["/bin/sh", "-c", WHEN_ATTACHED, `eth${interfaces - 1}`, ...command] : command;
     const copy = [
       "docker",
       "run",
