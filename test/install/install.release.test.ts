@@ -1,20 +1,12 @@
 // The documented ways to install, from a fresh clone, on each supported npm.
-import { expect, onTestFinished, test } from "vitest";
-import { Machine, README_INSTALL } from "./machine.ts";
+import { expect, test } from "vitest";
+import { DEMO_END, machineWith, README_INSTALL } from "./machine.ts";
 
-const DEMO_END = "Allocations failed back: 2 in us, 2 in eu, 2 in ap.";
 const TOOLS = [
   { npm: 10, node: 20 },
   { npm: 11, node: 22 },
   { npm: 12, node: 24 },
 ];
-
-async function machineWith(tools: { npm: number; node: number | string }): Promise<Machine> {
-  const machine = new Machine();
-  onTestFinished(() => machine.remove());
-  await machine.setUp(tools);
-  return machine;
-}
 
 test.each(TOOLS)("the README's commands install the demo with npm $npm on Node $node", async (tools) => {
   const machine = await machineWith(tools);

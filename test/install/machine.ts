@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { findNatsServer } from "@steppe/runtime/nats-binary";
+import { onTestFinished } from "vitest";
 
 export const ROOT = join(import.meta.dirname, "../..");
 
@@ -14,12 +15,28 @@ export const README_INSTALL = readFileSync(join(ROOT, "README.md"), "utf8")
   .join("\n")
   .replace("/path/to/checkout", "../checkout");
 
+export const DEMO_END = "Allocations failed back: 2 in us, 2 in eu, 2 in ap.";
+
+/** Each is a major version or an exact one. */
+interface Tools {
+  readonly node: number | string;
+  readonly npm: number | string;
+}
+
+/** The machine is removed when the running test ends. */
+export async function machineWith(tools: Tools): Promise<Machine> {
+  const machine = new Machine();
+  onTestFinished(() => machine.remove());
+  await machine.setUp(tools);
+  return machine;
+}
+
 export class Machine {
   readonly #folder = mkdtempSync(join(tmpdir(), "steppe-install-"));
   /** Empty at first. `../checkout` is a fresh clone of the last commit. */
   readonly project = join(this.#folder, "project");
 
-  async setUp({ node, npm }: { node: number | string; npm: number }): Promise<void> {
+  async setUp({ node, npm }: Tools): Promise<void> {
     chmodSync(this.#folder, 0o755);
     mkdirSync(this.project);
     writeFileSync(join(this.project, "package.json"), "{}");

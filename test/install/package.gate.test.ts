@@ -1,11 +1,9 @@
 // The README's installation, from a fresh clone of the last commit.
-import { expect, onTestFinished, test } from "vitest";
-import { Machine, README_INSTALL } from "./machine.ts";
+import { expect, test } from "vitest";
+import { machineWith, README_INSTALL } from "./machine.ts";
 
-test("npm pack and npm install give the command and steppe/testing on Node 20", async () => {
-  const machine = new Machine();
-  onTestFinished(() => machine.remove());
-  await machine.setUp({ node: 20, npm: 10 });
+test("npm pack and npm install give the command and steppe/testing on the oldest Node", async () => {
+  const machine = await machineWith({ node: "20.16.0", npm: 10 });
   await machine.addNatsServer();
 
   await machine.online(README_INSTALL);
