@@ -16,14 +16,19 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { linkPinnedNode, NODE } from "./lib/pinned-node.js";
+import { addNativePackages, linkPinnedNode, missingNativePackages, NODE, NPM_INSTALL } from "./lib/pinned-node.js";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const stamps = join(root, "node_modules/.steppe");
 
 if (process.platform === "win32") fail("Windows is not supported. Run `wsl --install`, and clone Steppe inside WSL 2.");
 
-step("npm dependencies", ["package.json", "package-lock.json", ...workspaces()], installDependencies, NODE);
+step(
+  "npm dependencies",
+  ["package.json", "package-lock.json", ...workspaces()],
+  installDependencies,
+  () => exists(NODE) && missingNativePackages().length === 0,
+);
 
 step(
   "generated code",
@@ -38,7 +43,7 @@ step(
   () => {
     run(join(root, NODE), [join(root, "scripts/generate.js")]);
   },
-  "packages/proto/gen/index.js",
+  () => exists("packages/proto/gen/index.js"),
 );
 
 step(
@@ -47,7 +52,7 @@ step(
   () => {
     run(join(root, NODE), [join(root, "packages/ui/build.js")]);
   },
-  "packages/ui/dist/index.html",
+  () => exists("packages/ui/dist/index.html"),
 );
 
 // Tried once for each tested version. Where it fails, clusters try again by themselves.
@@ -57,14 +62,14 @@ if (!process.argv.includes("--without-nats")) {
   });
 }
 
-/** Runs `work` unless the inputs are those it last ran with. */
-function step(name, inputs, work, output) {
+/** Runs `work` unless the inputs are those it last ran with, and the output is still there. */
+function step(name, inputs, work, hasOutput = () => true) {
   const hash = createHash("sha256");
   for (const input of inputs) hash.update(input).update(readFileSync(join(root, input)));
   const digest = hash.digest("hex");
   const stamp = join(stamps, name.replaceAll(" ", "-"));
   const done = existsSync(stamp) && readFileSync(stamp, "utf8") === digest;
-  if (done && (output === undefined || existsSync(join(root, output)))) return;
+  if (done && hasOutput()) return;
   say(`${name} …`);
   const begun = Date.now();
   work();
@@ -74,10 +79,13 @@ function step(name, inputs, work, output) {
 }
 
 function installDependencies() {
-  // Not `npm ci`: the lock file was made where the registry has no packages for other platforms, and
-  // `ci` refuses to add what is missing there. Scripts would run on the pinned Node, which may not start here.
-  run("npm", ["install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]);
-  if (linkPinnedNode()) return;
+  run("npm", NPM_INSTALL);
+  if (!linkPinnedNode()) linkOtherNode();
+  const missing = addNativePackages();
+  if (missing.length > 0) fail(`npm did not install ${missing.join(", ")}. Check npm's registry, and try again.`);
+}
+
+function linkOtherNode() {
   // First, because npm's link would be the `node` on the PATH.
   rmSync(join(root, NODE), { force: true });
   const path = run("sh", ["bin/find-node.sh"], { stdio: ["ignore", "pipe", "inherit"], encoding: "utf8" }).trim();
@@ -88,7 +96,11 @@ function installDependencies() {
 function workspaces() {
   return readdirSync(join(root, "packages"))
     .map((name) => `packages/${name}/package.json`)
-    .filter((file) => existsSync(join(root, file)));
+    .filter(exists);
+}
+
+function exists(path) {
+  return existsSync(join(root, path));
 }
 
 function pageFiles(ending) {
