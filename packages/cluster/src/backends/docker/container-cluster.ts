@@ -27,7 +27,7 @@ import { configFiles } from "./config-files.ts";
 import { ContainerBackend, ContainerProcess, type SavedContainer } from "./container.ts";
 import { ContainerDisks } from "./container-disks.ts";
 import { ContainerLinks } from "./container-links.ts";
-import type { Engine } from "./create-arguments.ts";
+import { copierArguments, type Engine } from "./create-arguments.ts";
 import { ensureImage, imagesOf } from "./images.ts";
 import { JoinedContainers } from "./joined-containers.ts";
 import {
@@ -360,7 +360,9 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   async #createServices(project: ComposeProject, networks: readonly Network[], signal: AbortSignal): Promise<void> {
     await this.#compose?.create(project, {
-      engine: this.#engine,
+      lossyDisks: this.lossyDisks,
+      pinsNames: this.#plan.composeDns !== "docker",
+      copierArguments: (mounts) => copierArguments(this.#engine, mounts),
       networks,
       signal,
       onProgress: this.options.onProgress,

@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { csvField, docker, dockerLines, LONG, streamDocker } from "../../../host/docker.ts";
 import type { ClusterOptions } from "../../../topology/options.ts";
-import { copierArguments, type Engine } from "../create-arguments.ts";
+import type { Project } from "../project.ts";
 import type { CopyOrder } from "./copy-tree.ts";
 import { isBelow, isMissing, type SettledTree } from "./host-mounts.ts";
 import type { Mount } from "./model.ts";
@@ -18,6 +18,11 @@ export interface PrivateVolumes {
   readonly files: readonly string[];
 }
 
+export interface CopierOptions extends Pick<ClusterOptions, "signal" | "onProgress"> {
+  /** The arguments of `docker run` for the container that makes the copies, with these mounts. */
+  copierArguments(mounts: readonly string[]): string[];
+}
+
 interface Volume {
   readonly tree: SettledTree;
   readonly key: string;
@@ -26,10 +31,9 @@ interface Volume {
 
 export async function createPrivateVolumes(
   all: readonly SettledTree[],
-  engine: Engine,
-  { signal, onProgress }: Pick<ClusterOptions, "signal" | "onProgress">,
+  { composeName, composeLabel }: Project,
+  { signal, onProgress, copierArguments }: CopierOptions,
 ): Promise<PrivateVolumes> {
-  const { composeName, composeLabel } = engine.project;
   const volumes = all
     .filter(({ mode }) => mode !== "shared")
     .map((tree, n): Volume => ({ tree, key: `steppe-private-${n}`, name: `${composeName}_steppe-private-${n}` }));
@@ -40,7 +44,7 @@ export async function createPrivateVolumes(
   // Mounting a path that does not exist would create it among the user's files.
   const filled = volumes.filter(({ tree }) => tree.device !== undefined || !isMissing(tree.source));
   const orders = filled.map((it) => orderFor(it, all));
-  const args = ["run", "--rm", ...copierArguments(engine, filled.flatMap(copierMounts)), JSON.stringify(orders)];
+  const args = ["run", "--rm", ...copierArguments(filled.flatMap(copierMounts)), JSON.stringify(orders)];
   let reason = "";
   const code = await streamDocker({ ...LONG, signal }, args, async ({ stdout, stderr }) => {
     createInterface({ input: stdout }).on("line", (line) => onProgress?.(line));

@@ -13,7 +13,6 @@ import {
 import { dockerWith, inspectAll, LONG } from "../../../host/docker.ts";
 import { onEach } from "../../../process.ts";
 import type { ClusterOptions } from "../../../topology/options.ts";
-import type { Engine } from "../create-arguments.ts";
 import { isEmulated, joinedMachine } from "../emulator/protocol.ts";
 import type { Project } from "../project.ts";
 import { compose } from "./command.ts";
@@ -26,7 +25,7 @@ import type { Network } from "./networks.ts";
 import { otherContainers } from "./other-containers.ts";
 import { ownCopy, type Site } from "./own-copy.ts";
 import { describeMovedPorts, movePorts, publishedBy } from "./ports.ts";
-import { createPrivateVolumes } from "./private-volumes.ts";
+import { type CopierOptions, createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 
@@ -41,8 +40,9 @@ export interface CopyFacts {
 }
 
 /** What the copy needs from its cluster while it is created. */
-export interface Host extends Progress {
-  readonly engine: Engine;
+export interface Host extends CopierOptions {
+  readonly lossyDisks: boolean;
+  readonly pinsNames: boolean;
   readonly networks: readonly Network[];
   warn(text: string): void;
   /** Sees the containers and their volumes exist. */
@@ -75,15 +75,14 @@ export class RunningProject {
   /** Resolves once each container runs and passes its health check, or has completed. */
   async create(project: ComposeProject, host: Host): Promise<void> {
     const { model, trees } = project;
-    const { engine, networks, signal, onProgress, warn } = host;
+    const { lossyDisks, pinsNames, networks, signal, onProgress, warn } = host;
     const { composeName: name, name: cluster } = this.#project;
-    const settled = settleTrees(trees, await otherContainers(cluster), engine.plan.lossyDisks ?? false);
+    const settled = settleTrees(trees, await otherContainers(cluster), lossyDisks);
     for (const text of [...networks.flatMap((it) => it.differences), ...describeTrees(settled, hostMounts(model))])
       warn(text);
-    const volumes = await createPrivateVolumes(settled, engine, host);
+    const volumes = await createPrivateVolumes(settled, this.#project, host);
     const sharedByDefault = settled.flatMap((it) => (it.mode === "shared" && it.choice === undefined ? it.source : []));
     this.facts = { ...this.facts, sharedByDefault, privateFiles: volumes.files };
-    const pinsNames = engine.plan.composeDns !== "docker";
     onProgress?.(`Starting the Compose services ${this.services.map((it) => it.name).join(", ")}`);
     const ports = Object.values(model.services).flatMap((it) => it.ports ?? []);
     for (let attempt = 1; ; attempt++) {
