@@ -3,7 +3,8 @@ import { parseOperation } from "../../../faults/read-operation.ts";
 import { processesTargeted, withMachines } from "../../../faults/targets.ts";
 import { findTrees } from "./host-mounts.ts";
 import { findLimits } from "./limits.ts";
-import { allReplicas, formatModel, type Model, parseModel } from "./model.ts";
+import { allReplicas, type Model } from "./model.ts";
+import { formatModel, parseModel } from "./model-text.ts";
 import { pinnedHosts } from "./names.ts";
 import { type Network, planNetworks } from "./networks.ts";
 import { ownCopy } from "./own-copy.ts";
@@ -98,14 +99,24 @@ test("a model that Compose has printed is made one that Compose can read", () =>
     network_mode: container:tunnel
     volumes_from: ["container:tunnel:ro", "container:other"]
     working_dir: /a$$b
+    environment: { COMMIT: 123e4567, WALLET: 0x742d35Cc6634C0532925a3b8 }
+    cpus: 0.5
+    ulimits: { core: {}, nofile: { hard: 5 }, nproc: 9 }
+    blkio_config: { weight: 10, device_read_bps: [{ Path: /dev/sda, Rate: "1" }] }
+    memswap_limit: "-1"
   vpn: { container_name: tunnel }`;
-  const model = parseModel(printed);
+  const model = parseModel(printed, "yaml");
   expect(model.services.app).toEqual({
     build: { ssh: ["k=/shop/key", "default"] },
     depends_on: { vpn: { required: true } },
     network_mode: "service:vpn",
     volumes_from: ["vpn:ro", "container:other"],
     working_dir: "/a$b",
+    environment: { COMMIT: "123e4567", WALLET: "0x742d35Cc6634C0532925a3b8" },
+    cpus: 0.5,
+    ulimits: { core: { soft: 0, hard: 0 }, nofile: { soft: 0, hard: 5 }, nproc: 9 },
+    blkio_config: { weight: 10, device_read_bps: [{ path: "/dev/sda", rate: "1" }] },
+    memswap_limit: -1,
   });
   expect(formatModel(model)).toContain('"/a$$b"');
 });

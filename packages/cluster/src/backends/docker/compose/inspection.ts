@@ -1,4 +1,5 @@
 // The engine's record of a Compose container.
+import { shortName } from "../../../faults/compose-services.ts";
 import type { EngineMount } from "./engine-mounts.ts";
 
 export interface Inspection {
@@ -30,6 +31,10 @@ const RESTARTS_MAX = 8;
 export function hasFailed({ State: { Status, ExitCode, Health }, RestartCount }: Inspection): boolean {
   if (Status === "running") return Health?.Status === "unhealthy";
   return Status === "restarting" ? RestartCount >= RESTARTS_MAX : Status !== "created" && ExitCode !== 0;
+}
+
+export function shortNameOf({ Name }: Inspection): string {
+  return shortName(Name.slice(1));
 }
 
 export function serviceOf({ Config }: Inspection): string {

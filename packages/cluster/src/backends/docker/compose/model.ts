@@ -1,5 +1,4 @@
 // The part of `docker compose config` that Steppe reads. Whatever else it has is passed on unchanged.
-import { parse } from "yaml";
 
 export interface Model {
   readonly name?: string;
@@ -13,6 +12,9 @@ export interface ServiceModel {
   readonly build?: { readonly ssh?: readonly string[] };
   readonly container_name?: string;
   readonly hostname?: string;
+  readonly memswap_limit?: string | number;
+  readonly ulimits?: Readonly<Record<string, number | object>>;
+  readonly blkio_config?: Readonly<Record<string, unknown>>;
   readonly scale?: number;
   readonly deploy?: { readonly replicas?: number };
   readonly depends_on?: Readonly<Record<string, { readonly condition?: string }>>;
@@ -76,42 +78,6 @@ export interface VolumeModel {
 
 /** Labels that the user sets. */
 export const SERVICE_LABELS = { instanceOf: "steppe.service", port: "steppe.port" } as const;
-
-/** Reads the YAML of `docker compose config`. Its JSON loses values, such as a limit of 0. */
-export function parseModel(text: string): Model {
-  const model: Model = { services: {}, ...parse(text.replaceAll("$$", "$")) };
-  const all = Object.entries(model.services);
-  const asService = (reference: string): string => {
-    const [kind, container, ...mode] = reference.split(":");
-    const [name] = (kind === "container" && all.find(([, it]) => it.container_name === container)) || [];
-    return name === undefined ? reference : ["service", name, ...mode].join(":");
-  };
-  const readable = (service: ServiceModel): ServiceModel => ({
-    ...service,
-    // Compose prints an optional dependency whose profile is disabled, and a key in a form that it cannot read.
-    ...(service.depends_on && {
-      depends_on: Object.fromEntries(
-        Object.entries(service.depends_on).filter(([it]) => Object.hasOwn(model.services, it)),
-      ),
-    }),
-    ...(service.build?.ssh && {
-      build: { ...service.build, ssh: service.build.ssh.map((it) => it.replace(": ", "=")) },
-    }),
-    // In the copy, a container name would lead to the user's own container.
-    ...(service.network_mode && { network_mode: asService(service.network_mode) }),
-    ...(service.ipc && { ipc: asService(service.ipc) }),
-    ...(service.pid && { pid: asService(service.pid) }),
-    ...(service.volumes_from && {
-      volumes_from: service.volumes_from.map((it) => asService(it).replace(/^service:(?!r[ow]$)/, "")),
-    }),
-  });
-  return { ...model, services: Object.fromEntries(all.map(([name, it]) => [name, readable(it)])) };
-}
-
-/** For `docker compose --file`, which would interpolate a `$`. */
-export function formatModel(model: object): string {
-  return JSON.stringify(model, (_, value) => (typeof value === "string" ? value.replaceAll("$", "$$$$") : value));
-}
 
 export function replicasOf({ deploy, scale }: ServiceModel): number {
   return deploy?.replicas ?? scale ?? 1;

@@ -17,7 +17,8 @@ import { JOINED_LABELS } from "../emulator/protocol.ts";
 import { compose, warningIn } from "./command.ts";
 import { findTrees, type Tree } from "./host-mounts.ts";
 import { findLimits } from "./limits.ts";
-import { type Model, parseModel, replicasOf, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import { type Model, replicasOf, SERVICE_LABELS, type ServiceModel, sharedService } from "./model.ts";
+import { parseModel } from "./model-text.ts";
 import { planNetworks } from "./networks.ts";
 import { protocolOf, publishedBy } from "./ports.ts";
 
@@ -70,7 +71,10 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
     if (warning !== undefined && !/is obsolete/.test(warning)) warnings.push(`Compose: ${warning}`);
   };
   const args = [...flags, ...composeProfiles.map((it) => `--profile=${it}`), "config"];
-  const model = parseModel(await compose(args, { cwd: directory, onLine }));
+  const read = async (format: "json" | "yaml"): Promise<Model> =>
+    parseModel(await compose([...args, `--format=${format}`], { cwd: directory, onLine }), format);
+  // Compose cannot print an SSH key of a build as JSON, and its YAML garbles a string that begins with a line break.
+  const model = await read("json").catch(() => read("yaml"));
   const services = placeServices(model, composeRegions);
   const trees = findTrees(model, directory, composeMounts);
   const limits = findLimits(model, services, trees);

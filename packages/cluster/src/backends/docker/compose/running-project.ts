@@ -19,8 +19,9 @@ import { compose } from "./command.ts";
 import { lastOutput, writeLog } from "./container-output.ts";
 import { type EngineMount, readMounts } from "./engine-mounts.ts";
 import { dataAt, describeTrees, hostMounts, type SettledTree, settleTrees, userOf } from "./host-mounts.ts";
-import { hasFailed, type Inspection, serviceOf, timeOf } from "./inspection.ts";
-import { formatModel, type Model, type Port } from "./model.ts";
+import { hasFailed, type Inspection, serviceOf, shortNameOf, timeOf } from "./inspection.ts";
+import type { Model, Port } from "./model.ts";
+import { formatModel } from "./model-text.ts";
 import type { Network } from "./networks.ts";
 import { otherContainers } from "./other-containers.ts";
 import { ownCopy, type Site } from "./own-copy.ts";
@@ -137,7 +138,7 @@ export class RunningProject {
     const users = this.#describe(all).map(({ service, machine, state }, n) => {
       const container = all[n] as Inspection;
       return {
-        name: this.#shortName(container),
+        name: shortNameOf(container),
         machine,
         pid: container.State.Pid,
         isUp: state === "running" || state === "paused" || state === "restarting",
@@ -179,7 +180,7 @@ export class RunningProject {
   /** Writes the output of each container as `db-1.log`. */
   async saveLogs(folder: string): Promise<void> {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    await onEach(await this.#inspect(), (it) => writeLog(it.Id, join(folder, `${this.#shortName(it)}.log`)));
+    await onEach(await this.#inspect(), (it) => writeLog(it.Id, join(folder, `${shortNameOf(it)}.log`)));
   }
 
   /** Resolves with the error, if the containers were created but did not start. */
@@ -249,7 +250,7 @@ export class RunningProject {
       const { Status, ExitCode } = it.State;
       const what = Status === "running" ? "is unhealthy" : `has exited with code ${ExitCode}`;
       const lines = (await lastOutput(it.Id, LAST_LINES)).trimEnd();
-      return `${this.#shortName(it)} ${what}${lines && `. Its last output:\n${lines.replace(/^/gm, "  ")}`}`;
+      return `${shortNameOf(it)} ${what}${lines && `. Its last output:\n${lines.replace(/^/gm, "  ")}`}`;
     });
     const services = this.services.filter(({ name }) => failed.some((it) => serviceOf(it) === name));
     return new Error([message, ...(await Promise.all(details)), ...liveCopyHints(services)].join("\n"));
@@ -281,10 +282,6 @@ export class RunningProject {
         port: this.services.find((it) => it.name === service)?.port ?? lowest,
       };
     });
-  }
-
-  #shortName({ Name }: Inspection): string {
-    return Name.slice(`/${this.#project.composeName}-`.length);
   }
 
   async #inspect(): Promise<Inspection[]> {
