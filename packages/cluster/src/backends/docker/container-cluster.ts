@@ -350,8 +350,8 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
 
   async #createProjectNetworks({ model }: ComposeProject): Promise<Network[]> {
     const compose = this.#compose as RunningProject;
-    const networks = await createNetworks(planNetworks(model), this.#project, async () => {
-      const subnet = await this.#project.createNetwork();
+    const networks = await createNetworks(planNetworks(model), this.#project, async (flags) => {
+      const subnet = await this.#project.createNetwork(flags);
       return (n) => fixedAddress(subnet, this.#plan.parts.length + 1 + n);
     });
     compose.facts = { ...compose.facts, addresses: networks.flatMap(({ addresses }) => [...addresses.values()]) };

@@ -76,12 +76,13 @@ export class Project {
   }
 
   /** Resolves with its subnet. */
-  async createNetwork(): Promise<string> {
+  async createNetwork(flags: readonly string[] = []): Promise<string> {
     if ((await this.#list("network")).includes(this.name)) return await subnetOf(this.name);
     return await createOnFreeSubnet(this.name, this.label, (subnet) => [
       `--subnet=${subnet}`,
       `--gateway=${gatewayOf(subnet)}`,
       `--ip-range=${upperHalf(subnet)}`,
+      ...flags,
     ]);
   }
 

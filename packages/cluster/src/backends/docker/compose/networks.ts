@@ -12,6 +12,8 @@ import { allReplicas, type Model, type NetworkModel, type Pool, type Replica } f
 
 export interface NetworkPlan {
   readonly key: string;
+  /** Its place in Docker's order. */
+  readonly index: number;
   /** Its name under `docker compose up`. */
   readonly name: string;
   readonly isInternal: boolean;
@@ -30,6 +32,7 @@ export interface Network extends NetworkPlan {
 }
 
 const BRIDGE_NAME = "com.docker.network.bridge.name";
+const TRUSTED_INTERFACES = "com.docker.network.bridge.trusted_host_interfaces";
 /** The emulator and the router. */
 const GUESTS_MIN = 2;
 
@@ -56,6 +59,7 @@ export function planNetworks(model: Model): NetworkPlan[] {
   plans.sort((a, b) => Number(a.isInternal) - Number(b.isInternal) || (a.name < b.name ? -1 : 1));
   return plans.map((it, n) => ({
     ...it,
+    index: n,
     isOfCluster: n === 0 && !it.isInternal && it.pool === undefined && Object.keys(it.options).length === 0,
   }));
 }
@@ -72,7 +76,7 @@ function* differencesOf({ external, driver = "bridge", enable_ipv6, driver_opts 
 export async function createNetworks(
   plans: readonly NetworkPlan[],
   project: Project,
-  createClusters: () => Promise<(n: number) => string>,
+  createClusters: (flags: readonly string[]) => Promise<(n: number) => string>,
 ): Promise<Network[]> {
   const created = new Map<NetworkPlan, Network>();
   // These come first, or another network could be given their subnets.
@@ -80,7 +84,11 @@ export async function createNetworks(
     const network = plan.pool && (await createOnOwnSubnet(plan, plan.pool, project));
     if (network !== undefined) created.set(plan, network);
   }
-  const addressAt = await createClusters();
+  // Docker 28 drops a packet for a guest's address on the cluster's network if the packet is on another bridge.
+  const bridges = plans.flatMap((it) => (it.isOfCluster ? [] : bridgeOf(it, project)));
+  const addressAt = await createClusters(
+    bridges.length === 0 ? [] : [`--opt=${TRUSTED_INTERFACES}=${bridges.join(":")}`],
+  );
   for (const plan of plans.filter((it) => !created.has(it))) {
     const addresses = plan.isOfCluster && new Map(plan.members.map(({ id }, n) => [id, addressAt(n)]));
     created.set(plan, addresses ? { ...plan, copyName: project.name, addresses } : await createAnywhere(plan, project));
@@ -102,7 +110,7 @@ async function createOnOwnSubnet(
   if (layout === undefined) return undefined;
   const copyName = copyNameOf(plan, project);
   try {
-    await createNetwork(copyName, [`--label=${project.composeLabel}`, ...layout.flags]);
+    await createNetwork(copyName, [`--label=${project.composeLabel}`, bridgeFlag(plan, project), ...layout.flags]);
     return { ...plan, copyName, addresses: layout.addresses };
   } catch (error) {
     if (/overlap/i.test(String(error))) return undefined;
@@ -117,7 +125,10 @@ async function createAnywhere(plan: NetworkPlan, project: Project): Promise<Netw
     return layout;
   };
   const copyName = copyNameOf(plan, project);
-  const subnet = await createOnFreeSubnet(copyName, project.composeLabel, (it) => layoutOn(it).flags);
+  const subnet = await createOnFreeSubnet(copyName, project.composeLabel, (it) => [
+    bridgeFlag(plan, project),
+    ...layoutOn(it).flags,
+  ]);
   const moved =
     plan.pool &&
     `The subnet ${plan.pool.subnet} is in use or has no room for Steppe's containers, so the Compose network ${plan.key} has ${subnet} instead. Fixed addresses are not kept, and a service that has one in its configuration will not reach it.`;
@@ -173,4 +184,13 @@ function firstFree(candidates: Iterable<string>, taken: ReadonlySet<string>, cou
 
 function copyNameOf({ name }: NetworkPlan, { composeName }: Project): string {
   return `${composeName}_${name}`;
+}
+
+/** At most 15 characters, and with the prefix by which firewalls know Docker's bridges. */
+function bridgeOf({ index }: NetworkPlan, { name }: Project): string {
+  return `br-${name.slice(-8)}-${index}`;
+}
+
+function bridgeFlag(plan: NetworkPlan, project: Project): string {
+  return `--opt=${BRIDGE_NAME}=${bridgeOf(plan, project)}`;
 }
