@@ -42,6 +42,7 @@ export const TARGETS: readonly Target[] = [
   simulation("sim-singleton", "--singleton"),
   PROPERTIES,
   releaseFile("generated-jobs", "test/nomad-parity/generated-jobs"),
+  releaseFile("generated-projects", "test/docker/compose-parity"),
   releaseFile("health", "test/servers/health-promise"),
   releaseFile("redis", "test/chaos/databases/redis"),
   releaseFile("etcd", "test/chaos/databases/etcd"),

@@ -1,0 +1,9 @@
+import { beforeAll, test } from "vitest";
+import { expectParity, prepareEngine } from "./compose-parity/generated-project.ts";
+
+/** Chosen for having many features between them. A change to the generator changes their projects. */
+const SEEDS = [472, 754, 679];
+
+beforeAll(prepareEngine);
+
+test.each(SEEDS)("the copy of generated project %i differs from Compose only as the run states", expectParity);
