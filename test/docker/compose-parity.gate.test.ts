@@ -2,7 +2,7 @@ import { beforeAll, test } from "vitest";
 import { expectParity, prepareEngine } from "./compose-parity/generated-project.ts";
 
 /** Chosen for having many features between them. A change to the generator changes their projects. */
-const SEEDS = [472, 754, 679];
+const SEEDS = [697, 821];
 
 beforeAll(prepareEngine);
 

@@ -35,6 +35,16 @@ const EXCUSES: readonly ((difference: Difference, run: Run) => boolean)[] = [
     return topic === "libc" && movedSubnets(run).some((subnet) => isInSubnet(actual?.value ?? "", subnet));
   },
 
+  function linkAliasWithNetwork({ key, topic }, { config, warnings }) {
+    const [, viewer = "", number, alias] = /^(\S+)-(\d+) \S+ ([^.\s]+)\./.exec(key) ?? [];
+    const aliases = (config.services[viewer]?.links ?? []).flatMap((link) => {
+      const [target, name = target] = link.split(":");
+      return [name, `${config.name}-${target}-${number}`];
+    });
+    const isStated = warnings.some((it) => it.includes(`service ${viewer} has links`));
+    return ["dns", "libc"].includes(topic) && aliases.includes(alias) && isStated;
+  },
+
   function emptyExternalVolume({ topic, expected, actual }, { warnings }) {
     const stated = `empty volume in place of your external volume ${expected?.externalVolume}.`;
     return ["file", "content"].includes(topic) && actual === undefined && warnings.some((it) => it.includes(stated));

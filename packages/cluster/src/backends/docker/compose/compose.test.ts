@@ -74,6 +74,7 @@ test.each<[string, object, object?, object?]>([
   ["app has a name for this machine", { extra_hosts: ["host.docker.internal=host-gateway"] }],
   ["app gets an empty volume", volume("data"), {}, { volumes: { data: { external: true } } }],
   ["in place of your rexray volume", volume("data"), {}, { volumes: { data: { driver: "rexray" } } }],
+  ["app has links", { links: ["db:old"] }],
   ["app loses its external_links", { external_links: ["other"] }],
   ['did you mean "steppe.service"?', { labels: { "steppe.region": "us", "steppe.services": "store" } }],
 ])("the user is warned: %s", (text, ...project) => {
@@ -123,6 +124,7 @@ test("a model that Compose has printed is made one that Compose can read", () =>
 
 test("only a name that means one other container is pinned, at its address on the network that Docker prefers", () => {
   const model: Model = {
+    name: "shop",
     networks: { a: { name: "a", internal: true }, b: { name: "b" }, c: { name: "c" } },
     services: {
       app: { ...on("a", "b"), links: ["pool:linked"], extra_hosts: ["own=10.9.9.9"] },
@@ -131,7 +133,7 @@ test("only a name that means one other container is pinned, at its address on th
     },
   };
   const [app] = allReplicas(model);
-  const pinned = app && pinnedHosts(app, networksOf(model), "shop", () => true);
+  const pinned = app && pinnedHosts(app, networksOf(model), model, () => true);
   expect(pinned?.filter((it) => !/\.[ab]:/.test(it))).toEqual([
     "db:10.0.0.2",
     "shop-db-1:10.0.0.2",

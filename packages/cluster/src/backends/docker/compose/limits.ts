@@ -93,6 +93,8 @@ function* warnings({ model: service, region }: Subject, { volumes }: Model): Ite
     if (source.endsWith("/docker.sock"))
       yield "has the engine's socket. Containers that it starts are outside all faults.";
   }
+  if (service.links?.length)
+    yield "has links. Their aliases work as usual, except in a name of the form ALIAS.NETWORK.";
   if (service.external_links?.length)
     yield "loses its external_links, since the copy does not reach your other containers.";
   if (region !== undefined && extraHostsOf(service).some((it) => it.includes("host-gateway")))

@@ -1,6 +1,6 @@
 // The names by which a project's containers find each other. Pure.
 import { own } from "@steppe/model";
-import { extraHostsOf, type Replica } from "./model.ts";
+import { extraHostsOf, type Model, type Replica, replicasOf } from "./model.ts";
 import type { Network } from "./networks.ts";
 
 /** All that Docker's DNS would know the container by on this network. The copy's containers and networks have other names. */
@@ -10,6 +10,16 @@ export function namesOn({ key, name: network }: Network, { id, name, service }: 
   return [...new Set([...names, ...names.map((it) => `${it}.${network}`)])];
 }
 
+/** Compose gives the target of a link another alias: the project's name, the target's, and the linking container's number. */
+export function linksOf({ service, number }: Replica, { name: project, services }: Model): string[] {
+  return (service.links ?? []).flatMap((link) => {
+    const [target = "", alias = target] = link.split(":");
+    // Of several replicas, each keeps its own name.
+    const numbered = replicasOf(own(services, target) ?? {}) === 1 ? [`${project}-${target}-${number}`] : [];
+    return [alias, ...numbered].map((it) => `${target}:${it}`);
+  });
+}
+
 /**
  * Entries for the container's /etc/hosts, so that the name of a crashed machine still resolves. Docker's DNS forgets a
  * container that is down. A name that could mean anything but one other container is left to Docker.
@@ -17,10 +27,10 @@ export function namesOn({ key, name: network }: Network, { id, name, service }: 
 export function pinnedHosts(
   viewer: Replica,
   networks: readonly Network[],
-  project: string,
+  model: Model,
   isPinned: (replica: Replica) => boolean,
 ): string[] {
-  const { service } = viewer;
+  const [{ service }, { name: project = "" }] = [viewer, model];
   const priorityOf = ({ key }: Network): number => own(service.networks, key)?.gw_priority ?? 0;
   const records = networks
     .filter(({ addresses }) => addresses.has(viewer.id))
@@ -34,16 +44,23 @@ export function pinnedHosts(
         })),
       ),
     );
-  const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]);
-  const linkAliases = (service.links ?? []).map((it) => it.split(":")[1]);
-  const taken = new Set([...ownEntries, ...linkAliases].map((it) => it?.toLowerCase()));
+  const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]?.toLowerCase());
+  const links = linksOf(viewer, model).map((it) => it.split(":"));
+  const isTaken = (name: string, { name: owner }: Replica): boolean =>
+    ownEntries.includes(name) || links.some(([target, alias]) => alias?.toLowerCase() === name && target !== owner);
   const byName = new Map<string, typeof records>();
   for (const record of records) {
     const name = record.name.toLowerCase();
     byName.set(name, [...(byName.get(name) ?? []), record]);
   }
   return [...byName].flatMap(([name, [first, ...others]]) => {
-    if (first === undefined || first.replica.id === viewer.id || taken.has(name) || !isPinned(first.replica)) return [];
+    if (
+      first === undefined ||
+      first.replica.id === viewer.id ||
+      isTaken(name, first.replica) ||
+      !isPinned(first.replica)
+    )
+      return [];
     return others.every(({ replica }) => replica.id === first.replica.id) ? `${first.name}:${first.address}` : [];
   });
 }

@@ -11,7 +11,7 @@ import {
   type Replica,
   type ServiceModel,
 } from "./model.ts";
-import { namesOn, pinnedHosts } from "./names.ts";
+import { linksOf, namesOn, pinnedHosts } from "./names.ts";
 import type { Network } from "./networks.ts";
 import { onLoopback } from "./ports.ts";
 import type { PrivateVolumes } from "./private-volumes.ts";
@@ -49,7 +49,7 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
     const service = own(model.services, placed.name) as ServiceModel;
     const scale = Math.min(number, placed.replicas);
     const replica = replicas.find((it) => it.name === placed.name && it.number === scale);
-    const pinned = replica && site.pinsNames ? pinnedHosts(replica, site.networks, project, isPinned) : [];
+    const pinned = replica && site.pinsNames ? pinnedHosts(replica, site.networks, model, isPinned) : [];
     return {
       ...service,
       container_name: undefined,
@@ -65,6 +65,7 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
         [COMPOSE_LABELS.machine]: placed.machine,
       },
       networks: replica && service.networks ? Object.fromEntries(attachmentsOf(replica)) : service.networks,
+      links: replica && service.links && linksOf(replica, model),
       extra_hosts: [...extraHostsOf(service), ...pinned],
       ports: service.ports?.map((port) => onLoopback(port, site.movedPorts)),
       volumes: service.volumes?.map((mount) => site.volumes.mounts.get(mount) ?? mount),
