@@ -188,6 +188,7 @@ test.each<[string, Model["services"], Record<string, string>?]>([
   ["no Compose service has a region. To put app under the faults", { app: {} }],
   ["no Compose service has a region", { app: inRegion("us") }, { app: "" }],
   ["unknown service ap: expected one of app", { app: {} }, { ap: "us" }],
+  ["app is a service, not a region", { app: {} }, { "*": "app" }],
   ["the service app is in the unknown region mars", { app: inRegion("mars") }],
   ["eu-api is the name of a region or of one of its processes", { "eu-api": inRegion("us") }],
   ['the label steppe.port of app must be a port, got "http"', { app: { labels: { "steppe.port": "http" } } }],

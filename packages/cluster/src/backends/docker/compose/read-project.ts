@@ -126,6 +126,8 @@ export function placeServices({ services }: Model, given: Readonly<Record<string
   const regions = new Map(Object.entries(given));
   for (const [name, region] of regions) {
     if (typeof region !== "string") throw new Error(`the region of the service ${name} must be a string`);
+    if (name === ALL_OTHERS && all.has(region))
+      throw new Error(`${region} is a service, not a region: give it one, as in -compose-regions ${region}=eu`);
     if (!all.has(name) && name !== ALL_OTHERS)
       throw new Error(`unknown service ${name}: expected one of ${names.join(", ")}${didYouMean(name, names)}`);
   }
