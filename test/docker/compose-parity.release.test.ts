@@ -2,7 +2,7 @@ import { SEED } from "@steppe/runtime/internal";
 import { beforeAll, test } from "vitest";
 import { expectParity, prepareEngine } from "./compose-parity/generated-project.ts";
 
-/** About two minutes' worth. No two values of `SEED` share a project. */
+/** No two values of `SEED` share a project. */
 const PROJECTS = Number(process.env.STEPPE_PROJECTS ?? 8);
 const seeds = Array.from({ length: PROJECTS }, (_, n) => SEED * PROJECTS + n);
 
