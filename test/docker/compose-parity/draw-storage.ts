@@ -59,7 +59,10 @@ export function drawStorage(random: SeededRandom, draft: Draft): void {
     body.volumes = [...new Set([...some(random, own, 0.35), ...some(random, UNSHARED, 0.2)])];
     if (random.chance(0.15)) body.tmpfs = "/run/state:size=2m,uid=1000";
     const neighbours = neighboursOf(service, draft);
-    if (neighbours.length > 0 && random.chance(0.25)) body.volumes_from = [random.pick(neighbours).name];
+    const lender = neighbours.length > 0 && random.chance(0.25) ? random.pick(neighbours) : undefined;
+    // Docker cannot create a container with the volumes of one that has a tmpfs among them.
+    if (lender !== undefined && !JSON.stringify(lender.body.volumes).includes("tmpfs"))
+      body.volumes_from = [lender.name];
     // Compose copies what is not a file into the container, which fails if that is read-only or has an unknown user.
     const isCopied = () => !body.read_only && !body.user && random.chance(0.15);
     body.configs = [

@@ -36,7 +36,10 @@ const EXCUSES: readonly ((difference: Difference, run: Run) => boolean)[] = [
   },
 
   function linkAliasWithNetwork({ key, topic }, { config, warnings }) {
-    const [, viewer = "", number, alias] = /^(\S+)-(\d+) \S+ ([^.\s]+)\./.exec(key) ?? [];
+    const [, service = "", replica, alias] = /^(\S+)-(\d+) \S+ ([^.\s]+)\./.exec(key) ?? [];
+    // A container that shares another's network has that one's links.
+    const owner = config.services[service]?.network_mode?.replace("service:", "");
+    const [viewer, number] = owner === undefined ? [service, replica] : [owner, 1];
     const aliases = (config.services[viewer]?.links ?? []).flatMap((link) => {
       const [target, name = target] = link.split(":");
       return [name, `${config.name}-${target}-${number}`];

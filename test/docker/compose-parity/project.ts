@@ -33,6 +33,7 @@ interface ServiceConfig {
   readonly container_name?: string;
   readonly scale?: number;
   readonly deploy?: { readonly replicas?: number };
+  readonly network_mode?: string;
   readonly links?: readonly string[];
   readonly extra_hosts?: readonly string[];
   readonly networks?: Readonly<Record<string, { readonly aliases?: string[]; readonly ipv4_address?: string } | null>>;
