@@ -19,6 +19,8 @@ import { type Endpoint, probe } from "./probe.ts";
 export interface Member extends Station {
   /** The path of its network namespace. */
   readonly namespace: string;
+  /** Those that it has on other networks, which its packets on this one may have too. */
+  readonly otherAddresses?: readonly string[] | undefined;
   /** Two members that both have networks reach each other only if they share one. Only a cluster of 0.3.0 has them. */
   readonly networks?: readonly string[] | undefined;
 }
@@ -52,7 +54,8 @@ export class Emulator {
 
   /** When it returns, the rules are in effect for these members. */
   apply(members: readonly Member[], rules: readonly Rule[]): void {
-    const network: Network = { ...this.#options, stations: members, rules, token: TOKEN };
+    const stations = members.flatMap((it) => [it, ...(it.otherAddresses ?? []).map((address) => ({ ...it, address }))]);
+    const network: Network = { ...this.#options, stations, rules, token: TOKEN };
     // The thread goes first, since it drops the packets of a station that it does not know.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);

@@ -45,22 +45,16 @@ export class Containers {
     this.#known = new Map(Object.entries(settings.containers));
   }
 
-  /** A container is a member at each of its addresses, since it may use any of them on this network. */
   membersOn(network: string): Member[] {
     return [...this.#running.values()].flatMap((container) => {
       const legs = this.#legsOf(container);
-      const mac = legs.find((it) => it.network === network)?.mac;
-      if (mac === undefined) return [];
+      const leg = legs.find((it) => it.network === network);
+      if (leg === undefined) return [];
+      const { address, mac } = leg;
+      const otherAddresses = legs.flatMap((it) => (it === leg ? [] : it.address));
       const { id, controlPorts } = this.#known.get(nameOf(container)) ?? { id: this.#machineOf(container) };
       const networks = container.Config.Labels?.[COMPOSE_LABELS.networks]?.split(",");
-      return legs.map(({ address }) => ({
-        id,
-        controlPorts,
-        address,
-        mac,
-        networks,
-        namespace: namespaceOf(container),
-      }));
+      return { id, controlPorts, address, otherAddresses, mac, networks, namespace: namespaceOf(container) };
     });
   }
 
