@@ -7,7 +7,7 @@ import { allReplicas, type Model } from "./model.ts";
 import { formatModel, parseModel } from "./model-text.ts";
 import { pinnedHosts } from "./names.ts";
 import { type Network, planNetworks } from "./networks.ts";
-import { ownCopy } from "./own-copy.ts";
+import { describeCopy, ownCopy } from "./own-copy.ts";
 import { checkServices, placeServices } from "./read-project.ts";
 
 const on = (...names: string[]) => ({ networks: Object.fromEntries(names.map((it) => [it, null])) });
@@ -157,6 +157,9 @@ test("the cluster's copy has none of the user's names in the engine, and publish
     placeServices(model, { app: "eu" }),
     { ...site, movedPorts: new Map([[web, 12_000]]) },
     1,
+  );
+  expect(describeCopy(model, "copy", false)).toBe(
+    "The copy is the project copy, has new volumes, and publishes ports on 127.0.0.1",
   );
   expect(JSON.parse(formatModel(copy))).toEqual({
     name: "copy",

@@ -85,3 +85,15 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
     ]),
   };
 }
+
+/** How every copy differs from its original. What is particular to one project is a warning. */
+export function describeCopy({ services, volumes = {} }: Model, name: string, pinsNames: boolean): string {
+  const ports = Object.values(services).flatMap((it) => it.ports ?? []);
+  const traits = [
+    `is the project ${name}`,
+    Object.keys(volumes).length > 0 && "has new volumes",
+    ports.some(({ host_ip }) => host_ip === undefined) && "publishes ports on 127.0.0.1",
+    pinsNames && "pins its containers' names in /etc/hosts",
+  ];
+  return `The copy ${new Intl.ListFormat("en").format(traits.filter((it) => it !== false))}`;
+}

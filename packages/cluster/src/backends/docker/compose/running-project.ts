@@ -24,7 +24,7 @@ import type { Model, Port } from "./model.ts";
 import { formatModel } from "./model-text.ts";
 import type { Network } from "./networks.ts";
 import { otherContainers } from "./other-containers.ts";
-import { ownCopy, type Site } from "./own-copy.ts";
+import { describeCopy, ownCopy, type Site } from "./own-copy.ts";
 import { describeMovedPorts, movePorts, publishedBy } from "./ports.ts";
 import { type CopierOptions, createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
@@ -85,6 +85,7 @@ export class RunningProject {
     const sharedByDefault = settled.flatMap((it) => (it.mode === "shared" && it.choice === undefined ? it.source : []));
     this.facts = { ...this.facts, sharedByDefault, privateFiles: volumes.files };
     onProgress?.(`Starting the Compose services ${this.services.map((it) => it.name).join(", ")}`);
+    onProgress?.(`  ${describeCopy(model, name, pinsNames)}`);
     const ports = Object.values(model.services).flatMap((it) => it.ports ?? []);
     for (let attempt = 1; ; attempt++) {
       const movedPorts = await movePorts(ports, await otherContainers(cluster));
