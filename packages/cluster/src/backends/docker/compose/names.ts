@@ -46,8 +46,13 @@ export function pinnedHosts(
     );
   const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]?.toLowerCase());
   const links = linksOf(viewer, model).map((it) => it.split(":"));
-  const isTaken = (name: string, { name: owner }: Replica): boolean =>
-    ownEntries.includes(name) || links.some(([target, alias]) => alias?.toLowerCase() === name && target !== owner);
+  // A link applies on every network, but the target may have the same alias on only some.
+  const isTaken = (name: string, { name: owner, id }: Replica): boolean =>
+    ownEntries.includes(name) ||
+    links.some(
+      ([target, alias = ""]) =>
+        alias.toLowerCase() === name && (target !== owner || ![owner, `${project}-${id}`].includes(alias)),
+    );
   const byName = new Map<string, typeof records>();
   for (const record of records) {
     const name = record.name.toLowerCase();
