@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { seconds } from "@steppe/checkers";
 import { describeDamage } from "@steppe/cluster";
+import type { HistoryCheck } from "../history/history-file.ts";
 import { type ChaosResult, type ExpectationResult, type FaultRecord, withoutIncidentals } from "../schema/result.ts";
 import { shellQuote } from "../shell-quote.ts";
 import { FILES } from "./folder.ts";
 import { formatStep, witnessLines } from "./format.ts";
-import type { HistoryCheck } from "./history-file.ts";
 import { printable } from "./markup.ts";
 
 const VIOLATIONS_SHOWN = 5;

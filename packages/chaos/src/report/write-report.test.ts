@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { checkSavedHistory, readSavedHistory } from "./history-file.ts";
+import { checkSavedHistory, readSavedHistory } from "../history/history-file.ts";
 import { resultSaying, resultWith } from "./testing/results.ts";
 import { beginReport, type ReportOptions, writeReport } from "./write-report.ts";
 

@@ -2,11 +2,11 @@
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { formatSavedHistory, type SavedHistory } from "../history/history-file.ts";
 import type { ChaosResult, LogFile } from "../schema/result.ts";
 import type { LogSample } from "../target/log-clock.ts";
 import { type DetailSources, detailsOf } from "./details.ts";
 import { addFile, clearFolder, FILES, isTaken, LOGS } from "./folder.ts";
-import { formatSavedHistory, type SavedHistory } from "./history-file.ts";
 import { renderJunit } from "./junit.ts";
 import { renderPage } from "./page.ts";
 import { distinctRedactor, redact, redactBytes, redactJson, type Secrets } from "./redact.ts";

@@ -11,7 +11,7 @@ import { messageOf } from "../errors.ts";
 import { decide } from "../expectations/verdict.ts";
 import { judgeWorkload, type WorkloadJudgement, workloadResult } from "../expectations/workloads.ts";
 import { judgeWrites } from "../expectations/writes.ts";
-import type { SavedHistory } from "../report/history-file.ts";
+import type { SavedHistory } from "../history/history-file.ts";
 import { printable } from "../report/markup.ts";
 import type { ReportOptions } from "../report/write-report.ts";
 import { formatScenario } from "../scenario/format.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
-import { checkSavedHistory, readSavedHistory } from "../report/history-file.ts";
+import { checkSavedHistory, readSavedHistory } from "../history/history-file.ts";
 import { describeResult } from "../report/text.ts";
 import { runChaos } from "../run/run-chaos.ts";
 import { FakeCluster } from "../run/testing/fake-cluster.ts";

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { ModelName } from "@steppe/checkers";
 import { expect, onTestFinished, test } from "vitest";
+import { describeHistoryCheck } from "../report/text.ts";
 import { checkSavedHistory, readSavedHistory } from "./history-file.ts";
-import { describeHistoryCheck } from "./text.ts";
 
 const line = (start: number, call: object, result?: unknown): string =>
   JSON.stringify({ client: "c", key: "x", call, start, end: start + 1, outcome: "ok", result });
