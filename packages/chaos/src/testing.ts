@@ -9,6 +9,8 @@ export type {
   ClientActivity,
   ContainerSample,
   ContainerTimeline,
+  Expectation,
+  ExpectationKind,
   ExpectationResult,
   FaultRecord,
   InstanceCounts,

@@ -16,6 +16,7 @@ import { formatDuration, VALUE_TYPES } from "@steppe/cluster";
 import { type Field, orUnlimited, SHARE, SPAN, TIME } from "../schema/field-types.ts";
 import {
   type ExpectationResult,
+  expectationOf,
   type FaultRecord,
   type InstanceCounts,
   type ProbeResult,
@@ -52,7 +53,7 @@ interface ProbeExpectation {
   readonly limitsOutages?: boolean;
   /** It is a statistic of the whole run, which a run that was cut short cannot violate. */
   readonly needsWholeRun?: boolean;
-  check(limit: number, probe: ProbeRecording): Omit<ExpectationResult, "status">;
+  check(limit: number, probe: ProbeRecording): Pick<ExpectationResult, "name" | "observed" | "violations">;
   /** Whether it would hold even if the probe had been down for these periods. Default: it would not. */
   tolerates?(limit: number, unseenMs: readonly number[], probe: ProbeRecording): boolean;
   /** For a limit that is a duration: how much of it an open outage has used. The run waits for the rest. */
@@ -171,17 +172,17 @@ export function judgeProbe(probe: ProbeRecording): ExpectationResult[] {
   const unseen = unseenFaults(probe);
   // A service probe can pass while most instances are down.
   const remark = atStart > 1 && fewest < atStart ? `; at times only ${fewest} of ${atStart} instances responded` : "";
-  return expectationsOf(probe).map(({ check, tolerates, limit, needsWholeRun }) => {
+  return expectationsOf(probe).map(({ option, check, tolerates, limit, needsWholeRun }) => {
     const { name: claim, observed: measured, violations } = check(limit, probe);
     const observed = measured + remark;
-    const name = `${probe.name}: ${claim}`;
-    if (history.length === 0) return unchecked(name, "not measured");
+    const expectation = expectationOf("probe", [probe.name, option], `${probe.name}: ${claim}`);
+    if (history.length === 0) return unchecked(expectation, "not measured");
     if (violations.length > 0 && (isComplete || !needsWholeRun))
-      return { name, status: "violated", observed, violations };
+      return { ...expectation, status: "violated", observed, violations };
     if (unseen[0] !== undefined && !tolerates?.(limit, unseen.map(lengthOf), probe))
-      return unchecked(name, `no attempt during "${unseen[0].text}": shorten the interval`);
-    if (!isComplete) return unchecked(name, `${observed} until the run stopped`);
-    return { name, status: "held", observed, violations };
+      return unchecked(expectation, `no attempt during "${unseen[0].text}": shorten the interval`);
+    if (!isComplete) return unchecked(expectation, `${observed} until the run stopped`);
+    return { ...expectation, status: "held", observed, violations };
   });
 }
 

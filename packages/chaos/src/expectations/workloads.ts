@@ -19,7 +19,9 @@ import {
 } from "@steppe/checkers";
 import {
   type ClientActivity,
+  type Expectation,
   type ExpectationResult,
+  expectationOf,
   type FaultRecord,
   unchecked,
   type Violation,
@@ -62,13 +64,13 @@ export function judgeWorkload(
   limits?: Limits,
 ): WorkloadJudgement {
   const { model, operations, incomplete, recovers = true, recoveryTimeoutMs } = history;
-  const resultOf = (name: string, { status, observed, anomalies }: Judgement): ExpectationResult => {
+  const resultOf = (expectation: Expectation, { status, observed, anomalies }: Judgement): ExpectationResult => {
     if (status === "violated")
-      return { name, status, observed, violations: anomalies.map((it) => explain(it, history, faults)) };
-    if (status === "held" && incomplete === undefined) return { name, status, observed, violations: [] };
+      return { ...expectation, status, observed, violations: anomalies.map((it) => explain(it, history, faults)) };
+    if (status === "held" && incomplete === undefined) return { ...expectation, status, observed, violations: [] };
     const reason = incomplete ?? observed;
     const cause = operations.findLast(({ error }) => error !== undefined)?.error;
-    return unchecked(name, cause === undefined ? reason : `${reason}; last error: ${cause}`);
+    return unchecked(expectation, cause === undefined ? reason : `${reason}; last error: ${cause}`);
   };
   // The last read of a set in a run that was cut short is no final read: the instances had no time to converge.
   const isPrefix = model === "set" && incomplete !== undefined;
@@ -78,19 +80,23 @@ export function judgeWorkload(
   const isReported = liveness !== undefined && (recoveryTimeoutMs !== undefined || liveness.status !== "held");
   return {
     history,
-    safety: resultOf(safetyName(history), ofModel),
-    recovery: isReported ? resultOf(recoveryName(history), liveness) : undefined,
+    safety: resultOf(safetyOf(history), ofModel),
+    recovery: isReported ? resultOf(recoveryOf(history), liveness) : undefined,
     longestLagMs: ofModel.longestLagMs,
     lost: ofModel.lost ?? [],
   };
 }
 
-export function safetyName({ name, model, isolation }: Pick<WorkloadHistory, "name" | "model" | "isolation">): string {
-  return `${name}: ${MODELS[model].claim} ${isolation ?? ""}`.trimEnd();
+export function safetyOf({
+  name,
+  model,
+  isolation,
+}: Pick<WorkloadHistory, "name" | "model" | "isolation">): Expectation {
+  return expectationOf("workload", [name], `${name}: ${MODELS[model].claim} ${isolation ?? ""}`.trimEnd());
 }
 
-export function recoveryName({ name }: Pick<WorkloadHistory, "name">): string {
-  return `${name}: the service works after the last fault`;
+export function recoveryOf({ name }: Pick<WorkloadHistory, "name">): Expectation {
+  return expectationOf("workload-recovery", [name], `${name}: the service works after the last fault`);
 }
 
 /** Without a service, the region of the client stands for its instance. */
@@ -104,7 +110,7 @@ function namedInstance(call: unknown): string | undefined {
 }
 
 function explain(
-  { text, witness, cycle }: Anomaly,
+  { kind, text, witness, cycle }: Anomaly,
   { name }: WorkloadHistory,
   faults: readonly FaultTimes[],
 ): Violation {
@@ -120,7 +126,7 @@ function explain(
       fault: relateToFaults({ startMs, endMs }, faults),
     };
   });
-  return { atMs: steps[0]?.startMs ?? 0, text, witness: steps, ...(cycle && { cycle }) };
+  return { kind, atMs: steps[0]?.startMs ?? 0, text, witness: steps, ...(cycle && { cycle }) };
 }
 
 /** `during crash eu`, `while crash eu was taking effect`, or `120ms before crash eu`. */

@@ -12,7 +12,9 @@ type Claim = [text: string, whenTrue: Fields, whenFalse: Fields];
 
 const expectation = (status: ExpectationResult["status"], count = 0): Fields => {
   const violations = Array.from({ length: count }, () => ({ atMs: 1000, endMs: 7000, text: "down" }));
-  return { expectations: [{ name: "no outage", status, observed: "seen", violations }] };
+  return {
+    expectations: [{ kind: "check", id: "check/end/1", name: "no outage", status, observed: "seen", violations }],
+  };
 };
 const faults = (fields: Partial<FaultRecord> = {}, length = 1): Fields => ({
   faults: Array.from({ length }, () => ({ text: "crash eu", startMs: 1000, ...fields })),

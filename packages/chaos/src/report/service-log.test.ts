@@ -7,7 +7,9 @@ const TOKEN = "the-token-of-the-cluster";
 
 function linesOf(name: string, text: string, samples: [bytes: number, atMs: number][] = []) {
   const violations = [{ atMs: 500_000, text: "down" }];
-  const result = resultWith({ expectations: [{ name: "up", status: "violated", observed: "", violations }] });
+  const result = resultWith({
+    expectations: [{ kind: "check", id: "check/end/1", name: "up", status: "violated", observed: "", violations }],
+  });
   const logs = new ServiceLogs(result, new Map([[TASK, samples.map(([bytes, atMs]) => ({ bytes, atMs }))]]), [TOKEN]);
   logs.add(name, Buffer.from(text));
   return logs.logs.flatMap(({ source, lines }) => lines.map((it) => `${source} ${it.atMs} ${it.text}`));

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import type { ExpectationResult } from "../schema/result.ts";
+import { type Expectation, type ExpectationResult, expectationOf } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
 import { countRunning } from "../target/observe.ts";
 import { type AttemptResult, attemptWithin, callFunction } from "../workloads/attempt.ts";
@@ -12,14 +12,24 @@ import type { RunContext } from "./context.ts";
 
 const POLL_MS = 200;
 
-export function describeCheck(check: Check): string {
+/** A check needs no name, so its ID is its time and its number among `all` checks at that time. */
+export function describeCheck(check: Check, all: readonly Check[] = [check]): Expectation {
+  const number = all.filter(({ atMs }) => atMs === check.atMs).indexOf(check) + 1;
+  return expectationOf(
+    "check",
+    [check.atMs === Infinity ? "end" : `${check.atMs / 1000}s`, `${number}`],
+    nameOf(check),
+  );
+}
+
+function nameOf(check: Check): string {
   const { atMs, withinMs, name = claimOf(check) } = check;
   return `at ${atMs === Infinity ? "the end" : formatDuration(atMs)}${withinMs === undefined ? "" : `, within ${formatDuration(withinMs)}`}: ${name}`;
 }
 
 export async function runCheck(context: RunContext, check: Check): Promise<ExpectationResult> {
   const { now, signal } = context;
-  const [name, atMs] = [describeCheck(check), now()];
+  const [expectation, atMs] = [describeCheck(check, context.plan.checks), now()];
   for (;;) {
     const { ok, detail: observed = "passed" } = await attempt(context, check);
     signal.throwIfAborted();
@@ -28,10 +38,10 @@ export async function runCheck(context: RunContext, check: Check): Promise<Expec
         (check.running ?? check.minRunning) !== undefined && check.live !== false
           ? `, after ${seconds(now() - atMs)}`
           : "";
-      return { name, status: "held", observed: observed + waited, heldAtMs: now(), violations: [] };
+      return { ...expectation, status: "held", observed: observed + waited, heldAtMs: now(), violations: [] };
     }
     if (now() - atMs >= (check.withinMs ?? 0)) {
-      return { name, status: "violated", observed, violations: [{ atMs, endMs: now(), text: observed }] };
+      return { ...expectation, status: "violated", observed, violations: [{ atMs, endMs: now(), text: observed }] };
     }
     await sleep(POLL_MS, undefined, { signal });
   }
@@ -55,8 +65,7 @@ async function attempt(context: RunContext, check: Check): Promise<AttemptResult
   if (attempted === undefined) return await count(context, check).catch((it) => ({ ok: false, detail: messageOf(it) }));
   const { ok, detail = "" } = attempted;
   // A mistyped command must not satisfy a check that expects a failure.
-  if (command !== undefined && cannotStart(detail))
-    throw new Error(`could not check "${describeCheck(check)}": ${detail}`);
+  if (command !== undefined && cannotStart(detail)) throw new Error(`could not check "${nameOf(check)}": ${detail}`);
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 

@@ -18,7 +18,13 @@ import {
 import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import { CONTAINER_DRIVERS, isSameJob } from "../schema/job.ts";
-import { type AllocationRecord, type ExpectationResult, type FaultRecord, unchecked } from "../schema/result.ts";
+import {
+  type AllocationRecord,
+  type ExpectationResult,
+  expectationOf,
+  type FaultRecord,
+  unchecked,
+} from "../schema/result.ts";
 import { endsOf } from "../schema/selector.ts";
 import type { Allocation } from "../target/inventory.ts";
 import { regionOf, type TargetProcess } from "../target/target.ts";
@@ -81,15 +87,17 @@ export function judgeHits(
   const { minHits = 1 } = expect;
   if (minHits === 0 || (expect.minHits === undefined && !steps.some((it) => it.do && isFault(it.do.kind)))) return [];
   const name = `${minHits === 1 ? "a step hits" : `${minHits} steps hit`} something under test`;
-  if (applied === undefined) return [unchecked(name, "not reached")];
+  const expectation = expectationOf("hits", [], name);
+  if (applied === undefined) return [unchecked(expectation, "not reached")];
   const untested = untestedDisks(applied.map(([, record]) => record));
-  if (untested.length > 0) return [unchecked("a power loss reaches the services' data", untested.join("; "))];
+  if (untested.length > 0)
+    return [unchecked(expectationOf("hits", ["data"], "a power loss reaches the services' data"), untested.join("; "))];
   // Steppe cannot see what the user's own fault does, and has to take the user's word for it.
   const hits = applied.filter(([step, { hasHit, error }]) => hasHit ?? (Boolean(step.undo ?? step.run) && !error));
   const observed = `${hits.length} of ${counted(steps.length, "step")} did`;
-  if (hits.length >= minHits) return [{ name, status: "held", observed, violations: [] }];
+  if (hits.length >= minHits) return [{ ...expectation, status: "held", observed, violations: [] }];
   const leaky = applied.find(([, { leaks }]) => leaks !== undefined);
-  if (leaky !== undefined) return [unchecked(name, formatStep(leaky[1]))];
+  if (leaky !== undefined) return [unchecked(expectation, formatStep(leaky[1]))];
   const tested = running.filter((it) => isUnderTest(context, it));
   const services = context.target.composeServices?.filter(({ region }) => region !== undefined) ?? [];
   const places = [
@@ -103,7 +111,7 @@ export function judgeHits(
   const misses = missed.length === 0 ? observed : `${abbreviate(missed)} hit nothing under test`;
   const example = services[0]?.name ?? `job:${tested[0]?.job ?? "NAME"}`;
   const remedy = `Use a fault such as \`crash ${example}\`, or -aim with a seed. To test that the service is independent of the target, set -min-hits 0`;
-  return [unchecked(name, `${misses}.${places} ${remedy}`)];
+  return [unchecked(expectation, `${misses}.${places} ${remedy}`)];
 }
 
 /** Other steps that hit do not make up for these. A service without a volume is excused if another lost power with one. */

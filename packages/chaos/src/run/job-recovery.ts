@@ -1,8 +1,8 @@
 // A probe passes on one instance, so it does not show that the others came back after the faults.
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
-import { formatDuration, isSingleton, type JobSpec, OPERATIONS, regionsOf } from "@steppe/cluster";
-import { type ExpectationResult, unchecked } from "../schema/result.ts";
+import { formatDuration, isSingleton, type JobSpec, namespaceOf, OPERATIONS, regionsOf } from "@steppe/cluster";
+import { type Expectation, type ExpectationResult, expectationOf, unchecked } from "../schema/result.ts";
 import type { ComposeServices } from "./compose-services.ts";
 import type { Problem, RunContext } from "./context.ts";
 import { liveJobProblem } from "./jobs.ts";
@@ -27,7 +27,8 @@ export function judgeJobs(context: RunContext, startedWith?: readonly Problem[])
       const all = regionsOf(job, context.regions);
       const where = `${isSingleton(job) ? "one of " : ""}${all.join(", ")}`;
       const name = `job ${job.ID} in ${where}: all allocations run within ${formatDuration(limitMs)} of the end`;
-      if (startedWith === undefined) return unchecked(name, "not reached");
+      const expectation = expectationOf("job-recovery", [job.Region || [], namespaceOf(job), job.ID].flat(), name);
+      if (startedWith === undefined) return unchecked(expectation, "not reached");
       const excuseFor = (region: string): string | undefined => {
         if (startedWith.some((it) => it.job === job && it.region === region)) return "incomplete from the start";
         return isFaulted(context, region) ? "under a fault that the run did not inject" : undefined;
@@ -35,10 +36,10 @@ export function judgeJobs(context: RunContext, startedWith?: readonly Problem[])
       const regions = all.filter((it) => excuseFor(it) === undefined);
       const excused = all.filter((it) => !regions.includes(it)).map((it) => `not checked in ${it}: ${excuseFor(it)}`);
       // With a region out, a singleton may rightly run nowhere.
-      if (isSingleton(job) && excused.length > 0) return unchecked(name, excused.join("; "));
+      if (isSingleton(job) && excused.length > 0) return unchecked(expectation, excused.join("; "));
       const outcome = await watch(context, () => problemsIn(context, job, regions), limitMs, regions.length === 0);
-      if (outcome.status === "held" && excused.length > 0) return unchecked(name, excused.join("; "));
-      return { name, ...outcome };
+      if (outcome.status === "held" && excused.length > 0) return unchecked(expectation, excused.join("; "));
+      return { ...expectation, ...outcome };
     }),
   );
 }
@@ -52,10 +53,11 @@ export async function judgeComposeServices(
   const { maxJobRecoveryMs: limitMs = JOB_RECOVERY_MS } = context.plan.expect;
   if (services.isEmpty || limitMs === Infinity) return [];
   const name = `Compose services: all run, and pass their health checks, within ${formatDuration(limitMs)} of the end`;
+  const expectation = expectationOf("compose-recovery", [], name);
   return [
     isComplete
-      ? { name, ...(await watch(context, () => services.problems(), limitMs)) }
-      : unchecked(name, "not reached"),
+      ? { ...expectation, ...(await watch(context, () => services.problems(), limitMs)) }
+      : unchecked(expectation, "not reached"),
   ];
 }
 
@@ -64,7 +66,7 @@ async function watch(
   findProblems: () => Promise<string[]>,
   limitMs: number,
   isEmpty = false,
-): Promise<Omit<ExpectationResult, "name">> {
+): Promise<Omit<ExpectationResult, keyof Expectation>> {
   const { plan, signal, now, log } = context;
   const atMs = now();
   const stableMs = plan.steps.length === 0 || isEmpty ? 0 : Math.min(STABLE_MS, limitMs);

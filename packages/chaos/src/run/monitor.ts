@@ -2,7 +2,7 @@
 // decides a verdict: only the checks at the end of a run do.
 import { setTimeout as sleep } from "node:timers/promises";
 import { checkModel, isRead } from "@steppe/checkers";
-import { instanceOf, recoveryName, safetyName } from "../expectations/workloads.ts";
+import { instanceOf, recoveryOf, safetyOf } from "../expectations/workloads.ts";
 import { valuesOf, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { RunContext } from "./context.ts";
@@ -98,7 +98,7 @@ function findCertain({ workload, history, pending }: WorkloadRunner): Symptom[] 
   const [anomaly] = checkModel(workload.model, operations, options).anomalies;
   if (anomaly === undefined) return [];
   const atMs = anomaly.witness.at(-1)?.operation.start ?? 0;
-  return [{ kind: "certain", expectation: safetyName(workload), text: anomaly.text.replace(/\.$/, ""), atMs }];
+  return [{ kind: "certain", expectation: safetyOf(workload).name, text: anomaly.text.replace(/\.$/, ""), atMs }];
 }
 
 /** The values of a set that were acknowledged before the faults ended, and that the instances' latest reads lack. */
@@ -110,7 +110,7 @@ function findMissing({ workload, history }: WorkloadRunner, healedMs: number): S
   const isMissing = (value: string): boolean => latest.some((it) => !it.has(value));
   const writes = succeeded.filter(({ call, start }) => start < healedMs && writtenBy(call).some(isMissing));
   const text = `${writes.length} of the acknowledged values still missing`;
-  return writes[0] ? [{ kind: "missing", expectation: safetyName(workload), text, atMs: writes[0].start }] : [];
+  return writes[0] ? [{ kind: "missing", expectation: safetyOf(workload).name, text, atMs: writes[0].start }] : [];
 }
 
 function findUnavailable({ workload, history }: WorkloadRunner, healedMs: number): Symptom[] {
@@ -118,5 +118,5 @@ function findUnavailable({ workload, history }: WorkloadRunner, healedMs: number
     start >= healedMs && outcome === "ok" && (result === true || !isRead(call));
   if (workload.recovers === false || history.findLast(works) !== undefined) return [];
   const text = workload.model === "exclusive" ? "still no holder" : "still no acknowledged write";
-  return [{ kind: "unavailable", expectation: recoveryName(workload), text, atMs: 0 }];
+  return [{ kind: "unavailable", expectation: recoveryOf(workload).name, text, atMs: 0 }];
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
-import { type ExpectationResult, unchecked } from "../schema/result.ts";
+import { type Expectation, type ExpectationResult, expectationOf, unchecked } from "../schema/result.ts";
 import type { Prober } from "../workloads/prober.ts";
 import type { RunContext } from "./context.ts";
 import { JOB_RECOVERY_MS } from "./job-recovery.ts";
@@ -23,7 +23,10 @@ export function judgeProbeRecovery(
   return Promise.all(
     (steps.length === 0 || limitMs === Infinity ? [] : probers).filter(mustEndUp).map(async (prober) => {
       const name = `${prober.probe.name}: passes within ${formatDuration(limitMs)} after the last fault`;
-      return isComplete ? { name, ...(await watch(context, prober, limitMs)) } : unchecked(name, "not reached");
+      const expectation = expectationOf("probe-recovery", [prober.probe.name], name);
+      return isComplete
+        ? { ...expectation, ...(await watch(context, prober, limitMs)) }
+        : unchecked(expectation, "not reached");
     }),
   );
 }
@@ -32,7 +35,7 @@ async function watch(
   { now, signal, log }: RunContext,
   prober: Prober,
   limitMs: number,
-): Promise<Omit<ExpectationResult, "name">> {
+): Promise<Omit<ExpectationResult, keyof Expectation>> {
   const atMs = now();
   for (let polls = 1; ; polls++) {
     const polledMs = now();

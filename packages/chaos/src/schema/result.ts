@@ -39,10 +39,29 @@ export interface ChaosResult {
   readonly report?: string | undefined;
 }
 
-/** The outcome of one limit or check. */
-export interface ExpectationResult {
-  /** Such as `service:shop/health: no outage longer than 5s`. */
+/** What an expectation is about. `own-writes` are those to Steppe's own state; `hits` is whether the faults tested anything. */
+export type ExpectationKind =
+  | "workload"
+  | "workload-recovery"
+  | "probe"
+  | "probe-recovery"
+  | "check"
+  | "job-recovery"
+  | "compose-recovery"
+  | "own-writes"
+  | "hits";
+
+/** One thing that a pass claims. */
+export interface Expectation {
+  readonly kind: ExpectationKind;
+  /** Such as `workload/orders` or `probe/checkout/max_outage`. Unique within a run, and independent of its faults. */
+  readonly id: string;
+  /** For readers, such as `service:shop/health: no outage longer than 5s`. */
   readonly name: string;
+}
+
+/** The outcome of one limit or check. */
+export interface ExpectationResult extends Expectation {
   /** `unchecked` means that the run did not observe enough to decide. */
   readonly status: "held" | "violated" | "unchecked";
   /** Such as `longest outage 1.2s`. */
@@ -63,12 +82,19 @@ export function withoutIncidentals(result: ChaosResult): ChaosResult {
   return { ...result, expectations, notes: result.notes.filter((it) => !result.incidentalNotes?.includes(it)) };
 }
 
-export function unchecked(name: string, observed: string): ExpectationResult {
-  return { name, status: "unchecked", observed, violations: [] };
+/** `subject` distinguishes the expectation from the others of its kind. */
+export function expectationOf(kind: ExpectationKind, subject: readonly string[], name: string): Expectation {
+  return { kind, id: [kind, ...subject].join("/"), name };
+}
+
+export function unchecked(expectation: Expectation, observed: string): ExpectationResult {
+  return { ...expectation, status: "unchecked", observed, violations: [] };
 }
 
 /** A moment or period in which an expectation was violated. */
 export interface Violation {
+  /** For a workload: the kind of anomaly, such as `lost` or `G1c`. */
+  readonly kind?: string | undefined;
   readonly atMs: number;
   readonly endMs?: number | undefined;
   readonly text: string;

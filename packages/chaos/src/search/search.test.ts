@@ -47,7 +47,10 @@ const SPEED = 20;
 const SEARCH_MAX_MS = 7_200_000;
 
 function violated(name: string): Partial<ChaosResult> {
-  return { verdict: "violated", expectations: [{ name, status: "violated", observed: "", violations: [] }] };
+  return {
+    verdict: "violated",
+    expectations: [{ kind: "workload", id: name, name, status: "violated", observed: "", violations: [] }],
+  };
 }
 
 async function search(system: System, scenario: Scenario = {}, world: World = {}) {
@@ -179,7 +182,16 @@ test.each<[string, System, string]>([
         verdict: "error",
         error: "no final read",
         workloads: [{ name: "orders", model: "set", clients: [] }],
-        expectations: [{ name: "orders", status: "unchecked", observed: "", violations: [] }],
+        expectations: [
+          {
+            kind: "workload",
+            id: "workload/orders",
+            name: "orders",
+            status: "unchecked",
+            observed: "",
+            violations: [],
+          },
+        ],
       },
     "Trial 2 was inconclusive: no final read",
   ],

@@ -5,7 +5,7 @@
 // 2. if it ran beside others, and was inconclusive or violated only limits on time.
 import { counted, formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import { safetyName } from "../expectations/workloads.ts";
+import { safetyOf } from "../expectations/workloads.ts";
 import { printable } from "../report/markup.ts";
 import { emptyResult } from "../run/experiment.ts";
 import type { RunOptions } from "../run/run-chaos.ts";
@@ -199,7 +199,7 @@ export class TrialRunner {
 function doubtBesideOthers({ plan, weigh }: TrialRequest, result: ChaosResult): string | undefined {
   if (result.verdict === "error") return `beside other trials, it ${describeOutcome(result)}`;
   if (result.verdict !== "violated" || weigh === undefined) return undefined;
-  const isOfData = plan.workloads.some((it) => it.maxLagMs === undefined && violates(result, safetyName(it)));
+  const isOfData = plan.workloads.some((it) => it.maxLagMs === undefined && violates(result, safetyOf(it).name));
   return isOfData ? undefined : "beside other trials, it exceeded a limit";
 }
 

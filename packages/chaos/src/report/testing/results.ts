@@ -44,6 +44,8 @@ export function resultSaying(text: string): ChaosResult {
   const witness = [{ workload: text, client: text, startMs: 0, endMs: 1, text, fault: text }];
   const client = { name: text, ok: 1, failed: 0, unknown: 0, error: text, startMs: 0, endMs: 1, pauses: [] };
   const expectation = {
+    kind: "workload" as const,
+    id: text,
     name: text,
     observed: text,
     violations: [
