@@ -3,7 +3,7 @@ export * from "./exactly-once.ts";
 export * from "./history.ts";
 export * from "./job-register.ts";
 export * from "./linearizable.ts";
-export { isRead, type TransactionStep } from "./models/calls.ts";
+export { isRead, type TransactionStep, type Value } from "./models/calls.ts";
 export { countHolderChanges } from "./models/exclusive.ts";
 export {
   type Anomaly,

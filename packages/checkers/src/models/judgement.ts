@@ -1,6 +1,7 @@
 // What the check of a data model returns.
 import type { Operation } from "../history.ts";
 import { figure } from "../wording.ts";
+import type { Value } from "./calls.ts";
 
 export interface Judgement {
   readonly status: "held" | "violated" | "unchecked";
@@ -12,6 +13,14 @@ export interface Judgement {
   readonly longestLagMs?: number;
   /** Every value that a final read should have had, and lacked. Absent if there is none. */
   readonly lost?: readonly LostValue[];
+  /** One for each value on which the final reads have not settled. Absent if there is none. */
+  readonly gaps?: readonly Gap[];
+}
+
+/** A value that a final read lacks. `unsettled` is no violation: its write may have taken effect after the read. */
+export interface Gap<Read extends Operation = Operation> {
+  readonly kind: "lost" | "vanished" | "diverged" | "partial commit" | "unsettled";
+  readonly read: Read;
 }
 
 export interface LostValue {
@@ -58,6 +67,8 @@ export interface Limits {
 export interface Guarantees {
   /** Required for transactions. */
   readonly isolation?: Isolation | undefined;
+  /** What a register holds before the first write. Default: nothing. */
+  readonly initial?: Value | undefined;
   /** Whether all instances of a set end with the same values. If not, one must have each value. Default: true. */
   readonly converges?: boolean | undefined;
   /** How long a value of a set may be missing from reads once it was acknowledged or read. Default: until the end. */

@@ -3,6 +3,7 @@ import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { count, figure, quote } from "../wording.ts";
 import { isRead } from "./calls.ts";
+import { instanceOf } from "./final-reads.ts";
 import { type Anomaly, byStart, type Guarantees, type Judgement, judge, witnessOf } from "./judgement.ts";
 import type { ModelName } from "./models.ts";
 
@@ -87,9 +88,8 @@ function ofRole(answers: readonly Call[]): Evidence | undefined {
   return { text: "no instance claimed the role", failures: [...lastByInstance(answers).values()] };
 }
 
-/** A client stands for the instance that a call does not name. */
 function lastByInstance(calls: readonly Call[]): Map<unknown, Call> {
-  return new Map(calls.map((it) => [it.call.instance ?? it.client, it]));
+  return new Map(calls.map((it) => [instanceOf(it), it]));
 }
 
 function explain({ text, failures = [] }: Evidence, timeoutMs: number): Anomaly {

@@ -53,6 +53,12 @@ test("set: a value that was read and then vanishes, violates it although its wri
   ]);
 });
 
+test("set: a history that ends with a write, is violated only if its last read lacks a value that was read", () => {
+  const history = [write(0, "a"), read(4, []), write(6, "b")];
+  expect(checkModel("set", history).status).toBe("unchecked");
+  expect(checkModel("set", [...history, read(2, ["a"])]).anomalies).toMatchObject([{ kind: "lost" }]);
+});
+
 test("set: instances that end with different values, violate it unless they need not converge", () => {
   const history = [write(0, "a"), unknown(2, "b"), unknown(3, "c"), final(6, ["a", "b"]), final(6, ["c"])];
   expect(told(checkModel("set", history)).slice(3)).toEqual([
@@ -129,18 +135,22 @@ function bruteForce(history: readonly SetOperation[]): string {
       .filter(({ end = 0 }) => end < start)
       .map(({ call }) => (result as Value[]).includes((call as Write).value)),
   );
-  const hidesSeenValue = finals.some(({ start, result }) =>
-    reads.some((seen) =>
-      (seen.result as Value[]).some((value) => {
-        const own = writes.filter(({ call, outcome }) => (call as Write).value === value && outcome !== "failed");
-        return (
-          !(result as Value[]).includes(value) && [[seen], own].some((all) => all.every(({ end = 0 }) => end < start))
-        );
-      }),
-    ),
+  const candidates = history.some(({ call }) => (call as Read).final) ? finals : last;
+  const byEnd = reads.toSorted((a, b) => (a.end ?? 0) - (b.end ?? 0) || a.start - b.start);
+  const ofSeenValues = candidates.flatMap(({ start, end = 0, result }) =>
+    writes.map(({ call }) => {
+      const { value } = call as Write;
+      const seen = byEnd.find((it) => (it.result as Value[]).includes(value));
+      if (seen === undefined || (result as Value[]).includes(value)) return "held";
+      const own = writes.filter((it) => (it.call as Write).value === value && it.outcome !== "failed");
+      const isOver = (it: SetOperation) => (it.end ?? 0) < start;
+      if (isOver(seen) || (finals.length > 0 && seen.start <= end && own.every(isOver))) return "violated";
+      return own.some((it) => it.outcome === "ok") || finals.some((it) => it.start > end) ? "held" : "unchecked";
+    }),
   );
-  if (due.includes(false) || hidesSeenValue || !reads.every((it) => canReturn(it, writes))) return "violated";
-  return due.length > 0 ? "held" : "unchecked";
+  if (due.includes(false) || ofSeenValues.includes("violated") || !reads.every((it) => canReturn(it, writes)))
+    return "violated";
+  return due.length > 0 && !ofSeenValues.includes("unchecked") ? "held" : "unchecked";
 }
 
 test("set: any small history, is judged as by trying every subset of the writes", () => {

@@ -1,13 +1,14 @@
-// A set that only grows. A value is known once its write is acknowledged or a read has returned it, and every final read
-// must have every known value. Other reads may lag.
+// A set that only grows. Its final reads follow the rule of final-reads.ts, and other reads may lag.
 import { seconds } from "../availability.ts";
 import type { Operation } from "../history.ts";
 import { count, ENDINGS, figure, firstOf, quote } from "../wording.ts";
 import type { Read, Value, Write } from "./calls.ts";
+import { type Evidence, findGaps, isViolation, knownAt, whyUnsettled } from "./final-reads.ts";
 import {
   type Anomaly,
   byStart,
   deadlineOf,
+  type Gap,
   type Guarantees,
   type Judgement,
   judge,
@@ -20,15 +21,15 @@ type SetWrite = Operation<Write>;
 type SetRead = Operation<Read> & { readonly result: readonly Value[] };
 
 /** What is known of one value that was written or read. */
-interface Element {
+interface Element extends Evidence {
   readonly value: Value;
   /** Those that did not fail, by their start. */
   writes: SetWrite[];
-  /** The write that was acknowledged first. */
+  writtenMs: number;
   acknowledged: SetWrite | undefined;
   /** The read that returned the value first, among those that a write explains. */
   firstRead: SetRead | undefined;
-  /** A final read that returned the value. */
+  isRead: boolean;
   finalRead: SetRead | undefined;
   /** The read that a scan is at, if that returned the value, and how many times. */
   read: SetRead | undefined;
@@ -54,21 +55,29 @@ export function checkSet(history: readonly Operation<Write | Read>[], guarantees
   const reads = history.filter((it): it is SetRead => it.call.op === "read" && it.outcome === "ok").sort(byStart);
   const acknowledged = writes.filter(({ outcome }) => outcome === "ok");
   const isMarked = isPrefix || history.some(({ call }) => call.op === "read" && call.final);
-  const finals = isMarked
-    ? reads.filter(({ call }) => call.final)
-    : reads.slice(-1).filter((read) => acknowledged.every((write) => deadlineOf(write) < read.start));
-  const { elements, unwritten, doubled } = scan(writes, reads, new Set(finals));
-  const missing = findMissing(elements, finals, converges);
-  const among = (matches: (element: Element) => boolean): Findings =>
-    new Map([...missing].filter(([element]) => matches(element)));
-  const lost = among((it) => it.acknowledged !== undefined);
-  const vanished = among((it) => it.acknowledged === undefined && it.finalRead === undefined);
-  const diverged = among((it) => it.acknowledged === undefined && it.finalRead !== undefined);
+  const lastReads = isMarked ? reads.filter(({ call }) => call.final) : reads.slice(-1);
+  const finals = lastReads.filter((read) => isMarked || acknowledged.every((write) => deadlineOf(write) < read.start));
+  const { elements, unwritten, doubled } = scan(writes, reads, new Set(lastReads));
+  // A last read amid the writes may lag behind them, so it owes only the values that were read before it.
+  const isOwed = ({ firstRead }: Element): boolean =>
+    finals.length > 0 || lastReads.some(({ start }) => (firstRead?.end ?? Infinity) < start);
+  const owed = [...elements.values()].filter((it) => isOwed(it) && (converges || it.finalRead === undefined));
+  const gapsByElement = findGaps(owed, lastReads, (read) => {
+    mark(elements, read);
+    return (element) => element.read === read;
+  });
+  const gaps = [...gapsByElement.values()];
+  const among = (matches: (gap: Gap) => boolean): Findings =>
+    new Map([...gapsByElement].filter(([, gap]) => matches(gap)).map(([element, { read }]) => [element, read]));
+  const missing = among(isViolation);
+  const lost = among(({ kind }) => kind === "lost");
+  const vanished = among(({ kind }) => kind === "vanished");
+  const diverged = among(({ kind }) => kind === "diverged");
   const lag = findLongestLag(elements, reads, missing);
   const anomalies = [
-    ...explainLost(lost, finals.length),
-    ...explainVanished(vanished, finals.length),
-    ...explainDiverged(diverged, finals.length),
+    ...explainLost(lost, lastReads.length),
+    ...explainVanished(vanished, lastReads.length),
+    ...explainDiverged(diverged, lastReads.length),
     ...explainUnwritten(unwritten, writes),
     ...explainDoubled(doubled),
     ...explainLag(lag, maxLagMs),
@@ -79,7 +88,7 @@ export function checkSet(history: readonly Operation<Write | Read>[], guarantees
   const hasOtherReads = reads.length > finals.length;
   const counts = { vanished, "on only some instances": diverged, "never written": unwritten, doubled };
   const observed = [
-    `${finals.length > 0 ? `${figure(lost.size)} lost` : "no final read"} of ${figure(acknowledged.length)} acknowledged`,
+    `${finals.length + missing.size > 0 ? `${figure(lost.size)} lost` : "no final read"} of ${figure(acknowledged.length)} acknowledged`,
     ...(finals.length > 0 && late > 0 ? [`${figure(late)} too late for a final read`] : []),
     ...Object.entries(counts).flatMap(([label, { size }]) => (size > 0 ? `${figure(size)} ${label}` : [])),
     ...(hasOtherReads ? [`longest lag ${seconds(lag?.ms ?? 0)}`] : []),
@@ -90,7 +99,7 @@ export function checkSet(history: readonly Operation<Write | Read>[], guarantees
       return isMarked ? "no final read succeeded" : "no read began after the last acknowledged write";
     if (late === acknowledged.length) return "no write was acknowledged before a final read";
     if (maxLagMs < Infinity && !hasOtherReads) return "only final reads succeeded, so the lag is unknown";
-    return whyUnread(late, acknowledged.length);
+    return whyUnsettled(gaps) ?? whyUnread(late, acknowledged.length);
   };
   const gone = [...missing.keys()].map((it) => ({
     value: it.value,
@@ -99,6 +108,7 @@ export function checkSet(history: readonly Operation<Write | Read>[], guarantees
   return {
     ...judge(anomalies, observed, whyThin()),
     ...(gone.length > 0 && { lost: gone }),
+    ...(gaps.length > 0 && { gaps }),
     ...(hasOtherReads && { longestLagMs: lag?.ms ?? 0 }),
   };
 }
@@ -114,8 +124,10 @@ function scan(
     const element = elements.get(value) ?? {
       value,
       writes: [],
+      writtenMs: -Infinity,
       acknowledged: undefined,
       firstRead: undefined,
+      isRead: false,
       finalRead: undefined,
       read: undefined,
       copies: 0,
@@ -129,6 +141,7 @@ function scan(
     // A first push would reserve room for 17.
     if (element.writes.length === 0) element.writes = [write];
     else element.writes.push(write);
+    element.writtenMs = Math.max(element.writtenMs, write.end ?? write.start);
     if (deadlineOf(write) < acknowledgedAt(element)) element.acknowledged = write;
   }
 
@@ -141,6 +154,7 @@ function scan(
       element.read = read;
       if (canExplain(element.writes[element.copies - 1], read)) {
         if (endMs < (element.firstRead?.end ?? Infinity)) element.firstRead = read;
+        element.isRead = true;
         if (isFinal) element.finalRead ??= read;
         continue;
       }
@@ -154,18 +168,6 @@ function scan(
 /** Afterwards, `element.read === read` says whether the read returned that value. */
 function mark(elements: ReadonlyMap<Value, Element>, read: SetRead): void {
   for (const value of read.result) (elements.get(value) as Element).read = read;
-}
-
-function findMissing(elements: ReadonlyMap<Value, Element>, finals: readonly SetRead[], converges: boolean): Findings {
-  const missing: Findings = new Map();
-  for (const read of finals) {
-    mark(elements, read);
-    for (const element of elements.values()) {
-      if (element.read === read || missing.has(element) || dueAt(element) >= read.start) continue;
-      if (converges || element.finalRead === undefined) missing.set(element, read);
-    }
-  }
-  return missing;
 }
 
 /** The `missing` values are left out: those are lost, not late. */
@@ -190,18 +192,6 @@ function findLongestLag(
 
 function acknowledgedAt({ acknowledged }: Element): number {
   return acknowledged?.end ?? Infinity;
-}
-
-function knownAt(element: Element): number {
-  return Math.min(acknowledgedAt(element), element.firstRead?.end ?? Infinity);
-}
-
-/** A final read that begins later must have the value. For one that any read returned, that is when its write ended. */
-function dueAt(element: Element): number {
-  const { firstRead, writes } = element;
-  if (firstRead === undefined) return acknowledgedAt(element);
-  const writtenMs = writes.reduce((most, { start, end = start }) => Math.max(most, end), -Infinity);
-  return Math.min(knownAt(element), writtenMs);
 }
 
 function canExplain(write: SetWrite | undefined, read: SetRead): boolean {
@@ -230,7 +220,7 @@ function explainVanished(vanished: Findings, finals: number): Anomaly[] {
 }
 
 function explainDiverged(diverged: Findings, finals: number): Anomaly[] {
-  const first = least([...diverged], ([element]) => dueAt(element));
+  const first = least([...diverged], ([element]) => element.writtenMs);
   if (first === undefined) return [];
   const [{ value, writes, finalRead }, read] = first;
   const text = `The instances ended with different data: only some of the ${finals} final reads have ${quote(value)}${firstOf(diverged.size, "such value")}`;

@@ -37,6 +37,11 @@ test.for([
   ["doubled", "read-committed", ["x+1", "x=1,1"]],
   ["internal", "read-committed", ["x=1 x+1"]],
   ["lost", "read-committed", ["x+1", "@2 x+2", "@4 x=1 final"]],
+  ["vanished", "read-committed", ["x+1", "x+2 unknown", "@2 x=1,2", "@4 x=1 final"]],
+  ["diverged", "read-committed", ["x+1", "x+2 unknown", "@4 x=1 final", "@4 x=1,2 final"]],
+  ["partial commit", "read-committed", ["x+1", "x+2 y+1 unknown", "@4 x=1,2 y= final"]],
+  ["partial commit", "read-committed", ["x+1", "x+2 y+1 unknown", "@4 x=1,2 final", "@6 y= final"]],
+  ["partial commit", "read-committed", ["x+1", "x+2 y+1 unknown", "@2 x=1,2", "@4 y= final"]],
   ["G-single", "snapshot", ["x+1 y+1", "x= y=1"]],
   ["lost update", "snapshot", ["x+1", "x=1 x+2", "x=1 x+3"]],
   ["G-nonadjacent", "snapshot", ["x+1", "y+1", "x=1 y=", "x= y=1"]],
@@ -63,6 +68,14 @@ test("list-append: a cycle is told in sentences, with the fewest transactions", 
   ]);
 });
 
+test("list-append: the witness of a partial commit shows the part that was read", () => {
+  expect(told(check("read-committed", "x+1 y+2 unknown", "@2 x=1 y= final"))).toEqual([
+    `partial commit: Partial commit: T2 read an append of T1 in "x", but T1's append of 2 to "y" is missing from the final read T2.`,
+    '0 T1: append 1 to "x"; append 2 to "y" (unknown outcome)',
+    '2 T2: read "x" → [1]; read "y" → [] (final, committed)',
+  ]);
+});
+
 test("list-append: each type of dependency has its sentence", () => {
   const { anomalies } = check("strict-serializable", "@4 x+1", "@4 x+2 y+1", "y=1", "@6 x=1,2");
   expect(anomalies[0]?.cycle?.map(({ type, text }) => `${type}: ${text}`)).toEqual([
@@ -78,6 +91,7 @@ test.for([
   [["x=", "x+1 unknown"], "no append was committed"],
   [["x+1", "x="], "no read returned an appended value"],
   [["x+1", "x=1", "x=1 final unknown"], "no final read succeeded"],
+  [["x+1 y+1", "y=1", "@2 x=1 final"], 'no final read returned the list "y"'],
   [["x+1", "x+1", "x=1"], '1 was appended to "x" twice: use unique values'],
 ] as const)("list-append: %j is unchecked", ([lines, observed]) => {
   expect(check("serializable", ...lines)).toMatchObject({ status: "unchecked", observed });

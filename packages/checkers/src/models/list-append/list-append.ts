@@ -16,6 +16,7 @@ import {
 } from "../judgement.ts";
 import { type CycleKind, type Edge, findCycles, kindOf } from "./cycles.ts";
 import { addRealTime, explainEdge, inferDependencies, TYPE_NAMES } from "./dependencies.ts";
+import { checkEnd } from "./end.ts";
 import { REAL_TIME } from "./graph.ts";
 import { collectLists, type List } from "./lists.ts";
 import { checkReads, type Finding } from "./reads.ts";
@@ -34,6 +35,9 @@ const FORBIDDEN: Readonly<Record<Isolation, CycleKind>> = {
 /** In the order in which they are reported. */
 const TITLES: ReadonlyMap<string, string> = new Map([
   ["lost", "Lost commit"],
+  ["vanished", "Vanished commit"],
+  ["diverged", "The instances ended with different data"],
+  ["partial commit", "Partial commit"],
   ["never written", "Garbage read"],
   ["doubled", "Duplicate append"],
   ["incompatible order", "Incompatible order"],
@@ -64,16 +68,22 @@ export function checkListAppend(operations: readonly TransactionOperation[], gua
     addRealTime(graph, history);
     cycles = findCycles(graph, FORBIDDEN[isolation]);
   }
-  const findings = [...checks.flatMap((it) => it.findings), ...cycles.map(findingOf)];
+  const { gaps, findings: missing, whyUnchecked } = checkEnd(lists, history);
+  const findings = [...missing, ...checks.flatMap((it) => it.findings), ...cycles.map(findingOf)];
   const byKind = groupBy(findings, ({ kind }) => kind);
   const anomalies = [...TITLES.keys()].flatMap((kind) => explain(byKind.get(kind) ?? [], history) ?? []);
   const committed = history.filter(({ outcome }) => outcome === "ok");
   const total = `${count(committed.length, "committed transaction")} on ${count(lists.length, "key")}`;
   const observed = anomalies.length === 0 ? total : `${anomalies.map(({ kind }) => kind).join(", ")} in ${total}`;
-  const lost = byKind
-    .get("lost")
-    ?.map(({ value, transactions: [writer = 0] }) => ({ value, write: history[writer] as TransactionOperation }));
-  return { ...judge(anomalies, observed, whyThin(history, lists)), ...(lost && { lost }) };
+  const lost = missing.map(({ value, transactions: [writer = 0] }) => ({
+    value,
+    write: history[writer] as TransactionOperation,
+  }));
+  return {
+    ...judge(anomalies, observed, whyThin(history, lists) ?? whyUnchecked),
+    ...(lost.length > 0 && { lost }),
+    ...(gaps.length > 0 && { gaps }),
+  };
 }
 
 function whyThin(history: readonly TransactionOperation[], lists: readonly List[]): string | undefined {

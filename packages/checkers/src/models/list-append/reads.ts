@@ -1,7 +1,6 @@
 // The anomalies that show in the reads of one list, without a cycle of dependencies.
 import { quote } from "../../wording.ts";
 import type { Value } from "../calls.ts";
-import { deadlineOf } from "../judgement.ts";
 import { divergenceOf, type List, type Read } from "./lists.ts";
 import { describeList, type TransactionOperation } from "./transaction.ts";
 
@@ -10,7 +9,7 @@ export interface Finding {
   readonly keys: readonly Value[];
   /** The sentence calls these T1, T2 and so on. */
   readonly transactions: readonly number[];
-  /** For `lost`: the value that T1 appended. */
+  /** The value of T1 that a final read lacks. */
   readonly value?: Value;
   /** Called only for the finding that is reported. */
   sentence(): string;
@@ -38,7 +37,6 @@ export function checkReads(list: List, history: History, isRepeatable: boolean):
     ...reads.flatMap((it) => checkOwnAppends(list, it) ?? checkIntermediate(list, it, history) ?? []),
     ...(isRepeatable ? reads.flatMap((it) => checkRepeated(list, it) ?? []) : []),
     ...(isRepeatable ? findLostUpdates(list) : []),
-    ...findLost(list, history),
   ];
   return { findings, hasOrder: disorder.length === 0 };
 }
@@ -120,20 +118,5 @@ function findLostUpdates(list: List): Finding[] {
     firstByVersion.set(values.length, first);
     const sentence = () => `T1 and T2 both read ${describeList(values)} in ${quote(list.key)}, and both appended to it`;
     return first === reader ? [] : finding(list, "lost update", [first, reader], sentence);
-  });
-}
-
-/** An isolation level lets a reader see the past, but a final read must have every append that was acknowledged before. */
-function findLost(list: List, history: History): Finding[] {
-  const finals = list.reads.filter(({ reader }) => history[reader]?.call.final);
-  const present = finals.map(({ values }) => new Set(values));
-  return [...(finals.length === 0 ? [] : list.appends.values())].flatMap(({ writer, value }) => {
-    const acknowledgedMs = deadlineOf(history[writer] as TransactionOperation);
-    const read = finals.find(
-      ({ reader }, n) => acknowledgedMs < (history[reader]?.start ?? 0) && !present[n]?.has(value),
-    );
-    const sentence = () =>
-      `T1 committed ${quote(value)} to ${quote(list.key)}, which is missing from the final read T2`;
-    return read === undefined ? [] : { ...finding(list, "lost", [writer, read.reader], sentence), value };
   });
 }

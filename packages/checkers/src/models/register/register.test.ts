@@ -89,7 +89,7 @@ test.each([
     [write(0, 0), read(2, 0), ...Array.from({ length: 500 }, (_, n) => write(4 + 2 * n, n + 1))],
   ],
 ])("register: is unchecked if %s", (observed, history) => {
-  expect(checkModel("register", history)).toEqual({ status: "unchecked", observed, anomalies: [] });
+  expect(checkModel("register", history)).toMatchObject({ status: "unchecked", observed, anomalies: [] });
 });
 
 test("register: unique values with 50 clients and thousands of unknown writes, need no search", () => {
@@ -133,4 +133,16 @@ test("register: a search that reaches a limit, is unchecked unless a violation n
     })),
   );
   expect(checkModel("register", withStaleRead(history, Infinity), { timeoutMs: 0 }).status).toBe("violated");
+});
+
+test("register: an initial value may be read until the first write", () => {
+  const check = (...history: Operation[]) => checkModel("register", history, { initial: 0 });
+  expect(check(read(0, 0), cas(2, 0, 1), read(4, 1), write(6, 0), read(8, 0)).status).toBe("held");
+  expect(check(read(0, 0), write(2, 1)).observed).toBe("no read returned a written value");
+  expect(check(read(0, null)).status).toBe("violated");
+  expect(told(check(write(0, 1), read(2, 0)))).toEqual([
+    "stale read: A read returned 0 after it had been overwritten.",
+    "0 write 1 was acknowledged",
+    "2 read returned 0",
+  ]);
 });

@@ -5,7 +5,18 @@
 // the number of concurrent operations.
 
 import { count } from "../../wording.ts";
-import { byStart, deadlineOf, type Judgement, judge, type Limits, whyUnread } from "../judgement.ts";
+import type { Value } from "../calls.ts";
+import { findGaps } from "../final-reads.ts";
+import {
+  byStart,
+  deadlineOf,
+  type Gap,
+  type Guarantees,
+  type Judgement,
+  judge,
+  type Limits,
+  whyUnread,
+} from "../judgement.ts";
 import { findUnplaceable } from "./approximate.ts";
 import { Budget, BudgetExceeded } from "./budget.ts";
 import { explain, type Finding, unplaceable } from "./findings.ts";
@@ -13,8 +24,8 @@ import { isMismatch, type RegisterOperation, seenBy, writtenBy } from "./operati
 import { checkSources } from "./sources.ts";
 import { checkZones } from "./zones.ts";
 
-export function checkRegister(history: readonly RegisterOperation[], limits: Limits): Judgement {
-  const budget = new Budget(limits);
+export function checkRegister(history: readonly RegisterOperation[], options: Limits & Guarantees): Judgement {
+  const budget = new Budget(options);
   const sorted = history.toSorted(byStart);
   const operations = sorted.filter(
     ({ call, outcome }) => outcome === "ok" || (outcome === "unknown" && call.op !== "read"),
@@ -22,12 +33,40 @@ export function checkRegister(history: readonly RegisterOperation[], limits: Lim
   const reads = operations.filter(({ call }) => call.op === "read");
   const writes = operations.filter((it) => it.outcome === "ok" && writtenBy(it) !== undefined);
   const observed = `${count(reads.length, "read")}, ${count(writes.length, "acknowledged write")}`;
+  const gaps = gapsOf(reads.filter(isFinal));
+  const initial = options.initial === undefined ? [] : [initialWrite(options.initial)];
   try {
-    return judge(explain(find(operations, budget), sorted), observed, whyThin(sorted, reads, writes));
+    const anomalies = explain(find([...initial, ...operations], budget), sorted).map((it) => ({
+      ...it,
+      witness: it.witness.filter(({ operation }) => operation !== initial[0]),
+    }));
+    const whyUnchecked =
+      whyThin(sorted, reads, writes) ?? (gaps.length > 0 ? "the final reads returned different values" : undefined);
+    return { ...judge(anomalies, observed, whyUnchecked), ...(gaps.length > 0 && { gaps }) };
   } catch (error) {
     if (error instanceof BudgetExceeded) return judge([], observed, error.message);
     throw error;
   }
+}
+
+/** Precedes every operation. */
+function initialWrite(value: Value): RegisterOperation {
+  const ms = -Number.MAX_VALUE;
+  return { client: "", key: "", call: { op: "write", value }, start: ms, end: ms, outcome: "ok" };
+}
+
+function isFinal({ call }: RegisterOperation): boolean {
+  return call.op === "read" && call.final === true;
+}
+
+/**
+ * A register owes only its newest value. A gap that no late write explains is also a stale read, which `find` reports
+ * with a better witness.
+ */
+function gapsOf(finals: readonly RegisterOperation[]): Gap[] {
+  const last = finals.at(-1);
+  const newest = { acknowledged: undefined, writtenMs: Infinity, firstRead: last, isRead: true, finalRead: last };
+  return [...findGaps([newest], finals, (read) => () => read.result === last?.result).values()];
 }
 
 /** `reads` and `writes` are those that succeeded, by their start. */
@@ -36,14 +75,12 @@ function whyThin(
   reads: readonly RegisterOperation[],
   writes: readonly RegisterOperation[],
 ): string | undefined {
-  const isFinal = ({ call }: RegisterOperation): boolean => call.op === "read" && call.final === true;
   if (writes.length === 0) return "no write was acknowledged";
   if (reads.length === 0) return "no read succeeded";
   if (history.some(isFinal) && !reads.some(isFinal)) return "no final read succeeded";
-  // An unknown write may have taken effect in between, or the instances have diverged.
-  if (new Set(reads.filter(isFinal).map(seenBy)).size > 1) return "the final reads returned different values";
+  const written = new Set<unknown>(history.map(writtenBy));
   // A swap reads the register too.
-  const readers = [...reads, ...writes.filter(({ call }) => call.op === "cas")].filter((it) => seenBy(it) !== null);
+  const readers = [...reads, ...writes.filter(({ call }) => call.op === "cas")].filter((it) => written.has(seenBy(it)));
   if (readers.length === 0) return "no read returned a written value";
   const lastMs = readers.reduce((most, it) => Math.max(most, deadlineOf(it)), -Infinity);
   return whyUnread(writes.filter(({ start }) => start > lastMs).length, writes.length);
