@@ -154,6 +154,8 @@ export interface FaultRecord {
   readonly region?: string | undefined;
   /** When the run began to apply it. */
   readonly startMs: number;
+  /** For `crash`, `power-loss` and `freeze`: the instant at which all its targets stopped. */
+  readonly stoppedMs?: number | undefined;
   /** When it had taken effect. */
   readonly appliedMs?: number | undefined;
   /** When its undo began, if it is a fault that ended during the test. */
@@ -179,8 +181,8 @@ export interface FaultRecord {
 }
 
 /** When a fault had taken effect. A step that leaves nothing to undo, like `restart`, acts from its start. */
-export function effectMsOf({ startMs, appliedMs = startMs, undoMs, endMs }: FaultRecord): number {
-  return endMs !== undefined && undoMs === undefined ? startMs : appliedMs;
+export function effectMsOf({ startMs, stoppedMs, appliedMs = startMs, undoMs, endMs }: FaultRecord): number {
+  return stoppedMs ?? (endMs !== undefined && undoMs === undefined ? startMs : appliedMs);
 }
 
 /** An allocation that a step hit. */
