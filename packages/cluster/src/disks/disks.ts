@@ -23,9 +23,17 @@ export interface Corruption {
   readonly seed?: number;
 }
 
+/** What survives a `power-loss` besides what was synced. */
+export interface PowerLossOptions {
+  /** Lets some unsynced data survive or be torn. Default: all of it is lost. */
+  readonly seed?: number;
+  /** A sync also keeps the earlier creations, renames and removals of other files, as ext4's journal does. */
+  readonly ext4?: boolean;
+}
+
 export type DiskChange =
   | { readonly kind: "mount" | "remount" | "sync" }
-  | { readonly kind: "power-loss"; readonly seed?: number | undefined }
+  | ({ readonly kind: "power-loss" } & PowerLossOptions)
   | ({ readonly kind: "corrupt" } & Corruption);
 
 /** What `power-loss` or `corrupt` did to one file. */
@@ -41,11 +49,40 @@ export interface FileDamage {
   readonly effect: "lost writes" | "lost file" | "lost rename" | "lost removal" | "flipped" | "truncated";
   /** How many of its bytes were lost or changed. */
   readonly bytes: number;
+  /** The file is Steppe's own, such as a node agent's database or a rendered template, and not data of a service. */
+  readonly isOfSteppe?: boolean;
+  /** The file lost a creation, rename or removal that the option `ext4` would have kept. */
+  readonly isKeptByExt4?: boolean;
 }
 
-/** Data of a Compose service that a power loss could not take. */
+/** The last time that a task or Compose service wrote to one allocation's directory or one volume, synced or not. */
+export interface LastWrite {
+  /** Such as `eu/client-1`, or `eu/service:db/1`. */
+  readonly machine: string;
+  /** The ID of the allocation. Absent for a volume. */
+  readonly allocation?: string | undefined;
+  /** As in `FileDamage`. */
+  readonly path: string;
+  /** In ISO 8601. */
+  readonly time: string;
+}
+
+export interface DiskOutcome {
+  readonly damage: readonly FileDamage[];
+  /** Only for a power loss. */
+  readonly lastWrites?: readonly LastWrite[];
+}
+
+/** A disk server that was taken over from an older release replies with the damage alone. */
+export type DiskReply = DiskOutcome | FileDamage[];
+
+export function outcomeOf(reply: DiskReply): DiskOutcome {
+  return Array.isArray(reply) ? { damage: reply } : reply;
+}
+
+/** Data of a service that a power loss could not take. */
 export interface Uncovered {
-  /** Where the service has it mounted. Absent if the service has no volume at all. */
+  /** Where the service has it mounted. Absent if the service has no volume at all, or wrote to none. */
   readonly mount?: string | undefined;
   /** With the remedy. */
   readonly reason: string;

@@ -1,5 +1,5 @@
 // Faults of what a machine has stored.
-import type { Corruption } from "../../disks/disks.ts";
+import type { Corruption, PowerLossOptions } from "../../disks/disks.ts";
 import { onEach } from "../../process.ts";
 import { type Family, TARGET, type Targeted } from "../declaration.ts";
 import { crashing } from "./machine.ts";
@@ -7,7 +7,7 @@ import { actionOnProcesses, DOWN } from "./process.ts";
 
 /** A fault of a machine's disk, or the operation that keeps a power loss from taking what was written so far. */
 export type DiskFault =
-  | (Targeted<"power-loss"> & { readonly seed?: number })
+  | (Targeted<"power-loss"> & PowerLossOptions)
   | (Targeted<"corrupt"> & Corruption)
   | Targeted<"sync">;
 
@@ -28,7 +28,7 @@ export const DISK_FAULTS: Family<DiskFault> = {
     ],
     describe: ({ target }) => `Cut the power of ${target}.`,
     needsLossyDisks: true,
-    diskChange: ({ seed }) => ({ kind: "power-loss", seed }),
+    diskChange: (operation) => operation,
   },
   corrupt: {
     ...actionOnProcesses((processes) =>
