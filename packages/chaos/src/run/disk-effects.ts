@@ -1,0 +1,92 @@
+// What the steps did to disks, and whether a power loss reached the data under test.
+//
+// Once a workload's write was acknowledged, a power loss counts only if the service has written to one of its disks
+// during the test. Whether that write was synced does not matter: a correct service loses nothing.
+import { isRead } from "@steppe/checkers";
+import { type LastWrite, OPERATIONS, type Operation, type Performed, shortName, type Uncovered } from "@steppe/cluster";
+import { abbreviate } from "../report/format.ts";
+import type { AllocationRecord, FaultRecord } from "../schema/result.ts";
+import { endsOf } from "../schema/selector.ts";
+import type { RunContext } from "./context.ts";
+import { addHits, isUnderTest } from "./hits.ts";
+
+type OpenRecord = { -readonly [Key in keyof FaultRecord]: FaultRecord[Key] };
+
+const IN_ALLOCATION = "the task's local/ or alloc/ directory, or in a host volume";
+const IN_VOLUME = "a volume";
+
+export class DiskEffects {
+  readonly #context: RunContext;
+  /** The steps so far, each with the regions and machines of its faults. */
+  readonly #targets = new Map<FaultRecord, readonly string[]>();
+
+  constructor(context: RunContext) {
+    this.#context = context;
+  }
+
+  /** Call for every operation, once `record` has its hits. `performed` has an entry for each of the step's targets. */
+  record(record: OpenRecord, { kind }: Operation, performed: readonly Performed[]): void {
+    const { note } = this.#context;
+    const targets = performed.flatMap(({ fault }) => (fault ? endsOf(fault.operation) : []));
+    this.#targets.set(record, targets);
+    if (performed.every(({ damage }) => damage === undefined)) return;
+    record.damage = performed.flatMap(({ damage = [] }) => damage);
+    // The machine is down by then, so no task is hit.
+    if (OPERATIONS[kind].isDestructive)
+      addHits(record, { alsoHit: record.damage.map(({ machine }) => `the disk of ${machine}`) });
+    // An older daemon does not report writes.
+    if (performed.every(({ lastWrites }) => lastWrites) && this.#firstAcknowledgementMs(0) < record.startMs)
+      record.lastWrites = performed.flatMap(({ lastWrites = [] }) => lastWrites.filter((it) => this.#isEvidence(it)));
+    const gaps = mountGaps(record, performed);
+    const uncovered = gaps.length === 0 && record.lastWrites?.length === 0 ? this.#unwritten(record, performed) : gaps;
+    addHits(record, { uncovered });
+    for (const { reason } of uncovered) note(`"${record.text}" did not test the data: ${reason}.`);
+    if (record.damage.length === 0 && uncovered.length === 0)
+      note(`"${record.text}" lost nothing: all changes on its disks were synced, or survived by the seed.`);
+  }
+
+  #isEvidence({ machine, allocation, time }: LastWrite): boolean {
+    const owners = this.#allocations.filter(({ id, node }) => (allocation ? id === allocation : node === machine));
+    if (owners.length > 0 && !owners.some((it) => isUnderTest(this.#context, it))) return false;
+    // A service that had written nothing may write a PID file as it starts again, which is not its data.
+    const missed = [...this.#targets.keys()].findLast((it) => it.lastWrites?.length === 0 && this.#covers(it, machine));
+    const sinceMs = missed === undefined ? 0 : this.#firstAcknowledgementMs(missed.undoMs ?? Infinity);
+    return this.#context.now() - (Date.now() - Date.parse(time)) >= sinceMs;
+  }
+
+  /** Empty if no service lost power, as when the target is one of Steppe's servers. */
+  #unwritten(record: FaultRecord, performed: readonly Performed[]): Uncovered[] {
+    const tasks = this.#allocations
+      .filter((it) => isUnderTest(this.#context, it) && this.#covers(record, it.node))
+      .map(({ name }) => name);
+    const containers = performed.flatMap(({ fault }) => fault?.containers ?? []).map(shortName);
+    const gap = (names: readonly string[], place: string): Uncovered[] => {
+      const reason = `writes were acknowledged, but ${abbreviate(names)} wrote nothing to a disk that can lose power: keep the data in ${place}, or use crash`;
+      return names.length === 0 ? [] : [{ reason }];
+    };
+    return [...gap(tasks, IN_ALLOCATION), ...gap(containers, IN_VOLUME)];
+  }
+
+  /** Those that any step has hit, since a machine that has crashed can still lose power. */
+  get #allocations(): AllocationRecord[] {
+    return [...this.#targets.keys()].flatMap(({ allocations = [] }) => allocations);
+  }
+
+  #covers(record: FaultRecord, machine: string): boolean {
+    return this.#targets.get(record)?.some((it) => `${machine}/`.startsWith(`${it}/`)) ?? false;
+  }
+
+  /** Of the workloads' writes that began after `afterMs`. Infinity if there is none. */
+  #firstAcknowledgementMs(afterMs: number): number {
+    return this.#context.workloads
+      .flatMap(({ workload, history }) => (workload.model === "exclusive" ? [] : history))
+      .filter(({ call, outcome, start }) => outcome === "ok" && start > afterMs && !isRead(call))
+      .reduce((first, { end }) => Math.min(first, end), Infinity);
+  }
+}
+
+/** A Compose service without a volume only crashes, which is no gap beside others that did lose power. */
+function mountGaps({ allocations = [] }: FaultRecord, performed: readonly Performed[]): Uncovered[] {
+  const hasDisk = performed.some(({ uncovered = [] }) => uncovered.length === 0) || allocations.length > 0;
+  return performed.flatMap(({ uncovered = [] }) => uncovered).filter(({ mount }) => mount !== undefined || !hasDisk);
+}

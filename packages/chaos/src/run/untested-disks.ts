@@ -1,0 +1,14 @@
+import type { FaultRecord } from "../schema/result.ts";
+
+/**
+ * Why the power losses among these steps are no evidence; empty if they are. Other steps that hit do not make up for
+ * them. A service without a volume or without writes is taken as stateless if another power loss reached data.
+ */
+export function untestedDisks(records: readonly FaultRecord[]): string[] {
+  const needsWrites = records.some(({ lastWrites }) => lastWrites !== undefined);
+  const hasReached = records.some(({ damage, hasHit, lastWrites = [] }) =>
+    needsWrites ? lastWrites.length > 0 : damage !== undefined && hasHit,
+  );
+  const all = records.flatMap(({ uncovered = [] }) => uncovered);
+  return [...new Set(all.flatMap(({ mount, reason }) => (mount === undefined && hasReached ? [] : reason)))];
+}
