@@ -8,7 +8,7 @@ import type { Finding } from "./reads.ts";
 import type { TransactionOperation } from "./transaction.ts";
 
 /** A read of one list by a transaction. */
-type Sighting = TransactionOperation & { readonly reader: number; readonly key: Value };
+type Sighting = TransactionOperation & { readonly reader: number; readonly list: Value };
 
 interface Item extends Evidence {
   readonly append: Append;
@@ -32,7 +32,7 @@ export function checkEnd(lists: readonly List[], history: readonly TransactionOp
   for (const list of lists) {
     const finals = list.reads.flatMap(({ reader, values }) => {
       const read = history[reader];
-      return read?.call.final ? { ...read, reader, key: list.key, values: new Set(values) } : [];
+      return read?.call.final ? { ...read, reader, list: list.key, values: new Set(values) } : [];
     });
     const items = [...list.appends.values()].flatMap((append): Item | [] => {
       const write = history[append.writer] as TransactionOperation;
@@ -65,7 +65,7 @@ function firstReadsByWriter(lists: readonly List[], history: readonly Transactio
       for (const value of values) {
         const writer = appends.get(value)?.writer;
         if (writer !== undefined && deadlineOf(read) < (firstReads.get(writer)?.end ?? Infinity))
-          firstReads.set(writer, { ...read, reader, key });
+          firstReads.set(writer, { ...read, reader, list: key });
       }
     }
   }
@@ -89,7 +89,7 @@ function explain({ key, reads }: List, item: Item, { kind, read }: Gap<Sighting>
     case "diverged":
       return finding(item.finalRead?.reader, `The final read T2 has T1's append of ${what}, which`);
     case "partial commit": {
-      const { reader, key: other } = item.firstRead as Sighting;
+      const { reader, list: other } = item.firstRead as Sighting;
       return finding(reader, `T2 read an append of T1 in ${quote(other)}, but T1's append of ${what}`, [key, other]);
     }
     case "unsettled":
