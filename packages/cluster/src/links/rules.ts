@@ -45,6 +45,11 @@ export interface Links {
    * packets are then tested with real ones, and the result says what still works despite them.
    */
   setRules(rules: readonly Rule[], tested?: readonly Rule[]): undefined | Promise<readonly string[]>;
+  /**
+   * Calls `kill`, and keeps the peers of these machines from getting a FIN, RST or refusal until each machine starts again.
+   * `kill` must resolve only when the sockets of the processes are closed. It is called even if the rest fails.
+   */
+  silence?(machines: readonly string[], kill: () => Promise<unknown>): Promise<void>;
   close(): void | Promise<void>;
 }
 

@@ -59,14 +59,20 @@ export class Emulator {
     // The thread goes first, since it drops the packets of a station that it does not know.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);
-    const isActive = rules.length > 0 || network.latency !== undefined || members.some(({ networks }) => networks);
+    const isActive =
+      rules.length > 0 || network.latency !== undefined || members.some((it) => it.networks ?? it.silence);
     for (const member of members) {
-      const others = members.filter((other) => other !== member);
+      // A silent member's own address gets an entry too: the hub routes that address out of the namespace.
+      const receivers = members.filter((to) => to !== member || member.silence);
       const macOf = (to: Member): string => {
-        if (areSeparated(member, to)) return NOWHERE;
+        if (areSeparated(member, to) || member.silence === "unplugged" || to.silence === "unplugged") return NOWHERE;
+        // The kernel delivers a packet for the emulator's own interface, so the forwarder could not drop it.
+        if (member.silence) return to === member || to.mac === network.mac ? NOWHERE : network.mac;
         return isImpaired(model, member, to) ? network.mac : to.mac;
       };
-      this.#steer(member, isActive ? new Map(others.map((to) => [to.address, macOf(to)])) : undefined);
+      const macs = new Map(receivers.map((to) => [to.address, macOf(to)]));
+      if (member.silence && network.gateway !== undefined) macs.set(network.gateway, NOWHERE);
+      this.#steer(member, isActive ? macs : undefined);
     }
   }
 
@@ -83,7 +89,9 @@ export class Emulator {
         if (device === undefined) return;
         // The address of a station that has left leads to the emulator, in case a new container gets it.
         const leftOver = macs && this.#options.mac;
-        const pinned = pinnedNeighbours(device).map((it) => [it, leftOver] as const);
+        const pinned = pinnedNeighbours(device).map(
+          (it) => [it, it === this.#options.gateway ? undefined : leftOver] as const,
+        );
         setNeighbours(device, new Map([...pinned, ...(macs ?? [])]));
         writeFileSync(`/proc/sys/net/ipv4/conf/${device}/arp_ignore`, String(macs ? IGNORE_ALL : 0));
       }),

@@ -11,6 +11,11 @@ export interface Station {
   readonly mac: string;
   /** The TCP ports of Steppe's own connections, each with the process that it leads to. */
   readonly controlPorts?: Readonly<Record<number, string>> | undefined;
+  /**
+   * Set while its machine has no power. `unplugged`: no packet passes. `muted`: only its kernel's resets and ICMP replies
+   * are dropped, so that the programs which the fault spares there still reach other machines.
+   */
+  readonly silence?: "unplugged" | "muted" | undefined;
 }
 
 export interface Network extends Conditions {
@@ -39,6 +44,8 @@ const ARP = {
 };
 const [TYPE_IP, TYPE_ARP] = [0x0800, 0x0806];
 const [ARP_REQUEST, ARP_REPLY] = [1, 2];
+const [ICMP, ICMP_ECHO_REQUEST] = [1, 8];
+const [TCP_FLAGS, TCP_RST] = [13, 4];
 /** A sender without flow control must not exhaust the memory. */
 const HELD_BYTES_MAX = 256 * 2 ** 20;
 const OUTSIDE_FAULTS: Link = { from: undefined, to: undefined, isControl: false };
@@ -102,6 +109,7 @@ export class Forwarder {
     const destination = this.#stations.get(frame.readUInt32BE(IP.destination));
     // A packet for the emulator's own address is the kernel's to deliver.
     if (source === undefined || destination === undefined || destination.macBytes.equals(this.#mac)) return;
+    if (source.silence !== undefined && isKernelReply(frame)) return;
     if (this.#token !== undefined && markOf(frame).equals(this.#token)) {
       const control = Buffer.from(frame);
       stamp(markOf(control));
@@ -156,9 +164,19 @@ export function stamp(token: Buffer): void {
 /** Zeros for any other packet. */
 function tcpPorts(frame: Buffer): [source: number, destination: number] {
   const start = transportStart(frame);
-  const isLaterFragment = (frame.readUInt16BE(IP.fragment) & 0x1fff) !== 0;
-  if (frame.readUInt8(IP.protocol) !== TCP || isLaterFragment || frame.length < start + 4) return [0, 0];
+  if (!hasHeaderOf(TCP, frame) || frame.length < start + 4) return [0, 0];
   return [frame.readUInt16BE(start), frame.readUInt16BE(start + 2)];
+}
+
+function isKernelReply(frame: Buffer): boolean {
+  const start = transportStart(frame);
+  if (hasHeaderOf(ICMP, frame)) return frame[start] !== ICMP_ECHO_REQUEST;
+  return hasHeaderOf(TCP, frame) && ((frame[start + TCP_FLAGS] ?? 0) & TCP_RST) !== 0;
+}
+
+/** Only the first fragment of a packet has the header. */
+function hasHeaderOf(protocol: number, frame: Buffer): boolean {
+  return frame.readUInt8(IP.protocol) === protocol && (frame.readUInt16BE(IP.fragment) & 0x1fff) === 0;
 }
 
 export function macBytes(mac: string): Buffer {

@@ -6,6 +6,7 @@
 import { createMutex } from "@steppe/model/mutex";
 import { docker, inspect } from "../../host/docker.ts";
 import type { Links, Rule } from "../../links/rules.ts";
+import { unplugAndKill } from "../../links/silence.ts";
 import { onEach } from "../../process.ts";
 import { wantsNetwork } from "../../topology/options.ts";
 import { EMULATOR, type Engine, emulatorArguments, ROUTER, routerArguments } from "./create-arguments.ts";
@@ -36,7 +37,7 @@ export class ContainerLinks implements Links {
   async start(engine: Engine): Promise<void> {
     this.#engine = engine;
     const startEmulator = async (): Promise<void> => {
-      const isWanted = wantsNetwork(engine.plan);
+      const isWanted = wantsNetwork(engine.plan) || engine.plan.lossyDisks;
       // One that is left from an earlier run may still have entries in the other containers.
       if (isWanted || (await inspect(this.#emulator.container)).status !== "removed") await this.#startEmulator();
     };
@@ -61,6 +62,16 @@ export class ContainerLinks implements Links {
       this.leaks = await this.#findOutsiders();
       return leaks ?? [];
     });
+  }
+
+  async silence(machines: readonly string[], kill: () => Promise<unknown>): Promise<void> {
+    await unplugAndKill(() => this.#emulator.client.call("unplug", machines), kill, this.onWarning);
+  }
+
+  /** Ends the silence of a container that was resumed instead of killed. */
+  async plugIn(container: string): Promise<void> {
+    // An emulator that is down, or of an earlier release, knows of no silence.
+    if (this.#emulator.isOpen) await this.#emulator.client.call("plugIn", container).catch(() => undefined);
   }
 
   /** Restarts a sidecar that was stopped from outside, by the engine's `statuses`. Resolves with whether the router ran. */
@@ -113,7 +124,8 @@ export class ContainerLinks implements Links {
         "a container with CAP_SYS_ADMIN, the engine's socket and the host's PID namespace, on Node 26.10 or newer";
       const remedy =
         "Allow that in the engine, remove an outdated steppe:dev image, or run the cluster as processes with -network";
-      const also = this.#engine?.plan.hasProjectNetworks ? " So do this Compose project's networks." : "";
+      const { hasProjectNetworks, lossyDisks } = (this.#engine as Engine).plan;
+      const also = `${hasProjectNetworks ? " So do this Compose project's networks." : ""}${lossyDisks ? " So does power-loss." : ""}`;
       throw new Error(`partition, degrade and latency need ${needs} (${cause.message}).${also} ${remedy}.`, { cause });
     });
     await this.#emulator.client.call("setRules", this.#rules === undefined ? null : forPackets(this.#rules), []);

@@ -82,7 +82,10 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     super({ ...options, network }, (folder) =>
       network ? new Hub({ folder, latency, lossyDisks, saved: hub }) : new ProcessLinks(reserveEntry(folder, ".doors")),
     );
-    if (this.links instanceof Hub) this.links.onFailure = () => void this.#loseNetwork();
+    if (this.links instanceof Hub) {
+      this.links.onFailure = () => void this.#loseNetwork();
+      this.links.onWarning = (text) => this.warn(text);
+    }
     this.#saved = saved;
   }
 
@@ -171,9 +174,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     const named = name === undefined ? [] : this.processesOf(name);
     const process = named.find(({ role }) => role === "client") ?? named[0];
     if (this.#hub === undefined) return [];
-    return process === undefined
-      ? this.#hub.launcher()
-      : (await this.#hub.attach(machineOf(process, this.regions))).launcher;
+    return process === undefined ? this.#hub.launcher() : await this.#hub.commandIn(machineOf(process, this.regions));
   }
 
   /** Adds a region to the running cluster, and resolves with it when the cluster is ready. */

@@ -6,7 +6,7 @@ import type { Endpoint } from "../../../network/probe.ts";
 import { AGENT_LABEL } from "../../../tasks/container-tasks.ts";
 import { getFromEngine, streamFromEngine } from "./engine.ts";
 import { isService } from "./guests.ts";
-import { COMPOSE_LABELS, isEmulated, joinedMachine, type Settings } from "./protocol.ts";
+import { COMPOSE_LABELS, INSTRUMENT_LABEL, isEmulated, joinedMachine, type Settings } from "./protocol.ts";
 
 /** For a service that is not on the cluster's network: by a guest's address there, the guest's on one of the service's. */
 export interface Routes {
@@ -22,6 +22,7 @@ interface Leg {
 }
 
 interface Container {
+  readonly Id: string;
   readonly Name: string;
   readonly State: { readonly Pid: number };
   readonly Config: { readonly Labels: Readonly<Record<string, string>> | null };
@@ -38,7 +39,10 @@ export class Containers {
   readonly #known: ReadonlyMap<string, Settings["containers"][string]>;
   readonly #running = new Map<string, Container>();
   /** By container: the newest inspection under way. An older one may finish later. */
-  readonly #newest = new Map<string, object>();
+  readonly #newest = new Map<string, Promise<unknown>>();
+  readonly #machinesOff = new Set<string>();
+  /** By container: the PID that it had when it lost power. */
+  readonly #unplugged = new Map<string, number>();
 
   constructor(settings: Settings) {
     this.#settings = settings;
@@ -52,9 +56,11 @@ export class Containers {
       if (leg === undefined) return [];
       const { address, mac } = leg;
       const otherAddresses = legs.flatMap((it) => (it === leg ? [] : it.address));
-      const { id, controlPorts } = this.#known.get(nameOf(container)) ?? { id: this.#machineOf(container) };
+      const id = this.#machineOf(container);
+      const controlPorts = this.#known.get(nameOf(container))?.controlPorts;
       const networks = container.Config.Labels?.[COMPOSE_LABELS.networks]?.split(",");
-      return { id, controlPorts, address, otherAddresses, mac, networks, namespace: namespaceOf(container) };
+      const silence = this.#unplugged.has(container.Id) ? "unplugged" : undefined;
+      return { id, controlPorts, address, otherAddresses, mac, networks, silence, namespace: namespaceOf(container) };
     });
   }
 
@@ -63,10 +69,11 @@ export class Containers {
     return [...this.#running.values()].flatMap((container) => {
       const mac = Object.values(container.NetworkSettings.Networks ?? {})[0]?.MacAddress;
       const addresses = this.#legsOf(container).map(({ address }) => address);
-      const known = this.#known.get(nameOf(container));
-      const id = known?.id ?? this.#machineOf(container);
-      const name = known === undefined ? nameOf(container) : undefined;
-      return mac ? { id, name, mac, addresses, namespace: namespaceOf(container) } : [];
+      const id = this.#machineOf(container);
+      const name = this.#known.has(nameOf(container)) ? undefined : nameOf(container);
+      return mac && !this.#unplugged.has(container.Id)
+        ? { id, name, mac, addresses, namespace: namespaceOf(container) }
+        : [];
     });
   }
 
@@ -89,8 +96,25 @@ export class Containers {
 
   get outsiders(): string[] {
     const hasOwnNetwork = ({ HostConfig }: Container): boolean => !/^(none$|container:)/.test(HostConfig.NetworkMode);
-    const all = [...this.#running.values()];
+    const all = [...this.#running.values()].filter((it) => !this.#known.has(nameOf(it)));
     return all.filter((it) => this.#machineOf(it) && hasOwnNetwork(it) && this.#legsOf(it).length === 0).map(nameOf);
+  }
+
+  /** Those that have lost power, and have not started again. */
+  get machinesOff(): string[] {
+    return [...this.#machinesOff];
+  }
+
+  async unplug(machines: readonly string[]): Promise<void> {
+    // The inspection of a container that has just started would otherwise count as its machine's return.
+    await Promise.all(this.#newest.values());
+    for (const machine of machines) this.#machinesOff.add(machine);
+    for (const it of this.#running.values()) if (this.#isOff(it)) this.#unplugged.set(it.Id, it.State.Pid);
+  }
+
+  plugIn(id: string): void {
+    const container = this.#running.get(id);
+    if (this.#unplugged.delete(id) && container !== undefined) this.#followPower(container);
   }
 
   /** Resolves when the running containers are known. The process fails if the engine's events end. */
@@ -106,13 +130,27 @@ export class Containers {
   }
 
   async #inspect(id: string): Promise<void> {
-    const inspection = {};
+    const inspection = getFromEngine<Partial<Container>>(`/containers/${id}/json`);
     this.#newest.set(id, inspection);
-    const container = await getFromEngine<Partial<Container>>(`/containers/${id}/json`);
+    const container = await inspection;
     if (this.#newest.get(id) !== inspection) return;
     this.#newest.delete(id);
-    if (container.State?.Pid) this.#running.set(id, container as Container);
-    else this.#running.delete(id);
+    if (this.#unplugged.get(id) !== container.State?.Pid) this.#unplugged.delete(id);
+    if (!container.State?.Pid) return void this.#running.delete(id);
+    this.#running.set(id, container as Container);
+    this.#followPower(container as Container);
+  }
+
+  /** A container that starts shows that its machine is back. A docker task does not: its agent's last request may be late. */
+  #followPower(container: Container): void {
+    if (!this.#isOff(container) || this.#unplugged.has(container.Id)) return;
+    if (own(container.Config.Labels ?? {}, AGENT_LABEL)) this.#unplugged.set(container.Id, container.State.Pid);
+    else this.#machinesOff.delete(this.#machineOf(container) ?? "");
+  }
+
+  #isOff(container: Container): boolean {
+    const isSpared = Object.hasOwn(container.Config.Labels ?? {}, INSTRUMENT_LABEL);
+    return !isSpared && this.#machinesOff.has(this.#machineOf(container) ?? "");
   }
 
   #legsOf({ NetworkSettings }: Container): Leg[] {
@@ -125,7 +163,7 @@ export class Containers {
   /** A docker task is on its node's machine. */
   #machineOf(container: Container): string | undefined {
     const labels = container.Config.Labels ?? {};
-    const node = this.#known.get(labels[AGENT_LABEL] ?? "");
+    const node = this.#known.get(labels[AGENT_LABEL] ?? nameOf(container));
     return node?.id ?? joinedMachine(labels, this.#settings.network, nameOf(container));
   }
 }

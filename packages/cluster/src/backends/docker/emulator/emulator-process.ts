@@ -41,8 +41,11 @@ const containers = new Containers(settings);
 let rules: readonly Rule[] | undefined;
 
 function steer(): void {
-  if (rules !== undefined)
-    for (const { name, emulator } of emulators) emulator.apply(containers.membersOn(name), rules);
+  if (rules === undefined) return;
+  // The router must not accept or refuse connections for a machine that is off. And while there is a rule, peers keep
+  // their neighbour entries, so no failed ARP request tells them that the container has gone.
+  const cuts = containers.machinesOff.map((to): Rule => ({ from: "*", to, quality: "cut" }));
+  for (const { name, emulator } of emulators) emulator.apply(containers.membersOn(name), [...rules, ...cuts]);
 }
 
 function onChange(): void {
@@ -57,6 +60,14 @@ const commands: Commands = {
     rules = newRules ?? rules ?? [];
     steer();
     return testRules(() => containers.endpoints, tested);
+  },
+  async unplug(machines) {
+    await containers.unplug(machines);
+    steer();
+  },
+  plugIn(container) {
+    containers.plugIn(container);
+    steer();
   },
   outsiders: () => containers.outsiders,
   attachGuests: () => guests.attach(),

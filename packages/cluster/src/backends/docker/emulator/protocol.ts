@@ -23,6 +23,13 @@ export interface Commands {
    * partition. The emulator of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
+  /**
+   * Before the kill of a power loss: no packet passes any more for the containers that these machines now have, except
+   * instruments. A container that starts again has a new network namespace, and so needs no command.
+   */
+  unplug(machines: readonly string[]): Promise<void>;
+  /** For a container, by its ID, that was resumed instead of killed. */
+  plugIn(container: string): void;
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
   /** Resolves when the containers on the cluster's network are on the Compose project's networks too, with any failures. */

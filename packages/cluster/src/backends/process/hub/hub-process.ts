@@ -13,6 +13,7 @@ import type { Rule } from "../../../links/rules.ts";
 import { Emulator, type Member, testRules } from "../../../network/emulator.ts";
 import { ipBytes } from "../../../network/forwarder.ts";
 import { andReturn, enterNewNamespace, inetSocket, inNamespace } from "../../../network/linux.ts";
+import { destroyOrphans } from "../../../network/orphans.ts";
 import { forwardDns, forwardTcp, type SocketSource } from "./port-forward.ts";
 import {
   AGENT_HTTP,
@@ -31,6 +32,7 @@ const ADDRESS = `${SUBNET}.0.1`;
 const LOOPBACK = "127.0.0.1";
 /** For SSH, HTTP and HTTPS the hub is a transparent proxy to the world outside, as for artifact downloads. */
 const OUTBOUND_PORTS = [22, 80, 443];
+const UNDO_DIVERSION = ["rule add pref 0 lookup local", "rule del pref 1", "rule del pref 2"];
 const NAME_SERVERS = [...new Set(getServers())].filter((it) => isIPv4(it) && it !== "0.0.0.0" && !isOnNetwork(it));
 
 const secret = process.env[SECRET_VARIABLE];
@@ -45,7 +47,16 @@ let rules: readonly Rule[] = [];
 let emulator: Emulator | undefined;
 
 const commands: Commands = {
-  attach: (machine) => inOrder(() => attach(machine)),
+  attach: (machine, isStarting) => inOrder(() => attach(machine, isStarting)),
+  unplug: (machines) => inOrder(async () => void (await setSilence(machines, "unplugged"))),
+  // A machine may have started again meanwhile.
+  mute: (machines) =>
+    inOrder(() =>
+      setSilence(
+        machines.filter((id) => members.get(id)?.silence),
+        "muted",
+      ),
+    ),
   async setRules(newRules, tested = []) {
     rules = newRules;
     await steer();
@@ -72,13 +83,34 @@ ip(
 await openOutbound();
 console.log(JSON.stringify({ msg: STARTED, port: (control.address() as AddressInfo).port, namespace: hub.namespace }));
 
-async function attach(machine: Machine): Promise<Attached> {
+async function attach(machine: Machine, isStarting: boolean): Promise<Attached> {
   const member = members.get(machine.id) ?? (await createMember(machine));
   members.set(machine.id, member);
-  await steer();
+  await (isStarting ? setSilence([machine.id], undefined) : steer());
   for (const port of machine.hostPorts) await forwardToHost(member.namespace, port);
   if (machine.apiPort !== undefined) await forwardToHost(hub.namespace, machine.apiPort);
   return member;
+}
+
+/** Resolves with false if orphaned sockets remain. A real machine has a new kernel, but spared programs keep this namespace. */
+async function setSilence(machines: readonly string[], silence: Member["silence"]): Promise<boolean> {
+  let hasOrphans = false;
+  for (const [id, member] of members) {
+    if (!machines.includes(id) || member.silence === silence) continue;
+    inNamespace(member.namespace, () => {
+      if (member.silence === "unplugged" && !destroyOrphans()) hasOrphans = true;
+      if (member.silence === undefined) ip(...divertOwnAddress(member.address));
+      if (silence === undefined) ip(...UNDO_DIVERSION);
+    });
+    members.set(id, { ...member, silence });
+  }
+  await steer();
+  return !hasOrphans;
+}
+
+/** The lines for `ip` that send packets for the namespace's own address through its interface, where they can be dropped. */
+function divertOwnAddress(address: string): string[] {
+  return [`rule add pref 1 iif lo to ${address} lookup main`, "rule add pref 2 lookup local", "rule del pref 0"];
 }
 
 async function createMember({ id, address, controlPorts, apiPort }: Machine): Promise<Member & Attached> {
@@ -121,7 +153,8 @@ async function resolveNamesIn(namespace: string): Promise<void> {
 
 /** The emulator starts when it is first needed, so that the cluster starts sooner. */
 async function steer(): Promise<void> {
-  if (emulator === undefined && rules.length === 0 && latency === undefined) return;
+  const isNeeded = rules.length > 0 || latency !== undefined || [...members.values()].some(({ silence }) => silence);
+  if (emulator === undefined && !isNeeded) return;
   emulator ??= new Emulator({ device: BRIDGE, mac: hub.mac, latency, gateway: undefined });
   await emulator.ready;
   emulator.apply([hub, ...members.values()], rules);

@@ -14,6 +14,7 @@ import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
 import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
+import { unplugAndKill } from "../../../links/silence.ts";
 import { MOUNTED_DATA } from "../../../tasks/process-groups.ts";
 import { until } from "../../../until.ts";
 import { Run, type SavedRun } from "../run.ts";
@@ -50,6 +51,7 @@ const IS_ROOT = process.getuid?.() === 0;
 export class Hub implements Links {
   /** Called if the hub exits by itself, which cuts all processes off for good. */
   onFailure = (): void => {};
+  onWarning = (_text: string): void => {};
   readonly #setup: HubSetup;
   readonly #inOrder = createMutex();
   #current: Running | undefined;
@@ -72,13 +74,19 @@ export class Hub implements Links {
     });
   }
 
-  /** Gives the machine its namespace and its `disks`. `launcher` is the start of a command line that runs a program there. */
+  /** The start of a command line that runs a program in the machine's namespace, even while the machine is down. */
+  async commandIn(machine: Machine): Promise<readonly string[]> {
+    await this.start();
+    return this.launcher((await this.#running.client.call("attach", machine, false)).namespace);
+  }
+
+  /** Gives a machine that starts its namespace and its `disks`. `launcher` is the start of its process's command line. */
   async attach(
     machine: Machine,
-    disks: readonly Disk[] = [],
+    disks: readonly Disk[],
   ): Promise<{ readonly launcher: readonly string[]; readonly httpPort: number }> {
     await this.start();
-    const { namespace, httpPort } = await this.#running.client.call("attach", machine);
+    const { namespace, httpPort } = await this.#running.client.call("attach", machine, true);
     if (disks.length === 0) return { launcher: this.launcher(namespace), httpPort };
     await this.changeDisks(disks, { kind: "mount" }).catch((error: Error) =>
       Promise.reject(explainMountFailure(error)),
@@ -109,6 +117,14 @@ export class Hub implements Links {
       this.#rules = rules;
       return leaks ?? [];
     });
+  }
+
+  async silence(machines: readonly string[], kill: () => Promise<unknown>): Promise<void> {
+    const isUnplugged = await unplugAndKill(() => this.#running.client.call("unplug", machines), kill, this.onWarning);
+    if (!isUnplugged || (await this.#running.client.call("mute", machines))) return;
+    this.onWarning(
+      "This kernel cannot destroy sockets (CONFIG_INET_DIAG_DESTROY), so peers still get a FIN after power-loss. Run the cluster in containers (-docker, or ContainerCluster).",
+    );
   }
 
   async connect(host: string, port: number): Promise<Duplex> {

@@ -28,8 +28,12 @@ export interface Attached {
 }
 
 export interface Commands {
-  /** Creates the machine's namespace, unless it has one. */
-  attach(machine: Machine): Promise<Attached>;
+  /** Creates the machine's namespace, unless it has one. `isStarting` ends its silence. */
+  attach(machine: Machine, isStarting: boolean): Promise<Attached>;
+  /** Before the kill of a power loss: no packet of these machines passes any more. */
+  unplug(machines: readonly string[]): Promise<void>;
+  /** After that kill: the machines forget their connections, and are `muted`. Resolves with false if the kernel cannot forget. */
+  mute(machines: readonly string[]): Promise<boolean>;
   /** As in `Links`. The hub of an earlier release tests nothing, and returns null. */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
   /** As in `DiskServer`. */
