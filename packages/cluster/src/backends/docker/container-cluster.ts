@@ -5,7 +5,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
-import type { DiskChange, FileDamage, Uncovered } from "../../disks/disks.ts";
+import type { DiskChange, DiskReply, Uncovered } from "../../disks/disks.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { OPERATIONS } from "../../faults/operations.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
@@ -287,7 +287,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return new ContainerProcess(plan, backend, { api, saved, onChange: () => this.changed() });
   }
 
-  protected override async changeDisks(target: string, change: DiskChange): Promise<FileDamage[]> {
+  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
     const server = this.#disks as ContainerDisks;
     const services = await this.#serviceDisks();
     // A wipe leaves the volumes of Compose services alone.

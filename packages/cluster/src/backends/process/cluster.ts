@@ -6,7 +6,7 @@ import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-bina
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { BaseCluster, type NetworkSettings, type Region } from "../../base-cluster.ts";
 import { corrupt } from "../../disks/corrupt.ts";
-import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply } from "../../disks/disks.ts";
 import { OPERATIONS, type Operation } from "../../faults/operations.ts";
 import { reserveEntry } from "../../folder/manifest.ts";
 import { checkPortIsFree, urlOf } from "../../host/ports.ts";
@@ -227,7 +227,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return await isTaskAddress(dataDirs, host, port);
   }
 
-  protected override async changeDisks(target: string, change: DiskChange): Promise<FileDamage[]> {
+  protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
     const disks = this.processesOf(target).flatMap((it) => this.#disksOf(it));
     if (change.kind === "corrupt") rejectSharedVolumes(disks, this.#allDisks);
     if (change.kind === "corrupt" && !this.lossyDisks) return corrupt(disks, change);

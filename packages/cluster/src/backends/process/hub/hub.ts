@@ -8,7 +8,7 @@ import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { createMutex } from "@steppe/model/mutex";
-import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
@@ -101,7 +101,7 @@ export class Hub implements Links {
     return { launcher: [...this.launcher(namespace).slice(0, -1), ...mounts], httpPort };
   }
 
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply> {
     return this.#running.client.call("changeDisks", disks, change);
   }
 

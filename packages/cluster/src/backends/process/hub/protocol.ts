@@ -1,5 +1,5 @@
 // What a cluster of processes and its hub agree on.
-import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
@@ -37,7 +37,7 @@ export interface Commands {
   /** As in `Links`. The hub of an earlier release tests nothing, and returns null. */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
   /** As in `DiskServer`. */
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]>;
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
 }
 
 export function isOnNetwork(host: string): boolean {
