@@ -39,6 +39,7 @@ const MODULES = {
   "host-socket-thread": "packages/cluster/src/backends/process/hub/host-socket-thread.ts",
   "snapshot-process": "packages/server/src/compaction/snapshot-process.ts",
   "proxy-thread": "packages/cluster/src/api-proxy/proxy-thread.ts",
+  "task-thread": "packages/cluster/src/tasks/task-thread.ts",
   "caller-preload": "packages/cluster/src/backends/process/caller-preload.ts",
 };
 

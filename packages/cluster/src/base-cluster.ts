@@ -1,8 +1,17 @@
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Corruption, DiskChange, FileDamage, Uncovered } from "./disks/disks.ts";
-import { ActiveFaults, type Fault } from "./faults/active-faults.ts";
+import {
+  type Corruption,
+  type DiskChange,
+  type DiskReply,
+  type FileDamage,
+  type LastWrite,
+  outcomeOf,
+  type PowerLossOptions,
+  type Uncovered,
+} from "./disks/disks.ts";
+import { ActiveFaults, type Fault, type Outcome } from "./faults/active-faults.ts";
 import type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
 import type { Joined } from "./faults/joined.ts";
 import {
@@ -14,7 +23,7 @@ import {
   type OperationKind,
 } from "./faults/operations.ts";
 import { parseOperation, readOperation } from "./faults/read-operation.ts";
-import { processesInState, processesNamed, processesTargeted, withMachines } from "./faults/targets.ts";
+import { checkTogether, processesInState, processesNamed, processesTargeted, withMachines } from "./faults/targets.ts";
 import { NO_TASK } from "./http/tunnel.ts";
 import { PortForwards } from "./jobs/port-forwards.ts";
 import { type JobWait, type RunJobOptions, type RunJobResult, runJob } from "./jobs/run-job.ts";
@@ -26,7 +35,7 @@ import { Lifecycle } from "./lifecycle/lifecycle.ts";
 import { bootstrapAcl } from "./lifecycle/readiness.ts";
 import type { LinkQuality, Links, PacketQuality, Rule } from "./links/rules.ts";
 import { keepTaskLogs, saveLogs } from "./logs/save-logs.ts";
-import type { ClusterProcess } from "./process.ts";
+import { type ClusterProcess, onEach } from "./process.ts";
 import { ClusterRegion } from "./region.ts";
 import { type ClusterOptions, wantsNetwork } from "./topology/options.ts";
 import type { RegionPlan } from "./topology/topology.ts";
@@ -61,8 +70,12 @@ export interface CutOptions {
 export interface Performed {
   /** The fault that it created, for `undo`. */
   readonly fault: Fault | undefined;
+  /** For `crash`, `power-loss` and `freeze`: the instant at which all targets stopped, in ISO 8601. */
+  readonly stoppedAt?: string | undefined;
   /** For `power-loss` and `corrupt`: the files that lost something. */
   readonly damage?: readonly FileDamage[] | undefined;
+  /** For `power-loss`: when tasks and Compose services last wrote to its disks. */
+  readonly lastWrites?: readonly LastWrite[] | undefined;
   /** For `power-loss`: why it says nothing about the data of the Compose services that it hit. Absent if it does. */
   readonly uncovered?: readonly Uncovered[] | undefined;
 }
@@ -106,6 +119,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       containers,
       joined: () => this.joined,
       process: (id) => this.process(id),
+      reserve: (ids, until) => this.reserve(ids, until),
       setDraining: (name, isDraining) => setDraining(this.region(name), isDraining),
     });
     this.ledger = new Ledger(this);
@@ -223,26 +237,39 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   /** As `apply`, and also resolves with what the operation did to files. */
   async perform(asked: Operation | string): Promise<Performed> {
-    const written = typeof asked === "string" ? parseOperation(asked) : readOperation(asked);
-    const operation = withMachines(written, this.composeServices);
-    // Nothing is awaited for local processes, so that they get their signal synchronously.
+    const [performed] = await this.performTogether([asked]);
+    return performed as Performed;
+  }
+
+  /** @internal As `perform`, for faults of one kind that hit all their targets at one instant. */
+  async performTogether(asked: readonly (Operation | string)[]): Promise<Performed[]> {
+    const written = asked.map((it) => (typeof it === "string" ? parseOperation(it) : readOperation(it)));
+    const operations = written.map((it) => withMachines(it, this.composeServices));
+    checkTogether(operations);
+    // Nothing is awaited for local processes, so that `kill` and `pause` send their signal synchronously.
     if (this.containers !== undefined) await Promise.all([this.refresh(), this.hasEnded || this.joined?.refresh()]);
-    const { isDestructive = false, diskChange } = OPERATIONS[operation.kind];
-    if (isDestructive) {
-      this.check(operation, { now: true });
-      await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
+    const gaps: Uncovered[][] = [];
+    for (const operation of operations) {
+      const { isDestructive, diskChange } = OPERATIONS[operation.kind];
+      if (isDestructive) {
+        this.check(operation, { now: true });
+        await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
+      }
+      const losesPower = diskChange?.(operation).kind === "power-loss" && "target" in operation && this.lossyDisks;
+      // Only a running container shows what it has mounted.
+      gaps.push(losesPower && this.checkDisks ? await this.checkDisks(operation.target) : []);
     }
-    const change = diskChange?.(operation);
-    const losesPower = change?.kind === "power-loss" && "target" in operation && this.lossyDisks;
-    // Only a running container shows what it has mounted.
-    const uncovered = losesPower && this.checkDisks ? await this.checkDisks(operation.target) : [];
-    const fault = await this.#apply(operation);
-    const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
-    const hasEffect = change !== undefined && "target" in operation && (isDamaging || this.lossyDisks);
-    const damage = hasEffect ? await this.changeDisks(operation.target, change) : undefined;
-    this.#mayHaveLostToken ||= isDestructive && this.token !== undefined;
+    const { faults, stoppedAt } = await this.#apply(...operations);
+    const results = operations.map(async (operation, n) => ({
+      fault: faults[n],
+      ...(stoppedAt && { stoppedAt: stoppedAt.toISOString() }),
+      ...(await this.#applyToDisks(operation, gaps[n] ?? [])),
+    }));
+    await onEach(results, (it) => it);
+    this.#mayHaveLostToken ||=
+      operations.some(({ kind }) => OPERATIONS[kind].isDestructive) && this.token !== undefined;
     if (this.#mayHaveLostToken) await this.#bootstrapAgain();
-    return { fault, ...(isDamaging && { damage }), ...(uncovered.length > 0 && { uncovered }) };
+    return await Promise.all(results);
   }
 
   /** Undoes one fault, and leaves the others active. */
@@ -285,7 +312,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
    * Resolves with the files that lost something. Requires the `lossyDisks` option. Warns of a Compose service whose data
    * is not on a lossy disk.
    */
-  async powerLoss(name: string, options: { readonly seed?: number } = {}): Promise<readonly FileDamage[]> {
+  async powerLoss(name: string, options: PowerLossOptions = {}): Promise<readonly FileDamage[]> {
     const { damage = [], uncovered = [] } = await this.perform({ ...options, kind: "power-loss", target: name });
     this.warn(...uncovered.map(({ reason }) => reason));
     return damage;
@@ -379,7 +406,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   protected abstract isTaskAddress(host: string, port: number): Promise<boolean>;
 
   /** `target` is a region, a process, or the machine of a Compose service. */
-  protected abstract changeDisks(target: string, change: DiskChange): Promise<FileDamage[]>;
+  protected abstract changeDisks(target: string, change: DiskChange): Promise<DiskReply>;
 
   /** Rejects if a machine of the target does not run on its lossy disks. Resolves as `uncovered` in `Performed`. */
   protected checkDisks?(target: string): Promise<Uncovered[]>;
@@ -395,6 +422,18 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.#forwards.close();
     await super.closeProxies();
     this.ledger.close();
+  }
+
+  async #applyToDisks(operation: Operation, uncovered: readonly Uncovered[]): Promise<Omit<Performed, "fault">> {
+    const change = OPERATIONS[operation.kind].diskChange?.(operation);
+    const isDamaging = change?.kind === "power-loss" || change?.kind === "corrupt";
+    const hasEffect = change !== undefined && "target" in operation && (isDamaging || this.lossyDisks);
+    const { damage, lastWrites } = outcomeOf(hasEffect ? await this.changeDisks(operation.target, change) : []);
+    return {
+      ...(isDamaging && { damage }),
+      ...(lastWrites && { lastWrites }),
+      ...(uncovered.length > 0 && { uncovered }),
+    };
   }
 
   #missingFor(kind: OperationKind): string | undefined {
@@ -421,11 +460,13 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   /** Not async, so that `cut` and `slow` throw on a wrong name even if the caller does not await them. */
-  #apply(operation: Operation): Promise<Fault | undefined> {
-    this.check(operation);
-    const targeted = processesTargeted(this.processes, operation, this.composeServices);
-    const processes = processesInState(targeted, operation);
-    const skipped = targeted.filter((it) => !processes.includes(it));
-    return this.#faults.apply(operation, processes, skipped).finally(() => this.changed());
+  #apply(...operations: readonly Operation[]): Promise<Outcome> {
+    const aimed = operations.map((operation) => {
+      this.check(operation);
+      const targeted = processesTargeted(this.processes, operation, this.composeServices);
+      const processes = processesInState(targeted, operation);
+      return { operation, processes, skipped: targeted.filter((it) => !processes.includes(it)) };
+    });
+    return this.#faults.apply(aimed).finally(() => this.changed());
   }
 }

@@ -8,7 +8,6 @@ import {
   onEach,
   type Performed,
   shortName,
-  type Uncovered,
   undoRank,
 } from "@steppe/cluster";
 import { inContext, messageOf } from "../errors.ts";
@@ -20,6 +19,7 @@ import { within } from "../workloads/attempt.ts";
 import { COMMAND_TIMEOUT_MS, runCommand } from "../workloads/command.ts";
 import { Aim } from "./aim.ts";
 import type { RunContext } from "./context.ts";
+import { DiskEffects } from "./disk-effects.ts";
 import { addHits, findHits } from "./hits.ts";
 import { runWithUndo } from "./undo-guard.ts";
 
@@ -40,11 +40,13 @@ export class Injector {
   readonly kinds = new Set<OperationKind>();
   readonly #context: RunContext;
   readonly #aim: Aim;
+  readonly #disks: DiskEffects;
   readonly #injections = new Map<PlannedStep, Injection>();
 
   constructor(context: RunContext) {
     this.#context = context;
     this.#aim = new Aim(context);
+    this.#disks = new DiskEffects(context);
   }
 
   get records(): FaultRecord[] {
@@ -155,37 +157,32 @@ export class Injector {
     log([record.text, record.error ?? record.operations?.join(", ")].filter(Boolean).join(": "));
     record.startMs = now();
     // Machines go down together, or a quorum would outlast the first of them.
-    const together = OPERATIONS[written.kind].outage === undefined ? operations.map((it) => [it]) : [operations];
-    const gaps: (readonly Uncovered[])[] = [];
-    for (const group of together) await onEach(group, async (it) => void gaps.push(await this.#inject(it, injection)));
-    // A service without a volume only crashes, which is no gap beside others that did lose power.
-    const hasDisk = gaps.some((it) => it.length === 0) || Boolean(record.allocations?.length);
-    const uncovered = gaps.flat().filter(({ mount }) => mount !== undefined || !hasDisk);
-    addHits(record, { uncovered });
-    for (const { reason } of uncovered) this.#context.note(`"${record.text}" did not test the data: ${reason}.`);
-    if (record.damage?.length === 0 && uncovered.length === 0)
-      this.#context.note(
-        `"${record.text}" lost nothing: all changes on its disks were synced, or survived by the seed.`,
-      );
+    const groups =
+      OPERATIONS[written.kind].isInstant && operations.length > 0 ? [operations] : operations.map((it) => [it]);
+    const performed: Performed[] = [];
+    for (const group of groups) performed.push(...(await this.#inject(group, injection)));
+    const stoppedAt = performed[0]?.stoppedAt;
+    if (stoppedAt !== undefined) {
+      // A daemon shares only the wall clock with the run, and that clock may jump.
+      const agoMs = Math.max(0, Date.now() - Date.parse(stoppedAt));
+      record.stoppedMs = Math.max(record.startMs, now() - agoMs);
+    }
+    this.#disks.record(record, written, performed);
   }
 
-  /** Resolves with the data that a power loss could not take. */
-  async #inject(operation: Operation, injection: Injection): Promise<readonly Uncovered[]> {
+  async #inject(operations: readonly Operation[], injection: Injection): Promise<Performed[]> {
     const { target } = this.#context;
     const earlier = target.faults.map(({ id }) => id);
     try {
-      const performed = target.perform?.(operation) ?? target.apply(operation).then((fault): Performed => ({ fault }));
-      const { damage, uncovered = [] } = await performed;
-      if (damage !== undefined) injection.record.damage = [...(injection.record.damage ?? []), ...damage];
-      // The machine is down by then, so no task is hit.
-      if (damage !== undefined && OPERATIONS[operation.kind].isDestructive)
-        addHits(injection.record, { alsoHit: damage.map(({ machine }) => `the disk of ${machine}`) });
-      return uncovered;
+      if (target.performTogether !== undefined) return await target.performTogether(operations);
+      const results = operations.map((it) => target.perform?.(it) ?? target.apply(it).then((fault) => ({ fault })));
+      await onEach(results, (it) => it);
+      return await Promise.all(results);
     } finally {
       // An operation that fails on some processes leaves a fault on the others.
-      const text = formatOperation(operation);
-      const fault = target.faults.find((it) => !earlier.includes(it.id) && formatOperation(it.operation) === text);
-      if (fault !== undefined) {
+      const texts = operations.map(formatOperation);
+      for (const fault of target.faults) {
+        if (earlier.includes(fault.id) || !texts.includes(formatOperation(fault.operation))) continue;
         injection.ids.push(fault.id);
         injection.undo = () => this.#undoAll(injection);
         const alsoHit = fault.containers?.map((it) => `container ${shortName(it)}`);

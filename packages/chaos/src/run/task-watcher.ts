@@ -58,7 +58,7 @@ export class TaskWatcher {
           allocations?.some(({ id, tasks }) => id === timeline.allocation && tasks.includes(timeline.task)),
         )
         .map(
-          ({ text, startMs, appliedMs: atMs = startMs }): TaskChange => ({
+          ({ text, startMs, appliedMs = startMs, stoppedMs: atMs = appliedMs }): TaskChange => ({
             kind: "exit",
             atMs,
             text: `killed by ${text}`,

@@ -91,11 +91,12 @@ export class Timeline {
     // A step at the end may be what brings the replicas up to date, and so has to follow the last write if it can.
     if (plan.steps.some(isAtEnd)) await Promise.all(recoveries.map((it) => it.write()));
     for (const step of plan.steps.filter(isAtEnd)) await this.injector.apply(step, signal);
-    const [ofProbes] = await Promise.all([
-      judgeProbeRecovery(context, this.#soundProbers, true),
+    await Promise.all([
+      judgeProbeRecovery(context, this.#soundProbers, true).then((results) => {
+        this.#probeRecoveries = results;
+      }),
       ...recoveries.map((it) => it.run()),
     ]);
-    this.#probeRecoveries = ofProbes;
     for (const check of plan.checks.filter(isAtEnd)) await this.#check(check, signal);
   }
 
@@ -104,7 +105,9 @@ export class Timeline {
   }
 
   get checks(): ExpectationResult[] {
-    return this.#context.plan.checks.map((it) => this.#checked.get(it) ?? unchecked(describeCheck(it), "not reached"));
+    return this.#context.plan.checks.map(
+      (it, _, all) => this.#checked.get(it) ?? unchecked(describeCheck(it, all), "not reached"),
+    );
   }
 
   /** What has been observed up to now, however far the run has come. The expectations are those of the probes. */

@@ -83,11 +83,18 @@ export class RemoteTarget implements ChaosTarget {
   }
 
   async apply(operation: Operation): Promise<Fault | undefined> {
-    return (await this.perform(operation)).fault;
+    return (await this.performTogether([operation]))[0]?.fault;
   }
 
-  perform(operation: Operation): Promise<Performed> {
-    const applied = this.#call<Performed>("POST", `/v1/operations?observe=false&run=${this.#run}`, operation);
+  performTogether(operations: readonly Operation[]): Promise<Performed[]> {
+    const sendEach = async (): Promise<Performed[]> => {
+      const path = `/v1/operations?observe=false&run=${this.#run}`;
+      const calls = operations.map((it) => this.#call<Performed>("POST", path, it));
+      await Promise.allSettled(calls);
+      return await Promise.all(calls);
+    };
+    const path = `/v1/simultaneous-operations?run=${this.#run}`;
+    const applied = operations.length > 1 ? this.#call("POST", path, operations, sendEach) : sendEach();
     return applied.finally(() => this.refresh());
   }
 
@@ -154,7 +161,8 @@ export class RemoteTarget implements ChaosTarget {
     };
   }
 
-  async #call<Body>(method: string, path: string, body?: object): Promise<Body> {
+  /** `fallback` is for the daemon of an earlier release, which lacks the route. */
+  async #call<Body>(method: string, path: string, body?: object, fallback?: () => Promise<Body>): Promise<Body> {
     const sent = request<Body & { error?: string }>(method, `${this.#url}${path}`, body, {
       headers: this.#headers,
       timeoutMs: TIMEOUT_MS,
@@ -162,6 +170,7 @@ export class RemoteTarget implements ChaosTarget {
     const response = await sent.catch((cause) => {
       throw new Error(`the cluster's control API did not respond: ${messageOf(cause)}`, { cause });
     });
+    if (response.status === 404 && fallback !== undefined) return await fallback();
     if (response.status !== 200) throw new Error(response.body.error ?? response.text);
     return response.body;
   }

@@ -42,6 +42,8 @@ export interface ChaosTarget {
   apply(operation: Operation): Promise<Fault | undefined>;
   /** @internal Default: `apply`. */
   perform?(operation: Operation): Promise<Performed>;
+  /** @internal Default: `perform` for each, side by side. */
+  performTogether?(operations: readonly Operation[]): Promise<Performed[]>;
   liveAllocations(region: string): Promise<readonly string[]>;
   composeContainers?(): Promise<readonly ComposeContainer[]>;
   /** @internal Default: those of `docker events`. */

@@ -39,8 +39,8 @@ export class ChaosLock {
     return true;
   }
 
-  /** Calls `apply`. If `run` holds the lock, the fault that results ends with the lock. */
-  async track<T>(run: string | undefined, operation: Operation, apply: () => Promise<T>): Promise<T> {
+  /** Calls `apply`. If `run` holds the lock, the faults that result end with the lock. */
+  async track<T>(run: string | undefined, operations: readonly Operation[], apply: () => Promise<T>): Promise<T> {
     const holder = this.#holder;
     if (run === undefined || run !== holder?.run) return await apply();
     // A request that the run sent just before its death may arrive after the end of its lock.
@@ -49,11 +49,9 @@ export class ChaosLock {
     // An operation that fails on some processes leaves a fault on the others.
     const applied = apply().finally(() => {
       holder.applying.delete(applied);
-      const text = formatOperation(operation);
-      const fault = this.#cluster.faults.find(
-        (it) => !earlier.includes(it.id) && formatOperation(it.operation) === text,
-      );
-      if (fault !== undefined) holder.faultIds.add(fault.id);
+      const texts = operations.map(formatOperation);
+      for (const { id, operation } of this.#cluster.faults)
+        if (!earlier.includes(id) && texts.includes(formatOperation(operation))) holder.faultIds.add(id);
     });
     holder.applying.add(applied);
     return await applied;

@@ -4,7 +4,7 @@ import { Ajv2020 } from "ajv/dist/2020.js";
 import { afterAll, expect, test, vi } from "vitest";
 import { Cluster } from "../backends/process/cluster.ts";
 import { OPERATION_KINDS, OPERATIONS } from "../faults/operations.ts";
-import { readOperation } from "../faults/read-operation.ts";
+import { parseOperation, readOperation } from "../faults/read-operation.ts";
 import { request } from "../http/request.ts";
 import { openControls } from "./control-server.ts";
 import { Controls } from "./controls.ts";
@@ -99,6 +99,26 @@ test.each([
   expect(cluster.faults).toEqual([]);
 });
 
+test.each([
+  [[], "a list of one or more operations"],
+  [["crash us/server-1", "freeze us/client-1"], "must all be of one kind"],
+  [["stop us/server-1", "stop us/client-1"], "must all be of one kind"],
+  [["crash us", "crash us/client-1"], "two hit us/client-1"],
+  [["crash us/client-1", "crash eu"], "unknown region eu"],
+])("the simultaneous operations %j are refused with the reason", async (texts, reason) => {
+  expect(
+    await call(
+      "POST",
+      "/v1/simultaneous-operations",
+      texts.map((it) => parseOperation(it)),
+    ),
+  ).toMatchObject({
+    status: 400,
+    body: { error: expect.stringContaining(reason) },
+  });
+  expect(cluster.faults).toEqual([]);
+});
+
 // A browser sends a text body to any origin without asking first, so the server itself has to refuse it.
 test.each([
   ["another site", { origin: "https://other.test" }],
@@ -139,6 +159,7 @@ test("every route of the document responds as it says", async () => {
     ["GET", "/v1/compose-output?container=db-1&lines=5"],
     ["GET", "/v1/command"],
     ["POST", "/v1/operations", "kill us"],
+    ["POST", "/v1/simultaneous-operations", cluster.processes.map(({ id }) => ({ kind: "crash", target: id }))],
     ["GET", "/v1/cluster?leaders=false"],
     ["GET", "/v1/events?after=0"],
     ["GET", "/v1/ledger"],

@@ -59,15 +59,19 @@ export const ROUTES: Readonly<Record<string, Route>> = {
       "text/plain": { ...described("What follows `steppe cluster`.", STRING), examples: ["partition eu -from us"] },
       [JSON_TYPE]: ref("Operation"),
     },
-    returns: {
-      [JSON_TYPE]: {
-        anyOf: [
-          ref("ClusterEvent"),
-          object({ fault: optional(ref("Fault")), damage: optional(listOf(ref("FileDamage"))) }),
-        ],
-      },
-    },
+    returns: { [JSON_TYPE]: { anyOf: [ref("ClusterEvent"), ref("Performed")] } },
     handle: operate,
+  }),
+  "POST /v1/simultaneous-operations": route({
+    id: "applySimultaneousOperations",
+    summary:
+      "Inject several faults of one kind at one instant, without a report: crash, power-loss, freeze, kill or pause.",
+    query: {
+      run: optional(described("The name of the chaos run that holds the lock. The faults end with the lock.", STRING)),
+    },
+    body: { [JSON_TYPE]: listOf(ref("Operation")) },
+    returns: { [JSON_TYPE]: listOf(ref("Performed")) },
+    handle: operateTogether,
   }),
   "GET /v1/events": route({
     id: "listEvents",
@@ -166,21 +170,32 @@ async function operate({ controls, lock, request, query }: Exchange<"observe" | 
     controls.cluster.check(operation);
     return {};
   }
-  return await lock.track(query.run, operation, async () =>
+  return await lock.track(query.run, [operation], async () =>
     query.observe === "false" ? await controls.cluster.perform(operation) : await controls.perform(operation),
   );
+}
+
+async function operateTogether({ controls, lock, request, query }: Exchange<"run">): Promise<object> {
+  const list = jsonIn(await bodyOf(request));
+  if (!Array.isArray(list) || list.length === 0)
+    throw new Error("the request body must be a list of one or more operations");
+  const operations = list.map((it) => readOperation(it));
+  return await lock.track(query.run, operations, () => controls.cluster.performTogether(operations));
 }
 
 /** The content type is no guide: `curl -d` and Python's urllib call every body a form. */
 function operationIn(body: string): Operation {
   if (!/^\s*["{[]/.test(body)) return parseOperation(body);
-  let value: unknown;
+  const value = jsonIn(body);
+  return typeof value === "string" ? parseOperation(value) : readOperation(value);
+}
+
+function jsonIn(body: string): unknown {
   try {
-    value = JSON.parse(body);
+    return JSON.parse(body);
   } catch (cause) {
     throw new Error(`the request body is not valid JSON: ${(cause as Error).message}`, { cause });
   }
-  return typeof value === "string" ? parseOperation(value) : readOperation(value);
 }
 
 async function composeOutput({ controls, query }: Exchange<"container" | "lines">): Promise<object> {

@@ -4,6 +4,7 @@ import { isServiceMachine } from "./compose-services.ts";
 import { type Context, type FaultList, type Scope, type Targets, withContainers } from "./declaration.ts";
 import type { JoinedContainer, Outage } from "./joined.ts";
 import { isFault, OPERATIONS, type Operation } from "./operations.ts";
+import { startOutage } from "./outage.ts";
 import { formatOperation } from "./read-operation.ts";
 
 /** An active fault. */
@@ -20,6 +21,21 @@ export interface Fault {
   readonly containers?: readonly string[];
   /** For an API fault in `cluster.faults`: how many requests it has affected. */
   readonly hits?: number;
+}
+
+/** An operation with the processes that it acts on. */
+export interface Aimed {
+  readonly operation: Operation;
+  readonly processes: readonly ClusterProcess[];
+  /** The targeted processes whose state rules the operation out. */
+  readonly skipped: readonly ClusterProcess[];
+}
+
+export interface Outcome {
+  /** For each operation: its fault, if it creates one. */
+  readonly faults: readonly (Fault | undefined)[];
+  /** When the machines of an outage stopped. */
+  readonly stoppedAt: Date | undefined;
 }
 
 /** Hands operations to their families, and keeps the list of active faults for them. */
@@ -68,27 +84,17 @@ export class ActiveFaults implements FaultList<Operation> {
     this.#faults = this.#faults.filter((it) => it.id !== id);
   }
 
-  /** Resolves with the fault, if the operation creates one. `skipped` are the targeted processes whose state rules it out. */
-  async apply(
-    operation: Operation,
-    processes: readonly ClusterProcess[],
-    skipped: readonly ClusterProcess[],
-  ): Promise<Fault | undefined> {
+  /** Applies operations of one kind side by side. */
+  async apply(operations: readonly Aimed[]): Promise<Outcome> {
     // A fault that has ended must not come back when its processes go down again.
     this.list();
-    const { apply, outage, scope, leavesState } = OPERATIONS[operation.kind];
-    const containers = this.#containersHit(operation, skipped);
-    if ("target" in operation && leavesState === "running") this.#bringBack(operation);
-    else if ("target" in operation && isServiceMachine(operation.target) && outage && containers.length === 0)
-      throw new Error(`cannot ${formatOperation(operation)}: it has no running container`);
-    const id = isFault(operation.kind) ? ++this.#lastId : 0;
-    const applied = withContainers({ id, operation, parts: processes.map((it) => it.id) }, containers);
-    if (outage !== undefined && applied.containers !== undefined) await this.#takeDown(applied, applied.containers);
-    // Any operation on processes may end a fault, and with it the outage of its containers.
-    else if (scope === "processes" || scope === "faults")
-      await apply(this.context, applied).finally(() => this.#hold());
-    else await apply(this.context, applied);
-    return id === 0 ? undefined : applied;
+    const all = operations.map((it) => this.#prepare(it));
+    const faults = all.map((it) => (it.id === 0 ? undefined : it));
+    const inject = (): Promise<void> => onEach(all, (it) => this.#inject(it));
+    if (all.some(({ operation }) => OPERATIONS[operation.kind].outage))
+      return { faults, stoppedAt: await startOutage(this.context, all, inject) };
+    await inject();
+    return { faults, stoppedAt: undefined };
   }
 
   async undo(id: number): Promise<void> {
@@ -108,6 +114,25 @@ export class ActiveFaults implements FaultList<Operation> {
       if (restore === undefined) this.add(fault);
       else await restore(this.context, fault);
     }
+  }
+
+  #prepare({ operation, processes, skipped }: Aimed): Fault {
+    const { outage, leavesState } = OPERATIONS[operation.kind];
+    const containers = this.#containersHit(operation, skipped);
+    if ("target" in operation && leavesState === "running") this.#bringBack(operation);
+    else if ("target" in operation && isServiceMachine(operation.target) && outage && containers.length === 0)
+      throw new Error(`cannot ${formatOperation(operation)}: it has no running container`);
+    const id = isFault(operation.kind) ? ++this.#lastId : 0;
+    return withContainers({ id, operation, parts: processes.map((it) => it.id) }, containers);
+  }
+
+  async #inject(applied: Fault): Promise<void> {
+    const { apply, outage, scope } = OPERATIONS[applied.operation.kind];
+    if (outage !== undefined && applied.containers !== undefined) await this.#takeDown(applied, applied.containers);
+    // Any operation on processes may end a fault, and with it the outage of its containers.
+    else if (scope === "processes" || scope === "faults")
+      await apply(this.context, applied).finally(() => this.#hold());
+    else await apply(this.context, applied);
   }
 
   #containersHit(operation: Operation, skipped: readonly ClusterProcess[]): string[] {

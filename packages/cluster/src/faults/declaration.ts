@@ -3,6 +3,7 @@ import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { DiskChange } from "../disks/disks.ts";
 import type { Links, Rule } from "../links/rules.ts";
 import type { ClusterProcess, ProcessState, Role } from "../process.ts";
+import type { Running } from "../running.ts";
 import type { Joined, Outage } from "./joined.ts";
 import type { Parameter } from "./parameters.ts";
 
@@ -48,6 +49,8 @@ export interface Targets {
   /** Undefined in a cluster of processes. */
   joined(): Joined | undefined;
   process(id: string): ClusterProcess;
+  /** Finds what runs on the machines of these processes. Operations on the processes wait for `until`. */
+  reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[];
   setDraining(region: string, isDraining: boolean): Promise<void>;
 }
 
@@ -85,8 +88,12 @@ export interface Declaration<Op> {
   readonly reachesTasks?: boolean;
   /** It may name a Compose service in place of a region or process. */
   readonly takesServices?: boolean;
-  /** What it does to the joined containers of its target, until it ends. */
+  /** What it does to the machines and joined containers of its target, until it ends. All of them are stopped before `apply`. */
   readonly outage?: Outage;
+  /** Its machines send nothing while they are down, not even the end of their connections. */
+  readonly isSilent?: boolean;
+  /** Several of its kind can hit their targets at one instant. */
+  readonly isInstant?: boolean;
   /** Its processes keep running, but cannot store a write. */
   readonly blocksWrites?: boolean;
   /** It destroys data, and requires all of the target's processes to be in one of `states`. */

@@ -81,6 +81,17 @@ export function processesInState(targeted: readonly ClusterProcess[], operation:
   throw new Error(`cannot ${operation.kind} ${operation.target}: it must be ${states}, but ${actual}`);
 }
 
+/** Throws unless the operations can hit their targets at one instant. */
+export function checkTogether(operations: readonly Operation[]): void {
+  if (operations.length <= 1) return;
+  const kinds = OPERATION_KINDS.filter((it) => OPERATIONS[it].isInstant);
+  if (!kinds.some((kind) => operations.every((it) => it.kind === kind)))
+    throw new Error(`simultaneous operations must all be of one kind: ${anyOf(kinds)}`);
+  const targets = operations.flatMap((it) => ("target" in it ? it.target : []));
+  const repeated = targets.find((target, n) => targets.some((other, m) => m !== n && isIn(other, target)));
+  if (repeated !== undefined) throw new Error(`simultaneous operations must not overlap, but two hit ${repeated}`);
+}
+
 function isMachineOf({ machine, replicas }: ComposeService, name: string): boolean {
   if (machine === undefined || !isIn(machine, name)) return false;
   const number = name.slice(machine.length + 1);

@@ -24,6 +24,12 @@ export function readProcessTable(): ProcessEntry[] {
   return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? readFromProc(Number(name)) : []));
 }
 
+/** Whether one of the processes has not ended yet. */
+export function isAnyAlive(pids: readonly number[]): boolean {
+  const entries = existsSync("/proc/self/stat") ? pids.flatMap(readFromProc) : readWithTools();
+  return entries.some(({ pid }) => pids.includes(pid));
+}
+
 function readFromProc(pid: number): ProcessEntry[] {
   const stat = readProcessStat(pid);
   // The main thread shows as a zombie while other threads still keep the process's sockets open.

@@ -1,5 +1,6 @@
 import type { ApiTarget } from "../api-proxy/api-proxy.ts";
 import type { AllocDir, LiveTask } from "../process.ts";
+import type { Running } from "../running.ts";
 
 export type Signal = "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT";
 
@@ -44,7 +45,9 @@ export interface Backend {
    * What the system shows as running, of the process and its tasks, in words. Not needed if `inspect` and the methods of
    * `tasks` ask the system themselves.
    */
-  survivors?(): string[];
+  survivors?(): Promise<string[]>;
+  /** Finds the process and its tasks, and leaves them undisturbed. */
+  findRunning(): Promise<Running>;
   /** Deletes the data and tasks of a process that is down. */
   remove(): Promise<void>;
   /** Stops watching the process, and leaves it as it is. */

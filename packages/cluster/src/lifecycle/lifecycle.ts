@@ -9,6 +9,7 @@ import { portInUse } from "../host/ports.ts";
 import type { Links } from "../links/rules.ts";
 import { type ClusterProcess, onEach, type Role } from "../process.ts";
 import type { ClusterRegion } from "../region.ts";
+import type { Running } from "../running.ts";
 import { clusterConfig } from "../topology/agent-config.ts";
 import type { AgentConfig, ClusterOptions } from "../topology/options.ts";
 import type { ProcessPlan, RegionPlan, Topology } from "../topology/topology.ts";
@@ -203,6 +204,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     this.region(plan.region).processes.push(created);
     this.#managed.push(created);
     return created;
+  }
+
+  /** @internal As `ManagedProcess.reserve`, for each of the processes with these IDs. */
+  protected reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[] {
+    return this.#managed.filter(({ id }) => ids.includes(id)).map((it) => it.reserve(until));
   }
 
   /** Call it at each start of the agent, so that it learns of processes that were added since. */

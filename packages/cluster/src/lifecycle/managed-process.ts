@@ -9,6 +9,7 @@ import { createMutex } from "@steppe/model/mutex";
 import type { ApiListener } from "../api-proxy/api-proxy.ts";
 import { urlOf } from "../host/ports.ts";
 import type { AllocDir, ClusterProcess, LiveTask, ProcessState, Role } from "../process.ts";
+import type { Running } from "../running.ts";
 import type { ProcessPlan } from "../topology/topology.ts";
 import type { Backend, Inspection } from "./backend.ts";
 
@@ -120,6 +121,13 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.#halt("crash", () => this.#powerOff());
   }
 
+  /** Finds what runs on its machine, for the caller to stop. Later operations wait for `until`. */
+  reserve(until: Promise<void>): Promise<Running> {
+    const found = this.#inOrder(() => this.backend.findRunning());
+    void this.#inOrder(() => until);
+    return found;
+  }
+
   /** As `crash`, but a task that cannot be killed is no error. */
   powerOff(): Promise<void> {
     this.#endGrace();
@@ -212,7 +220,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
       for (let attempt = 1; ; attempt++) {
         await operation().finally(() => this.#reconcile());
         const isRunning = this.#seen.status === "running" || this.#seen.status === "starting";
-        const survivors = isRunning ? ["its process"] : (this.backend.survivors?.() ?? []);
+        const survivors = isRunning ? ["its process"] : ((await this.backend.survivors?.()) ?? []);
         if (survivors.length === 0) return;
         if (attempt >= HALT_ATTEMPTS_MIN && performance.now() > deadline)
           throw new Error(`${name} ${this.id} did not take effect: still running: ${survivors.join(", ")}`);

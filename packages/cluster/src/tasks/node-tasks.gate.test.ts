@@ -49,12 +49,12 @@ test("a task counts as frozen only while the system shows it as stopped", async 
   const tasks = new NodeTasks(dataDir);
   await tasks.freeze();
   await eventually(async () => expect(await tasks.list()).toMatchObject([{ state: "frozen" }]));
-  expect(tasks.survivors()).toEqual([]);
+  expect(await tasks.survivors()).toEqual([]);
 
   child.kill("SIGCONT");
 
   await eventually(async () => expect(await tasks.list()).toMatchObject([{ state: "running" }]));
-  expect(tasks.survivors()).toEqual([`the task web.v2 (PID ${child.pid})`]);
+  expect(await tasks.survivors()).toEqual([`the task web.v2 (PID ${child.pid})`]);
 });
 
 test("tasks are listed, frozen and killed without /proc, and their secrets are unmounted", async () => {

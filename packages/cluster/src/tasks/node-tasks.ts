@@ -1,15 +1,16 @@
 // Everything that a node agent on this machine runs, found from its data directory alone: the agent may be dead.
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { readProcessStat } from "@steppe/runtime/process-stat";
+import { setTimeout as sleep } from "node:timers/promises";
 import { readJson } from "../host/files.ts";
-import { familyOf, readProcessTable } from "../host/process-table.ts";
+import { sendSignal } from "../host/process-table.ts";
 import type { LiveTask } from "../process.ts";
+import type { Running } from "../running.ts";
+import { inThread } from "./in-thread.ts";
 import { clearKernelState } from "./kernel-state.ts";
-import { liveGroups } from "./process-groups.ts";
 import { reclaimFiles } from "./reclaim-files.ts";
 import { TaskContainers } from "./task-containers.ts";
-import { activeProcesses, freezeProcesses, killProcesses, thawProcesses } from "./task-processes.ts";
+import { killProcesses } from "./task-processes.ts";
 
 /** What the docker driver records before it creates its first container. */
 interface EngineRecord {
@@ -17,6 +18,9 @@ interface EngineRecord {
   /** The flags of `docker` that select the engine. */
   readonly flags: readonly string[];
 }
+
+/** On a real machine, a singleton's task may or may not run before its watchdog kills it. A test needs the worse case. */
+const HEAD_START_MS = 500;
 
 /** Kill or pause the agent before its tasks, or it starts new ones. */
 export class NodeTasks {
@@ -35,71 +39,73 @@ export class NodeTasks {
   async list(): Promise<LiveTask[]> {
     const containers = (await this.#containers()?.list()) ?? [];
     const frozen = readJson<{ targets: number[] }>(this.#frozenFile)?.targets ?? [];
-    const table = frozen.length === 0 ? [] : readProcessTable();
-    const runs = (id: number): boolean => {
-      const family = familyOf(table, ({ group }) => group === id);
-      return table.some(({ pid, isActive }) => isActive && family.includes(pid));
-    };
-    const processes = liveGroups(this.#allocDir).flatMap(({ id, allocation, task }): LiveTask[] => {
-      const state = frozen.includes(-id) && !runs(id) ? "frozen" : "running";
-      return task === undefined ? [] : [{ allocation, task, instance: String(id), state }];
-    });
-    return [...processes, ...containers];
+    return [...(await inThread("listTasks", this.#allocDir, frozen)), ...containers];
   }
 
   /** The tasks' processes that the system shows as running, in words. */
-  survivors(): string[] {
-    const groups = liveGroups(this.#allocDir);
-    return activeProcesses(this.#allocDir).map((pid) => {
-      const task = groups.find(({ id }) => id === readProcessStat(pid)?.group)?.task;
-      return `${task === undefined ? "a task" : `the task ${task}`} (PID ${pid})`;
-    });
+  survivors(): Promise<string[]> {
+    return inThread("describeActive", this.#allocDir);
+  }
+
+  async findRunning(): Promise<Running> {
+    const containers = (await this.#containers()?.findRunning()) ?? [];
+    let tasks = await inThread("findTargets", this.#allocDir);
+    return {
+      containers,
+      tasks,
+      finishStop: async () => {
+        tasks = await inThread("finishFreeze", this.#allocDir, tasks);
+      },
+      killTasks: () => {
+        for (const target of tasks) sendSignal(target, "SIGKILL");
+        return inThread("waitForExit", this.#allocDir, tasks);
+      },
+    };
   }
 
   /** As a power loss: processes, containers, networks and mounts are gone, and files stay. */
   async kill(): Promise<void> {
-    this.#killProcesses();
+    await inThread("killProcesses", this.#allocDir);
+    this.#forgetFreeze();
     await this.#containers()?.kill();
-    clearKernelState(this.#allocDir);
+    await inThread("clearKernelState", this.#allocDir);
   }
 
   async freeze(): Promise<void> {
-    const targets = freezeProcesses(this.#allocDir);
+    const targets = await inThread("freezeProcesses", this.#allocDir);
     if (targets.length > 0) writeFileSync(this.#frozenFile, JSON.stringify({ targets }));
     await this.#containers()?.freeze();
   }
 
   async thaw(): Promise<void> {
-    thawProcesses(this.#allocDir);
-    rmSync(this.#frozenFile, { force: true });
+    if (await inThread("thawBeforeWatchdogs", this.#allocDir)) await sleep(HEAD_START_MS);
+    await inThread("thawProcesses", this.#allocDir);
+    this.#forgetFreeze();
     await this.#containers()?.thaw();
   }
 
   /** Kills the tasks, and makes their files removable. */
   async discard(): Promise<void> {
     await this.kill();
-    this.#reclaimFiles();
+    const { flags } = this.#engine();
+    if (flags !== undefined) await inThread("reclaimFiles", this.#allocDir, flags);
   }
 
   /** As `discard`, for exit handlers. */
   discardSync(): void {
-    this.#killProcesses();
+    killProcesses(this.#allocDir);
+    this.#forgetFreeze();
     try {
       this.#containers()?.killSync();
     } finally {
       clearKernelState(this.#allocDir);
     }
-    this.#reclaimFiles();
-  }
-
-  #killProcesses(): void {
-    killProcesses(this.#allocDir);
-    if (existsSync(this.#frozenFile)) rmSync(this.#frozenFile);
-  }
-
-  #reclaimFiles(): void {
     const { flags } = this.#engine();
     if (flags !== undefined) reclaimFiles(this.#allocDir, flags);
+  }
+
+  #forgetFreeze(): void {
+    if (existsSync(this.#frozenFile)) rmSync(this.#frozenFile);
   }
 
   #containers(): TaskContainers | undefined {

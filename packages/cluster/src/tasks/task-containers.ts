@@ -1,6 +1,7 @@
 // The containers that one node agent has created, identified by a label.
 import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
+import type { RunningContainer } from "../running.ts";
 import { until } from "../until.ts";
 
 const FORMAT = '{{.ID}} {{.State}} {{.Names}} {{.Label "com.hashicorp.nomad.alloc_id"}}';
@@ -26,6 +27,11 @@ export class TaskContainers {
       const task = name.slice(0, name.lastIndexOf(`-${allocation}`));
       return [{ allocation, task, instance, state: state === "paused" ? "frozen" : "running" }];
     });
+  }
+
+  async findRunning(): Promise<RunningContainer[]> {
+    const ids = await dockerLines(...this.#list, "--quiet", "--filter", "status=running");
+    return ids.map((id) => ({ id, engine: this.#engine }));
   }
 
   /** Removes them: the agent then starts its tasks afresh, and does not count a failure against them. */

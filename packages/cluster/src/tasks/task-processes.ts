@@ -1,17 +1,26 @@
-// Signals for every process of a node's tasks. Synchronous, because exit handlers call it too.
+// Signals for every process of a node's tasks. These functions block: all but exit handlers call them through `inThread`.
 import { existsSync, realpathSync } from "node:fs";
-import { familyOf, type ProcessEntry, readProcessTable, sendSignal } from "../host/process-table.ts";
+import { readProcessStat } from "@steppe/runtime/process-stat";
+import {
+  familyOf,
+  isActive,
+  isAnyAlive,
+  type ProcessEntry,
+  readProcessTable,
+  sendSignal,
+} from "../host/process-table.ts";
+import type { LiveTask } from "../process.ts";
 import { liveGroups } from "./process-groups.ts";
 
 /** Reached only by a process that hangs in the kernel. It runs no more code of its own. */
 const EXIT_TIMEOUT_MS = 5_000;
 /** Without a process table a zombie looks alive, and nobody may ever reap it. */
 const UNSEEN_EXIT_TIMEOUT_MS = 500;
-const HEAD_START_MS = 500;
+const STOP_TIMEOUT_MS = 1_000;
 
 /** Returns what it stopped: PIDs, and group IDs as negative numbers. */
-export function freezeProcesses(allocDir: string): number[] {
-  const stopped = new Set<number>();
+export function freezeProcesses(allocDir: string, stoppedAlready: readonly number[] = []): number[] {
+  const stopped = new Set(stoppedAlready);
   // A process may fork between being found and being stopped.
   for (let before = -1; before !== stopped.size; ) {
     before = stopped.size;
@@ -20,13 +29,25 @@ export function freezeProcesses(allocDir: string): number[] {
   return [...stopped];
 }
 
-/** On a real machine, a singleton's task may or may not run before its watchdog kills it. A test needs the worse case. */
-export function thawProcesses(allocDir: string): void {
+/** As `freezeProcesses`, and waits for the effect: the other threads of a process run until one has taken the signal. */
+export function finishFreeze(allocDir: string, signalled: readonly number[]): number[] {
+  const targets = freezeProcesses(
+    allocDir,
+    signalled.filter((target) => sendSignal(target, 0)),
+  );
+  blockWhile(() => targets.some((target) => target > 0 && isActive(target)), STOP_TIMEOUT_MS);
+  return targets;
+}
+
+/** Returns false, and does nothing, if the node has no singleton's watchdog. */
+export function thawBeforeWatchdogs(allocDir: string): boolean {
   const groups = liveGroups(allocDir);
-  if (groups.some(({ isWatchdog }) => isWatchdog)) {
-    for (const { id, isWatchdog } of groups) if (!isWatchdog) sendSignal(-id, "SIGCONT");
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, HEAD_START_MS);
-  }
+  if (!groups.some(({ isWatchdog }) => isWatchdog)) return false;
+  for (const { id, isWatchdog } of groups) if (!isWatchdog) sendSignal(-id, "SIGCONT");
+  return true;
+}
+
+export function thawProcesses(allocDir: string): void {
   for (const target of findTargets(allocDir)) sendSignal(target, "SIGCONT");
 }
 
@@ -34,8 +55,13 @@ export function thawProcesses(allocDir: string): void {
 export function killProcesses(allocDir: string): void {
   const targets = freezeProcesses(allocDir);
   for (const target of targets) sendSignal(target, "SIGKILL");
-  if (targets.some((target) => target > 0)) {
-    blockWhile(() => readProcessTable().some(({ pid }) => targets.includes(pid)), EXIT_TIMEOUT_MS);
+  waitForExit(allocDir, targets);
+}
+
+export function waitForExit(allocDir: string, targets: readonly number[]): void {
+  const pids = targets.filter((target) => target > 0);
+  if (pids.length > 0) {
+    blockWhile(() => isAnyAlive(pids), EXIT_TIMEOUT_MS);
   } else {
     blockWhile(() => liveGroups(allocDir).length > 0, EXIT_TIMEOUT_MS);
     blockWhile(() => targets.some((group) => sendSignal(group, 0)), UNSEEN_EXIT_TIMEOUT_MS);
@@ -46,12 +72,31 @@ export function taskProcesses(allocDir: string): number[] {
   return findTargets(allocDir).filter((target) => target > 0);
 }
 
-/** The PIDs of the tasks' processes that the system shows as neither stopped nor ended. */
-export function activeProcesses(allocDir: string): number[] {
-  return findTargets(allocDir, ({ isActive }) => isActive).filter((target) => target > 0);
+/** `frozen` is what `freezeProcesses` returned. */
+export function listTasks(allocDir: string, frozen: readonly number[]): LiveTask[] {
+  const table = frozen.length === 0 ? [] : readProcessTable();
+  const runs = (id: number): boolean => {
+    const family = familyOf(table, ({ group }) => group === id);
+    return table.some(({ pid, isActive }) => isActive && family.includes(pid));
+  };
+  return liveGroups(allocDir).flatMap(({ id, allocation, task }): LiveTask[] => {
+    const state = frozen.includes(-id) && !runs(id) ? "frozen" : "running";
+    return task === undefined ? [] : [{ allocation, task, instance: String(id), state }];
+  });
 }
 
-function findTargets(allocDir: string, only: (entry: ProcessEntry) => boolean = () => true): number[] {
+/** The tasks' processes that the system shows as neither stopped nor ended, in words. */
+export function describeActive(allocDir: string): string[] {
+  const groups = liveGroups(allocDir);
+  const pids = findTargets(allocDir, ({ isActive }) => isActive).filter((target) => target > 0);
+  return pids.map((pid) => {
+    const task = groups.find(({ id }) => id === readProcessStat(pid)?.group)?.task;
+    return `${task === undefined ? "a task" : `the task ${task}`} (PID ${pid})`;
+  });
+}
+
+/** Returns group IDs as negative numbers, and then PIDs. */
+export function findTargets(allocDir: string, only: (entry: ProcessEntry) => boolean = () => true): number[] {
   if (!existsSync(allocDir)) return [];
   const realDir = realpathSync(allocDir);
   const table = readProcessTable();

@@ -13,6 +13,7 @@ import { request } from "../../http/request.ts";
 import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
 import { ManagedProcess } from "../../lifecycle/managed-process.ts";
 import type { AllocDir, ClusterProcess, ProcessState } from "../../process.ts";
+import type { Running } from "../../running.ts";
 import { ContainerNodeTasks } from "../../tasks/container-tasks.ts";
 import type { Router } from "./container-links.ts";
 import { type Engine, processArguments } from "./create-arguments.ts";
@@ -121,6 +122,12 @@ export class ContainerBackend implements Backend {
     const active = this.#isStarting ? "starting" : "running";
     const http = now.publishedPort === 0 ? undefined : { host: "127.0.0.1", port: now.publishedPort };
     return { status: now.status === "paused" ? "paused" : active, pid: now.pid, http };
+  }
+
+  async findRunning(): Promise<Running> {
+    this.#checkOpen();
+    const own = this.seen.status === "running" ? [{ id: this.name }] : [];
+    return { containers: [...own, ...((await this.tasks?.findRunning()) ?? [])] };
   }
 
   async remove(): Promise<void> {

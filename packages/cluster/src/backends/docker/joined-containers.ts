@@ -16,6 +16,7 @@ import { docker, dockerLines, inspectAll, pauseContainer } from "../../host/dock
 import { readJson } from "../../host/files.ts";
 import { PortForwards } from "../../jobs/port-forwards.ts";
 import { onEach } from "../../process.ts";
+import type { Running } from "../../running.ts";
 import { INSTRUMENT_LABEL, isEmulated, JOINED_LABELS, joinedMachine } from "./emulator/protocol.ts";
 
 const FILE = "joined-containers.json";
@@ -48,6 +49,8 @@ interface Saved {
 /** @internal */
 export class JoinedContainers implements Joined {
   known: readonly JoinedContainer[] = [];
+  /** Called for a crashed container that comes back without a restart. */
+  onSurvived = async (_id: string): Promise<void> => {};
   readonly #network: string;
   readonly #folder: string;
   readonly #warn: (text: string) => void;
@@ -87,6 +90,18 @@ export class JoinedContainers implements Joined {
         return isStart(it) ? startInOrder(change) : change();
       });
     });
+  }
+
+  reserve(names: readonly string[], until: Promise<void>): Promise<Running> {
+    const found = this.#inOrder(async () => {
+      const running = (await this.#list()).filter((it) => names.includes(nameOf(it)) && it.State.Status === "running");
+      for (const { Id, NetworkSettings } of running)
+        if (!this.#held.has(Id)) this.#held.set(Id, { outage: "frozen", ports: NetworkSettings.Ports ?? {} });
+      this.#save();
+      return { containers: running.map(({ Id }) => ({ id: Id })) };
+    });
+    void this.#inOrder(() => until);
+    return found;
   }
 
   async survivors(names: readonly string[]): Promise<string[]> {
@@ -154,6 +169,7 @@ export class JoinedContainers implements Joined {
     const version = (await docker("version", "--format={{.Server.Version}}")).trim();
     if (container.HostConfig.AutoRemove && /^(1\d|20)\./.test(version)) {
       await docker("unpause", container.Id);
+      await this.onSurvived(container.Id);
       return this.#warn(
         `${nameOf(container)} was paused, not killed: Docker ${version} can delete a --rm container that it restarts. Use Docker 23 or later, or start the container without --rm.`,
       );
@@ -232,8 +248,9 @@ export class JoinedContainers implements Joined {
   }
 }
 
-/** False for a container that runs despite its outage. */
-function shows({ State }: Inspection, outage: Outage | undefined): boolean {
+/** False for a container that runs despite its outage, or that a crash has only stopped so far. */
+function shows({ State, HostConfig }: Inspection, outage: Outage | undefined): boolean {
+  if (outage === "crashed" && !HostConfig.AutoRemove) return !isLive(State.Status);
   return outage === undefined || State.Status !== "running";
 }
 

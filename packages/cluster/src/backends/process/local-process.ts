@@ -3,11 +3,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { removeTree } from "@steppe/runtime/remove-tree";
 import type { ApiTarget } from "../../api-proxy/api-proxy.ts";
-import { isActive } from "../../host/process-table.ts";
 import type { Backend, Inspection, Signal } from "../../lifecycle/backend.ts";
 import { ManagedProcess } from "../../lifecycle/managed-process.ts";
 import type { ProxyListener, Target } from "../../links/listener.ts";
 import type { AllocDir, ProcessState, Role } from "../../process.ts";
+import type { Running } from "../../running.ts";
+import { inThread } from "../../tasks/in-thread.ts";
 import { NodeTasks } from "../../tasks/node-tasks.ts";
 import type { LogLine } from "./log-reader.ts";
 import { Run, type SavedRun } from "./run.ts";
@@ -98,9 +99,14 @@ export class LocalBackend implements Backend {
     return { status: this.#isPaused ? "paused" : active, pid: this.run.saved.pid, http: this.http };
   }
 
-  survivors(): string[] {
+  async survivors(): Promise<string[]> {
     const pid = this.run?.exit === undefined ? this.run?.saved.pid : undefined;
-    return [...(pid !== undefined && isActive(pid) ? [`its process (PID ${pid})`] : []), ...this.tasks.survivors()];
+    const isActive = pid !== undefined && (await inThread("isActive", pid));
+    return [...(isActive ? [`its process (PID ${pid})`] : []), ...(await this.tasks.survivors())];
+  }
+
+  async findRunning(): Promise<Running> {
+    return { ...(await this.tasks.findRunning()), stopProcess: () => this.run?.signal("SIGSTOP") };
   }
 
   async remove(): Promise<void> {

@@ -1,5 +1,5 @@
 // The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
-import type { ContainerSettings, NetworkSettings } from "../../base-cluster.ts";
+import type { ContainerSettings, NetworkSettings, Performed } from "../../base-cluster.ts";
 import type { FileDamage } from "../../disks/disks.ts";
 import type { Fault } from "../../faults/active-faults.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
@@ -152,21 +152,31 @@ const STATUS: Readonly<Record<string, Schema>> = {
   }),
 };
 
+const PERFORMED = {
+  fault: optional(ref("Fault")),
+  stoppedAt: optional(described("For crash, power-loss and freeze: the instant at which all targets stopped.", TIME)),
+  damage: optional(described("For power-loss and corrupt: the files that lost something.", listOf(ref("FileDamage")))),
+  lastWrites: optional(
+    described(
+      "For power-loss: when tasks and Compose services last wrote to its disks.",
+      listOf(object({ machine: STRING, allocation: optional(STRING), path: STRING, time: TIME })),
+    ),
+  ),
+  uncovered: optional(
+    described(
+      "For power-loss: why it says nothing about the data of the Compose services.",
+      listOf(object({ mount: optional(STRING), reason: STRING })),
+    ),
+  ),
+};
+
 const REPORT: Readonly<Record<string, Schema>> = {
+  Performed: objectOf<Performed>(PERFORMED),
   ClusterEvent: objectOf<ClusterEvent>({
     id: INTEGER,
     time: TIME,
     operation: ref("Operation"),
-    fault: optional(ref("Fault")),
-    damage: optional(
-      described("For power-loss and corrupt: the files that lost something.", listOf(ref("FileDamage"))),
-    ),
-    uncovered: optional(
-      described(
-        "For power-loss: why it says nothing about the data of the Compose services.",
-        listOf(object({ mount: optional(STRING), reason: STRING })),
-      ),
-    ),
+    ...PERFORMED,
     lines: described("The report as text: what was done, then what was observed.", listOf(STRING)),
     effects: listOf(ref("Effect")),
     unreachable: described("No running server of one region reaches the other.", listOf(ref("Unreachable"))),
@@ -186,6 +196,8 @@ const REPORT: Readonly<Record<string, Schema>> = {
     ),
     effect: described("lost writes, lost file, lost rename, lost removal, flipped or truncated.", STRING),
     bytes: described("How many of its bytes were lost or changed.", INTEGER),
+    isOfSteppe: optional(described("The file is Steppe's own, and not data of a service.", BOOLEAN)),
+    isKeptByExt4: optional(described("It lost a change of its name that the option ext4 would have kept.", BOOLEAN)),
   }),
   Effect: objectOf<Effect>({
     region: STRING,

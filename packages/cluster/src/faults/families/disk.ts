@@ -16,6 +16,7 @@ const BITS_MAX = 100_000;
 export const DISK_FAULTS: Family<DiskFault> = {
   "power-loss": {
     ...crashing(),
+    isSilent: true,
     summary: "Crash the machine, and lose what was not synced to its disk.",
     parameters: [
       TARGET,

@@ -24,6 +24,7 @@ export const MACHINE_FAULTS: Family<MachineFault> = {
     states: ["running", "paused", "stopped", "killed", "failed"],
     leavesState: "frozen",
     outage: "frozen",
+    isInstant: true,
     takesServices: true,
     reachesTasks: true,
     isRandomByDefault: true,
@@ -83,6 +84,7 @@ export function crashing<Op>(): Omit<Declaration<Op>, "summary" | "describe"> {
     group: "Machines",
     leavesState: "crashed",
     outage: "crashed",
+    isInstant: true,
     takesServices: true,
     reachesTasks: true,
   };

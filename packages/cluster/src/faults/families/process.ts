@@ -38,6 +38,7 @@ export const PROCESS_FAULTS: Family<ProcessFault> = {
     summary: "Kill the process (SIGKILL). A node agent's tasks may keep running.",
     describe: ({ target }) => `Killed ${target}.`,
     leavesState: "killed",
+    isInstant: true,
     isRandomByDefault: true,
   },
   stop: {
@@ -55,6 +56,7 @@ export const PROCESS_FAULTS: Family<ProcessFault> = {
     describe: ({ target }) => `Paused ${target}.`,
     states: ["running"],
     leavesState: "paused",
+    isInstant: true,
     isRandomByDefault: true,
   },
 };

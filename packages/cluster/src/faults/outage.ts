@@ -1,0 +1,63 @@
+// How `crash`, `power-loss` and `freeze` begin: all their machines stop at one instant.
+//
+// 1. Find what runs. This takes long, and the machines and their clients work on meanwhile.
+// 2. Stop all of it, with nothing in between. A stopped process keeps its connections, so no other one notices.
+// 3. Stop what has forked since step 1.
+// 4. Silence the network of machines without power. Any earlier, a service would go idle before it stops. Any later, the
+//    kernel would close its connections.
+// 5. Kill, unless it is a freeze.
+import { pauseTogether } from "../host/docker.ts";
+import { sendSignal } from "../host/process-table.ts";
+import { onEach } from "../process.ts";
+import type { Running } from "../running.ts";
+import type { Applied, Targets } from "./declaration.ts";
+import { OPERATIONS, type Operation } from "./operations.ts";
+
+/**
+ * The faults are of one kind, and `inject` has their family apply them. Resolves with the instant of step 2, or with
+ * undefined if Docker could not pause a container.
+ */
+export async function startOutage(
+  { reserve, joined, links }: Targets,
+  faults: readonly Applied<Operation>[],
+  inject: () => Promise<void>,
+): Promise<Date | undefined> {
+  const [declaration] = faults.map(({ operation }) => OPERATIONS[operation.kind]);
+  const ids = faults.flatMap(({ parts }) => parts);
+  const names = faults.flatMap(({ containers = [] }) => containers);
+  const containers = names.length > 0 ? joined() : undefined;
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  // Nothing is awaited between these calls. So the family's work is next in each machine's queue, and completes the fault
+  // even if a step fails. And two outages reserve their machines in the same order, so neither waits for the other for ever.
+  const found = reserve(ids, released);
+  if (containers !== undefined) found.push(containers.reserve(names, released));
+  const injected = inject();
+  const run = async (): Promise<Date | undefined> => {
+    const machines = await Promise.all(found);
+    const instant = await stopAll(machines);
+    if (declaration?.outage !== "crashed") return instant;
+    const kill = (): Promise<void> =>
+      onEach([onEach(machines, (it) => it.killTasks?.()).finally(release), injected], (it) => it);
+    const ofContainers = containers?.known.flatMap(({ name, machine }) => (names.includes(name) ? machine : [])) ?? [];
+    if (declaration.isSilent && links.silence) await links.silence([...new Set([...ids, ...ofContainers])], kill);
+    else await kill();
+    return instant;
+  };
+  const stopped = run().finally(release);
+  await onEach([injected, stopped], (it) => it);
+  return await stopped;
+}
+
+async function stopAll(machines: readonly Running[]): Promise<Date | undefined> {
+  // Docker takes long to begin, so signals that went first would be far ahead.
+  const isPaused = await pauseTogether(machines.flatMap(({ containers = [] }) => containers));
+  // Each signal may cost this process its processor, so the user's tasks come before Steppe's own processes.
+  for (const { tasks = [] } of machines) for (const target of tasks) sendSignal(target, "SIGSTOP");
+  const instant = new Date();
+  for (const machine of machines) machine.stopProcess?.();
+  await onEach(machines, (it) => it.finishStop?.());
+  return isPaused ? instant : undefined;
+}
