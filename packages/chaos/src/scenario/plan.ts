@@ -41,7 +41,9 @@ export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim
 
 const DURATION_MS = 30_000;
 /** Time to see what the last step does. */
-const TAIL_MS = 10_000;
+export const TAIL_MS = 10_000;
+/** Time to see what follows late, such as the first compaction after a restart. */
+export const LONG_TAIL_MS = 30_000;
 /** Enough to pull a small image. */
 const READY_TIMEOUT_MS = 120_000;
 export const COMMAND_OPTIONS = ["command", "undo", "setup", "write", "read", "cas", "transaction", "client"];
@@ -96,11 +98,15 @@ export async function planScenario(scenario: Scenario): Promise<Plan> {
   };
 }
 
-/** The plan with these steps, and only as long as they and its checks need. */
-export function withSteps(plan: Plan, steps: readonly PlannedStep[]): Plan {
-  const ends = [...steps.map(({ atMs, forMs = 0 }) => atMs + forMs), ...plan.checks.map(({ atMs }) => atMs)];
-  const durationMs = Math.max(0, ...ends.filter((it) => it !== Infinity)) + TAIL_MS;
+/** The plan with these steps, which ends `tailMs` after the last of them and of its checks. */
+export function withSteps(plan: Plan, steps: readonly PlannedStep[], tailMs = TAIL_MS): Plan {
+  const durationMs = lastEventMs({ ...plan, steps }) + tailMs;
   return { ...plan, durationMs, steps: steps.toSorted((a, b) => a.atMs - b.atMs || 0) };
+}
+
+export function lastEventMs({ steps, checks }: Plan): number {
+  const ends = [...steps.map(({ atMs, forMs = 0 }) => atMs + forMs), ...checks.map(({ atMs }) => atMs)];
+  return Math.max(0, ...ends.filter((it) => it !== Infinity));
 }
 
 /**
@@ -116,7 +122,9 @@ export function endingAt(plan: Plan, positionMs: number): Plan {
   );
   const isSafe = later.every((it) => it.do && it.forMs) && !plan.checks.some(isLater) && !hasShares;
   const kept = plan.steps.filter((it) => !isLater(it));
-  return later.length > 0 && isSafe ? withSteps(plan, kept) : plan;
+  // A replay has to last beyond the moment at which the violation showed.
+  const tailMs = Math.max(TAIL_MS, positionMs + TAIL_MS / 2 - lastEventMs({ ...plan, steps: kept }));
+  return later.length > 0 && isSafe ? withSteps(plan, kept, tailMs) : plan;
 }
 
 function checkCommands(item: Located & { readonly dir?: string | undefined }): void {

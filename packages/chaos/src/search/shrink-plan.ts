@@ -2,9 +2,10 @@
 //
 // Real runs vary, so no single trial decides against a removal, or for a shorter fault: the first would keep steps that
 // do nothing, and the second would end with a fault that is only just long enough, and that seldom reproduces.
-// So a removal stands if one of two trials fails, and a shorter fault only if both fail.
+// So a removal stands if one of two trials fails, and a shorter fault only if both fail. The same holds for a shorter tail:
+// the quiet time after the last step, which some violations need.
 import { fitPlan, newLayout } from "../scenario/fit.ts";
-import { type Plan, withSteps } from "../scenario/plan.ts";
+import { LONG_TAIL_MS, lastEventMs, type Plan, TAIL_MS, withSteps } from "../scenario/plan.ts";
 import { LEAD_IN_MS, type PlannedStep } from "../scenario/steps.ts";
 
 /** A plan that fails, and what its violation suggests. */
@@ -12,8 +13,9 @@ export interface Origin {
   readonly plan: Plan;
   /** As in `Candidate`. */
   readonly ids: readonly number[];
-  /** The IDs of the suspects of `Lead`, and its `onsetMs`. */
+  /** The IDs of the steps to try alone first. */
   readonly suspects: readonly number[];
+  /** How long the suspects had lasted when the violation began. */
   readonly onsetMs: number;
 }
 
@@ -35,20 +37,27 @@ export function guessOf(origin: Origin): Candidate[] {
   const ids = origin.ids.filter((it) => origin.suspects.includes(it));
   const [steps, forMs] = [stepsOf(origin, ids), roundUp(origin.onsetMs)];
   const cut = steps.map((it) => ((it.forMs ?? 0) > forMs ? { ...it, forMs } : it));
-  const plan = movedForward(origin.plan, cut);
+  const plan = movedForward(origin.plan, cut, TAIL_MS);
   const isShorter = cut.some((it) => !steps.includes(it)) && isValid(plan);
   return isShorter ? [{ key: `${ids} for ${forMs} among ${ids}`, ids, plans: [plan, plan], needs: "all" }] : [];
 }
 
-/** In the order of preference: the suspects alone, then fewer steps, then shorter faults. */
+/** In the order of preference: the suspects alone, then fewer steps, then a shorter tail, then shorter faults. */
 export function candidatesOf(origin: Origin): Candidate[] {
   const { plan, ids, suspects, onsetMs } = origin;
+  const tailMs = Math.max(TAIL_MS, plan.durationMs - lastEventMs(plan));
+  const tails = [TAIL_MS, LONG_TAIL_MS]
+    .filter((it) => it < tailMs)
+    .map((ms): Candidate => {
+      const shorter = withSteps(plan, plan.steps, ms);
+      return { key: `tail ${ms} among ${ids}`, ids, plans: [shorter, shorter], needs: "all" };
+    });
   const shortenings = plan.steps.flatMap((step, n) =>
     // A suspect that ends before the onset fails only by luck, and would make a scenario that seldom reproduces.
     halvings(step.forMs)
       .filter((forMs) => forMs >= onsetMs || !suspects.includes(ids[n] ?? -1))
       .map((forMs): Candidate => {
-        const shorter = withSteps(plan, plan.steps.with(n, { ...step, forMs }));
+        const shorter = withSteps(plan, plan.steps.with(n, { ...step, forMs }), tailMs);
         return { key: `${ids[n]} for ${forMs} among ${ids}`, ids, plans: [shorter, shorter], needs: "all" };
       }),
   );
@@ -57,11 +66,13 @@ export function candidatesOf(origin: Origin): Candidate[] {
     .filter(({ length }) => length < ids.length && (length > 0 || ids.length + shortenings.length === 1))
     .map((kept): Candidate => {
       const steps = stepsOf(origin, kept);
-      // The second attempt keeps the times, in case the system has to run for a while first.
-      const plans = [movedForward(plan, steps), ...(steps.length > 0 ? [withSteps(plan, steps)] : [])];
+      // The second attempt keeps the times, in case the system has to run for a while before or after the steps.
+      const keptTailMs = Math.max(tailMs, Math.min(LONG_TAIL_MS, plan.durationMs - lastEventMs({ ...plan, steps })));
+      const moved = movedForward(plan, steps, Math.min(tailMs, LONG_TAIL_MS));
+      const plans = [moved, ...(steps.length > 0 ? [withSteps(plan, steps, keptTailMs)] : [])];
       return { key: `${kept}`, ids: kept, plans, needs: "any" };
     });
-  return [...new Map([...removals, ...shortenings].map((it) => [it.key, it])).values()]
+  return [...new Map([...removals, ...tails, ...shortenings].map((it) => [it.key, it])).values()]
     .map((it) => ({ ...it, plans: it.plans.filter(isValid) }))
     .filter(({ plans }) => plans.length > 0);
 }
@@ -87,13 +98,13 @@ function halvings(forMs = 0): number[] {
 }
 
 /** Moves the steps forward together, as far as the removed ones allow. Timed checks pin them. */
-function movedForward(plan: Plan, steps: readonly PlannedStep[]): Plan {
+function movedForward(plan: Plan, steps: readonly PlannedStep[], tailMs: number): Plan {
   const isTimed = ({ atMs }: { readonly atMs: number }): boolean => atMs > 0 && atMs !== Infinity;
   const firstMs = Math.min(...steps.filter(isTimed).map(({ atMs }) => atMs));
   const isPinned = plan.checks.some(isTimed) || steps.some((it) => it.atMs === 0 && it.forMs !== undefined);
   const shiftMs = isPinned ? 0 : Math.max(0, firstMs - LEAD_IN_MS);
   const moved = steps.map((it) => (isTimed(it) ? { ...it, atMs: it.atMs - shiftMs } : it));
-  return withSteps(plan, moved);
+  return withSteps(plan, moved, tailMs);
 }
 
 /** A `wipe` without its `crash`, for example, is not. */

@@ -14,7 +14,7 @@ import {
   randomSteps,
   sweepSteps,
 } from "../scenario/generate.ts";
-import { type Plan, withSteps } from "../scenario/plan.ts";
+import { LONG_TAIL_MS, type Plan, TAIL_MS, withSteps } from "../scenario/plan.ts";
 import { isFaultStep, type PlannedStep } from "../scenario/steps.ts";
 
 /** In the order of their sweeps. By default, a search also has every pattern that it can use. */
@@ -24,6 +24,9 @@ const RANDOM_TRIAL_MS = 60_000;
 const RANDOM_TRIAL_LEASES = 5;
 /** Every so many random trials, faults overlap. */
 const OVERLAP_EVERY = 3;
+/** The sweeps that restart a service keep watching it for long, and so does one in so many random trials. */
+const LONG_TAIL_KINDS: readonly string[] = ["crash", "power-loss", "corrupt", "all-at-once"];
+const LONG_TAIL_EVERY = 5;
 
 /** Returns the plan of each trial, counted from 0. Throws if the scenario cannot be searched. */
 export function planTrials(scenario: Plan, seed: number, asked?: readonly string[]): (n: number) => Plan {
@@ -63,9 +66,14 @@ export function planTrials(scenario: Plan, seed: number, asked?: readonly string
     const turn = Math.floor(random / 2);
     return random % 2 === 0 ? ofOperations(kinds.length + turn) : withPatterns(patterns.length + turn);
   };
+  const hasLongTail = (n: number): boolean => {
+    const sweeps = [...kinds, ...patterns];
+    return n < sweeps.length ? LONG_TAIL_KINDS.includes(sweeps[n] ?? "") : (n - sweeps.length) % LONG_TAIL_EVERY === 0;
+  };
   const trial = (n: number): Plan => {
     if (hasFaults && n === 0) return base;
-    return withSteps(common, [...steps, ...generate(hasFaults ? n - 1 : n)]);
+    const index = hasFaults ? n - 1 : n;
+    return withSteps(common, [...steps, ...generate(index)], hasLongTail(index) ? LONG_TAIL_MS : TAIL_MS);
   };
   // Rejects a kind that the cluster does not support before the first trial, and not at its turn.
   for (let n = 0; n <= kinds.length + patterns.length; n++) fitPlan(trial(n), layout);
