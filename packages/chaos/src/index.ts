@@ -5,7 +5,7 @@ export { checkSavedHistory, isModel, readSavedHistory } from "./history/history-
 export { describeSearch } from "./report/search-text.ts";
 export { describeHistoryCheck } from "./report/text.ts";
 export { clearReport, writeReport } from "./report/write-report.ts";
-export { emptyResult } from "./run/experiment.ts";
+export { unstartedResult } from "./run/experiment.ts";
 export { checkPlan, prepareReport, type RunOptions, runPlan, temporaryReportFolder } from "./run/run-chaos.ts";
 export { FIELDS } from "./scenario/fields.ts";
 export { checkForNewCluster, shapeDifferences, withRequirements } from "./scenario/fit.ts";

@@ -1,11 +1,14 @@
-// The one place where a run or a saved history passes. Having seen nothing wrong is not enough: each thing that a pass
-// claims is an expectation, which holds only on evidence and is otherwise unchecked.
-import type { ExpectationResult } from "../schema/result.ts";
+// The one place that gives a verdict: on a run, a saved history or a search.
+//
+// 1. A violation stands, whatever else went wrong.
+// 2. Having seen nothing wrong is not enough. Each thing that a pass claims is an expectation, which holds only on
+//    evidence and is otherwise unchecked.
+import type { ChaosResult, ExpectationResult, Verdict } from "../schema/result.ts";
 
-export interface Decision {
-  readonly verdict: "passed" | "violated" | "error";
-  /** What kept it from passing, if nothing was violated. */
-  readonly error?: string;
+export interface Decision<Of extends Verdict = Verdict> {
+  readonly verdict: Of;
+  /** What prevented a pass or, beside a violation, what else went wrong. */
+  readonly error?: string | undefined;
 }
 
 export interface Evidence {
@@ -18,7 +21,17 @@ export interface Evidence {
   readonly skipped?: readonly string[];
 }
 
-export function decide({ required, optional = [], premises = [], skipped = [] }: Evidence): Decision {
+export interface SearchEvidence {
+  /** The results of the trials that ran to their end. */
+  readonly trials: readonly ChaosResult[];
+  readonly hasViolation: boolean;
+  /** A run showed a violation that other trials or an overloaded machine may have caused. */
+  readonly hasUnconfirmed: boolean;
+  readonly isInterrupted: boolean;
+}
+
+export function decide(evidence: Evidence): Decision<Exclude<Verdict, "interrupted">> {
+  const { required, optional = [], premises = [], skipped = [] } = evidence;
   const all = [...required, ...optional];
   if (all.some(({ status }) => status === "violated")) return { verdict: "violated" };
   const needed = [...(all.some(({ status }) => status === "held") ? required : all), ...premises];
@@ -28,4 +41,33 @@ export function decide({ required, optional = [], premises = [], skipped = [] }:
   // A step that was skipped explains why too few hit.
   const reasons = skipped.length > 0 ? skipped : all.length === 0 ? ["there was nothing to check"] : gaps;
   return reasons.length === 0 ? { verdict: "passed" } : { verdict: "error", error: reasons.join("\n") };
+}
+
+/** `errors` are what went wrong in carrying out the run. */
+export function decideRun(evidence: Evidence, errors: readonly string[], isInterrupted: boolean): Decision {
+  const decision = decide(evidence);
+  const isViolated = decision.verdict === "violated";
+  if (errors.length > 0) return { verdict: isViolated ? "violated" : "error", error: errors.join("\n") };
+  return isInterrupted && !isViolated ? { verdict: "interrupted" } : decision;
+}
+
+/** A random fault may find nothing to hit, so not every inconclusive trial prevents a pass. */
+export function decideSearch({ trials, hasViolation, hasUnconfirmed, isInterrupted }: SearchEvidence): Verdict {
+  if (hasViolation) return "violated";
+  if (isInterrupted) return "interrupted";
+  const passed = trials.filter(({ verdict }) => verdict === "passed");
+  const missesData = trials.some(hasMissedData) && !passed.some(hasReachedData);
+  return passed.length === 0 || hasUnconfirmed || missesData || trials.some(hasUncheckedWorkload) ? "error" : "passed";
+}
+
+export function hasUncheckedWorkload({ durationMs, expectations }: ChaosResult): boolean {
+  return durationMs > 0 && expectations.some(({ kind, status }) => kind === "workload" && status === "unchecked");
+}
+
+function hasMissedData({ expectations }: ChaosResult): boolean {
+  return expectations.some(({ id, status }) => id === "hits/data" && status === "unchecked");
+}
+
+function hasReachedData({ faults }: ChaosResult): boolean {
+  return faults.some(({ damage, hasHit }) => damage !== undefined && hasHit);
 }

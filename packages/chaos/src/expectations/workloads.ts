@@ -72,8 +72,8 @@ export function judgeWorkload(
     const cause = operations.findLast(({ error }) => error !== undefined)?.error;
     return unchecked(expectation, cause === undefined ? reason : `${reason}; last error: ${cause}`);
   };
-  // The last read of a set in a run that was cut short is no final read: the instances had no time to converge.
-  const isPrefix = model === "set" && incomplete !== undefined;
+  // The last read in a run that was cut short is no final read: the instances had no time to converge.
+  const isPrefix = incomplete !== undefined;
   const ofModel = checkModel(model, operations, { ...history, ...limits, isPrefix, now: () => performance.now() });
   const liveness = recovers ? checkLiveness(model, operations, faults, history) : undefined;
   // Only clients that waited for a recovery can vouch for one, but any history can cast doubt on it.

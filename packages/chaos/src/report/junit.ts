@@ -25,9 +25,10 @@ export function renderJunit(result: ChaosResult): string {
 `.source;
 }
 
-function errorOf({ verdict, error = verdict }: ChaosResult): Content {
-  if (verdict === "passed" || verdict === "violated") return undefined;
-  return markup`<error type="${verdict}" message="${error.split("\n", 1)}">${error}</error>`;
+function errorOf({ verdict, error }: ChaosResult): Content {
+  if (error === undefined && (verdict === "passed" || verdict === "violated")) return undefined;
+  const [type, text] = [verdict === "violated" ? "error" : verdict, error ?? verdict];
+  return markup`<error type="${type}" message="${text.split("\n", 1)}">${text}</error>`;
 }
 
 function outcomeOf({ status, observed, violations }: ExpectationResult): Content {

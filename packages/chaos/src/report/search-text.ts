@@ -1,13 +1,13 @@
 import { counted, formatDuration } from "@steppe/cluster";
-import type { Finding, SearchResult, Trial } from "../schema/search-result.ts";
+import type { ChaosResult } from "../schema/result.ts";
+import { type Finding, holderChangesOf, type SearchResult, type Trial } from "../schema/search-result.ts";
 import { printable } from "./markup.ts";
 import { describeResult } from "./text.ts";
 
 /** Formats a result as `steppe chaos search` prints it. */
 export function describeSearch(search: SearchResult): string {
   const { finding, result, trials, seed } = search;
-  const summary =
-    finding === undefined ? describeCoverage(search) : describeFinding(finding, trials.at(-1)?.number ?? 0, seed);
+  const summary = finding === undefined ? describeCoverage(search) : describeFinding(finding, seed);
   const repeats = trials.flatMap((it) => (it.repeated ? `Trial ${it.number} was repeated alone: ${it.repeated}.` : []));
   const text = printable([...summary, ...repeats].join("\n"));
   if (result === undefined) return text;
@@ -16,11 +16,24 @@ export function describeSearch(search: SearchResult): string {
   return result.report === undefined ? text : `${text}\nThe report of the first: ${result.report}`;
 }
 
-function describeFinding(
-  { foundAfterMs, found, shrunk, isShrunk, replays }: Finding,
-  trial: number,
-  seed: number,
-): string[] {
+/** How one run ended, for a line of progress. */
+export function describeOutcome(result: ChaosResult): string {
+  const { verdict, error, expectations } = result;
+  const changes = holderChangesOf(result);
+  const violated = expectations.filter(({ status }) => status === "violated");
+  switch (verdict) {
+    case "passed":
+      return changes === undefined ? "passed" : `passed, with ${counted(changes, "change")} of holder`;
+    case "violated":
+      return `VIOLATED ${violated.map((it) => `${it.name} (${it.observed})`).join("; ")}${error === undefined ? "" : `; ${error.split("\n", 1)}`}`;
+    case "error":
+      return `was inconclusive: ${error?.split("\n", 1)}`;
+    case "interrupted":
+      return "was cancelled";
+  }
+}
+
+function describeFinding({ trial, foundAfterMs, found, shrunk, isShrunk, replays }: Finding, seed: number): string[] {
   const steps = shrunk.length === 0 ? "none: it needs no fault" : `${shrunk.length}: ${shrunk.join("; ")}`;
   return [
     `Found a violation in trial ${trial}, after ${inSeconds(foundAfterMs)} (seed ${seed}).`,
@@ -31,18 +44,20 @@ function describeFinding(
   ];
 }
 
-function describeCoverage({ verdict, trials, seed, durationMs }: SearchResult): string[] {
+function describeCoverage({ verdict, trials, unconfirmed, seed, durationMs }: SearchResult): string[] {
   const passed = trials.filter((it) => it.verdict === "passed");
   const heading = {
     passed: "No violation found",
     violated: "Violated",
     error: "The search is inconclusive",
-    interrupted: "Interrupted, with no violation found",
+    interrupted: `Interrupted, with no violation ${unconfirmed.length === 0 ? "found" : "confirmed"}`,
   }[verdict];
   return [
     `${heading}: ${passed.length} of ${counted(trials.length, "trial")} passed in ${inSeconds(durationMs)} (seed ${seed}).`,
     ...(passed.length === 0 ? [] : describePassed(passed)),
     ...trials.flatMap(({ error, number }) => (error === undefined ? [] : `Trial ${number} was inconclusive: ${error}`)),
+    ...unconfirmed.map((it) => `Unconfirmed: ${it.run} violated "${it.expectation}" (${it.doubt}).`),
+    ...(unconfirmed.length === 0 ? [] : ["To decide, search again with -parallel 1 on an idle machine."]),
   ];
 }
 

@@ -6,9 +6,10 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { isRead } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
-import { decide } from "../expectations/verdict.ts";
+import { type Decision, decideRun } from "../expectations/verdict.ts";
 import { judgeWorkload, type WorkloadJudgement, workloadResult } from "../expectations/workloads.ts";
 import { judgeWrites } from "../expectations/writes.ts";
 import type { SavedHistory } from "../history/history-file.ts";
@@ -20,7 +21,7 @@ import {
   type ChaosResult,
   type ExpectationResult,
   effectMsOf,
-  type Verdict,
+  unchecked,
   type WriteSummary,
 } from "../schema/result.ts";
 import { type Allocation, Inventory } from "../target/inventory.ts";
@@ -56,7 +57,7 @@ import { historyOf, notesOnWorkload } from "./workloads.ts";
 
 /** The options that control a run while it is in progress. */
 export interface ExperimentOptions {
-  /** Ends the run early, with the verdict `interrupted`. */
+  /** Ends the run early, with the verdict `interrupted` unless an expectation is already violated. */
   readonly signal?: AbortSignal | undefined;
   /** Called with each line of progress. */
   readonly onProgress?: ((line: string) => void) | undefined;
@@ -151,12 +152,13 @@ export class Experiment {
       writing && this.#guard(() => unlessAborted(this.#interrupt, () => this.#checkLedger(since))),
       this.#judgeJobs(timeline),
     ]);
-    await Promise.all(workloads.map((it) => it.stop()));
+    await Promise.all(workloads.map((it) => this.#guard(() => it.stop())));
     if (this.#isOnCourse(timeline)) await this.#guard(() => timeline.finish(this.#interrupt));
     const remaining = workloads.length > 0 && this.#isOnCourse(timeline) && (await this.#guard(() => this.#running()));
-    if (!this.#interrupt.aborted) await Promise.all([this.#tasks?.refresh(), this.#containers?.refresh()]);
+    if (!this.#interrupt.aborted)
+      await this.#guard(() => Promise.all([this.#tasks?.refresh(), this.#containers?.refresh()]));
     this.#closed.abort();
-    await Promise.all([programs.close(), monitoring]);
+    await Promise.all([this.#guard(() => programs.close()), monitoring]);
     return await this.#conclude(timeline, { seen, ledger, ofJobs, running, remaining: remaining || [] });
   }
 
@@ -173,16 +175,19 @@ export class Experiment {
       running,
     );
     // A fault that lasted to the end of the test has no end in the result.
-    const faults = timeline.injector.records.map((it, n) => {
+    const faults = timeline.injector.applied.map(([{ atMs }, it], n) => {
       const { undoMs, endMs, error } = seen.faults[n] ?? it;
-      return { ...it, undoMs, endMs, error };
+      return { ...it, ...(atMs !== Infinity && { scheduledMs: atMs }), undoMs, endMs, error };
     });
     const skipped = faults.flatMap(({ text, error }) =>
       error === undefined ? [] : `could not apply "${text}": ${error}`,
     );
     const decideWith = (writes: readonly ExpectationResult[]) =>
-      this.#failure() ??
-      decide({ required: [...ofClients, ...ofRecovery], optional: [...ofJobs, ...writes], premises: ofHits, skipped });
+      decideRun(
+        { required: [...ofClients, ...ofRecovery], optional: [...ofJobs, ...writes], premises: ofHits, skipped },
+        this.#errors,
+        this.#interrupt.aborted,
+      );
     const { verdict, error } = decideWith(ofWrites);
     // A run without jobs is about the user's services, unless its verdict rests on Steppe's own writes.
     const isAboutWrites =
@@ -207,9 +212,10 @@ export class Experiment {
       ...notesOnKinds(plan.jobs.length + running.length + (target.composeServices?.length ?? 0) > 0 ? kinds : []),
       ...notesOnWrites(ledger, ofWrites),
     ];
-    const activity = judged.map((it, n) => workloadResult(it, 1000 / (plan.workloads[n]?.rate ?? 1), seen.durationMs));
+    const rates = new Map(plan.workloads.map(({ name, rate }) => [name, rate]));
+    const activity = judged.map((it) => workloadResult(it, 1000 / (rates.get(it.history.name) ?? 1), seen.durationMs));
     return {
-      ...emptyResult(plan, verdict, error),
+      ...emptyResult(plan, { verdict, error }),
       ...seen,
       faults,
       expectations: [...ofClients, ...ofJobs, ...marked, ...ofRecovery, ...ofHits],
@@ -239,7 +245,10 @@ export class Experiment {
   #judgeWorkloads(timeline: Timeline, durationMs: number): WorkloadJudgement[] {
     const { workloads: runners, log } = this.#context;
     if (runners.length === 0) return [];
-    const workloads = runners.map((it) => historyOf(it, this.#isOnCourse(timeline) ? durationMs : undefined));
+    // The final reads end a workload, so a later error takes nothing from its history.
+    const hasEnded = ({ history }: WorkloadRunner): boolean =>
+      this.#isOnCourse(timeline) || history.some(({ call }) => call.final && isRead(call));
+    const workloads = runners.map((it) => historyOf(it, hasEnded(it) ? durationMs : undefined));
     const faults = timeline.injector.records.flatMap((it) =>
       it.error === undefined
         ? { text: it.text, startMs: effectMsOf(it), injectionMs: effectMsOf(it) - it.startMs, endMs: it.endMs }
@@ -248,7 +257,10 @@ export class Experiment {
     this.history = { workloads, faults };
     if (this.#start !== undefined)
       log(`checking ${workloads.reduce((sum, it) => sum + it.operations.length, 0)} operations`);
-    return workloads.map((it) => judgeWorkload(it, faults));
+    const judged = workloads.map((it) => judgeWorkload(it, faults));
+    if (this.#start !== undefined) return judged;
+    // Replies that failed the warm-up point to a mistake in the client's commands, and do not accuse the service.
+    return judged.map((it) => ({ ...it, safety: unchecked(it.safety, "the test did not begin") }));
   }
 
   /** Resolves with the allocations that run when the test begins. */
@@ -331,16 +343,14 @@ export class Experiment {
       return undefined;
     }
   }
-
-  /** The verdict of a run that was not carried out, whatever it observed. */
-  #failure(): { verdict: Verdict; error?: string } | undefined {
-    if (this.#errors.length > 0) return { verdict: "error", error: this.#errors.join("\n") };
-    return this.#interrupt.aborted ? { verdict: "interrupted" } : undefined;
-  }
 }
 
-/** The result of a run that has observed nothing. */
-export function emptyResult(plan: Plan, verdict: Verdict, error?: string): ChaosResult {
+/** The result of a run that `error` kept from beginning. */
+export function unstartedResult(plan: Plan, error: unknown, { aborted }: AbortSignal): ChaosResult {
+  return emptyResult(plan, decideRun({ required: [] }, aborted ? [] : [messageOf(error)], aborted));
+}
+
+function emptyResult(plan: Plan, { verdict, error }: Decision): ChaosResult {
   const head = { name: plan.name, verdict, error, startedAt: new Date().toISOString(), durationMs: 0, seed: plan.seed };
   const lists = { expectations: [], notes: [], faults: [], probes: [], regions: [], logs: [] };
   return { ...head, ...lists, scenario: formatScenario(plan) };

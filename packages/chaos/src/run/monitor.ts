@@ -1,5 +1,5 @@
-// Watches a run for violations while it is in progress, so that a search can act before the run ends. An alarm never
-// decides a verdict: only the checks at the end of a run do.
+// Watches a run for violations while it is in progress, so that a search can act before the run ends. An alarm is no
+// violation: only the checks at the end of a run find those.
 import { setTimeout as sleep } from "node:timers/promises";
 import { checkModel, isRead } from "@steppe/checkers";
 import { instanceOf, recoveryOf, safetyOf } from "../expectations/workloads.ts";
@@ -27,7 +27,7 @@ export class Monitor {
   readonly #context: RunContext;
   readonly #timeline: Timeline;
   readonly #observer: TrialObserver;
-  /** By expectation: when its present symptom was first seen. */
+  /** By expectation ID: when its present symptom was first seen. */
   readonly #sinceMs = new Map<string, number>();
 
   constructor(context: RunContext, timeline: Timeline, observer: TrialObserver) {
@@ -58,7 +58,7 @@ export class Monitor {
   #inspect(): Symptom[] {
     const runners = this.#context.workloads.filter((it) => it.history.length <= OPERATIONS_MAX);
     const ofLimits = this.#timeline.violated.map(
-      (it): Symptom => ({ kind: "limit", expectation: it.name, text: it.observed, atMs: this.#context.now() }),
+      (it): Symptom => ({ kind: "limit", expectation: it, text: it.observed, atMs: this.#context.now() }),
     );
     return [...runners.flatMap(findCertain), ...ofLimits, ...this.#findOverdue(runners)];
   }
@@ -73,15 +73,16 @@ export class Monitor {
       return [];
     }
     const symptoms = runners.flatMap((it) => [...findMissing(it, healedMs), ...findUnavailable(it, healedMs)]);
-    for (const [name, sinceMs] of this.#sinceMs) {
-      if (symptoms.some(({ expectation }) => expectation === name)) continue;
-      recoveryMs.set(name, Math.max(recoveryMs.get(name) ?? 0, nowMs - sinceMs));
-      this.#sinceMs.delete(name);
+    for (const [id, sinceMs] of this.#sinceMs) {
+      if (symptoms.some(({ expectation }) => expectation.id === id)) continue;
+      recoveryMs.set(id, Math.max(recoveryMs.get(id) ?? 0, nowMs - sinceMs));
+      this.#sinceMs.delete(id);
     }
-    for (const { expectation } of symptoms) if (!this.#sinceMs.has(expectation)) this.#sinceMs.set(expectation, nowMs);
+    for (const { expectation } of symptoms)
+      if (!this.#sinceMs.has(expectation.id)) this.#sinceMs.set(expectation.id, nowMs);
     return symptoms.filter(({ expectation }) => {
-      const patienceMs = Math.max(PATIENCE_MIN_MS, 2 * (recoveryMs.get(expectation) ?? 0));
-      return nowMs - (this.#sinceMs.get(expectation) ?? nowMs) >= patienceMs;
+      const patienceMs = Math.max(PATIENCE_MIN_MS, 2 * (recoveryMs.get(expectation.id) ?? 0));
+      return nowMs - (this.#sinceMs.get(expectation.id) ?? nowMs) >= patienceMs;
     });
   }
 }
@@ -98,7 +99,7 @@ function findCertain({ workload, history, pending }: WorkloadRunner): Symptom[] 
   const [anomaly] = checkModel(workload.model, operations, options).anomalies;
   if (anomaly === undefined) return [];
   const atMs = anomaly.witness.at(-1)?.operation.start ?? 0;
-  return [{ kind: "certain", expectation: safetyOf(workload).name, text: anomaly.text.replace(/\.$/, ""), atMs }];
+  return [{ kind: "certain", expectation: safetyOf(workload), text: anomaly.text.replace(/\.$/, ""), atMs }];
 }
 
 /** The values of a set that were acknowledged before the faults ended, and that the instances' latest reads lack. */
@@ -110,7 +111,7 @@ function findMissing({ workload, history }: WorkloadRunner, healedMs: number): S
   const isMissing = (value: string): boolean => latest.some((it) => !it.has(value));
   const writes = succeeded.filter(({ call, start }) => start < healedMs && writtenBy(call).some(isMissing));
   const text = `${writes.length} of the acknowledged values still missing`;
-  return writes[0] ? [{ kind: "missing", expectation: safetyOf(workload).name, text, atMs: writes[0].start }] : [];
+  return writes[0] ? [{ kind: "missing", expectation: safetyOf(workload), text, atMs: writes[0].start }] : [];
 }
 
 function findUnavailable({ workload, history }: WorkloadRunner, healedMs: number): Symptom[] {
@@ -118,5 +119,5 @@ function findUnavailable({ workload, history }: WorkloadRunner, healedMs: number
     start >= healedMs && outcome === "ok" && (result === true || !isRead(call));
   if (workload.recovers === false || history.findLast(works) !== undefined) return [];
   const text = workload.model === "exclusive" ? "still no holder" : "still no acknowledged write";
-  return [{ kind: "unavailable", expectation: recoveryOf(workload).name, text, atMs: 0 }];
+  return [{ kind: "unavailable", expectation: recoveryOf(workload), text, atMs: 0 }];
 }

@@ -2,7 +2,8 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createMutex } from "@steppe/model/mutex";
-import { inContext } from "../errors.ts";
+import { inContext, messageOf } from "../errors.ts";
+import { redactJson } from "../report/redact.ts";
 import { beginReport, writeReport } from "../report/write-report.ts";
 import { readScenario } from "../scenario/files.ts";
 import { fitPlan, withStandIns } from "../scenario/fit.ts";
@@ -34,7 +35,7 @@ const inOrder = createMutex();
 /**
  * Runs the jobs, waits until the probes pass, injects the faults while probing, and undoes them. `scenario` may be the
  * path of a scenario file. Rejects if the scenario is invalid, another run is using the cluster, or the report cannot be
- * written. Every other outcome is a result, so assert on its `verdict`.
+ * written although nothing was violated. Every other outcome is a result, so assert on its `verdict`.
  */
 export async function runChaos(
   cluster: ChaosTarget,
@@ -70,13 +71,18 @@ export async function runPlan(target: ChaosTarget, plan: Plan, options: RunOptio
   const result = await experiment.run();
   const isWanted = options.wantsReport?.(result) ?? (options.report !== undefined || result.verdict !== "passed");
   if (!isWanted) return result;
-  const report = options.report ?? (await temporaryReportFolder());
   const contents = {
     ...experiment.attachments,
     saveLogs: (it: string) => target.saveLogs(it),
     secrets: [target.token],
   };
-  return { ...(await inOrder(() => writeReport(result, report, contents))), report };
+  try {
+    const report = options.report ?? (await temporaryReportFolder());
+    return { ...(await inOrder(() => writeReport(result, report, contents))), report };
+  } catch (error) {
+    if (result.verdict !== "violated") throw error;
+    return redactJson({ ...result, error: [result.error ?? [], messageOf(error)].flat().join("\n") }, contents.secrets);
+  }
 }
 
 export function prepareReport(folder: string, plan: Plan, token?: string): Promise<void> {

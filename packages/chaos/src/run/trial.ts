@@ -1,8 +1,8 @@
 // What a search and the run of one of its trials tell each other.
+import type { Expectation } from "../schema/result.ts";
 
 export interface Alarm {
-  /** The name of the expectation. */
-  readonly expectation: string;
+  readonly expectation: Expectation;
   readonly text: string;
   /**
    * - `certain`: the history violates its model, whatever operations follow.
@@ -27,7 +27,7 @@ export interface TrialObserver {
   onAlarm(alarm: Alarm): boolean;
   /** A read has returned a value that no workload of this run wrote. */
   onForeignData(): void;
-  /** By expectation, the longest that the service has needed to recover. All trials read and update it. */
+  /** By expectation ID, the longest that the service has needed to recover. All trials read and update it. */
   readonly recoveryMs: Map<string, number>;
 }
 

@@ -2,14 +2,14 @@
 import type { Dependency, Outage } from "@steppe/checkers";
 import type { FileDamage, Uncovered, WriteCounts } from "@steppe/cluster";
 
-/** The outcome of a run. `error` means that it could not be carried out as written, regardless of its expectations. */
+/** The outcome of a run. `error` means that it violated nothing, but could not be carried out or checked as written. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
 
 /** The result of a chaos run, as plain JSON. Every `atMs`, `startMs` and `endMs` in it is relative to `startedAt`. */
 export interface ChaosResult {
   readonly name: string;
   readonly verdict: Verdict;
-  /** Why the verdict is `error`. May have several lines. */
+  /** Why the verdict is `error` or, if it is `violated`, what else went wrong. May have several lines. */
   readonly error?: string | undefined;
   /** When the probes first passed and the test began, in ISO 8601. If it never began, when the run was started. */
   readonly startedAt: string;
@@ -152,6 +152,8 @@ export interface FaultRecord {
   readonly text: string;
   /** The region of its target, if it has one. */
   readonly region?: string | undefined;
+  /** The step's `at`. Absent for a step at the `end`. */
+  readonly scheduledMs?: number | undefined;
   /** When the run began to apply it. */
   readonly startMs: number;
   /** For `crash`, `power-loss` and `freeze`: the instant at which all its targets stopped. */

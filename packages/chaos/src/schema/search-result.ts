@@ -2,7 +2,7 @@
 import type { ChaosResult, Verdict } from "./result.ts";
 
 export interface SearchResult {
-  /** `error` means that no trial passed, or that a workload could not be checked in one. */
+  /** `error` means that the search is inconclusive: see `decideSearch`. */
   readonly verdict: Verdict;
   readonly seed: number;
   readonly durationMs: number;
@@ -11,6 +11,8 @@ export interface SearchResult {
   /** Those that ran to their end, by number. One that was violated comes last. */
   readonly trials: readonly Trial[];
   readonly finding: Finding | undefined;
+  /** Without a finding: the violations that the service may not have caused. Each prevents a pass. */
+  readonly unconfirmed: readonly Unconfirmed[];
   /** Of the trial whose report was kept. */
   readonly result: ChaosResult | undefined;
 }
@@ -32,9 +34,18 @@ export interface Trial {
   readonly repeated: string | undefined;
 }
 
+export interface Unconfirmed extends Pick<Finding, "expectation" | "expectationId"> {
+  /** Such as `trial 2`. */
+  readonly run: string;
+  readonly doubt: string;
+}
+
 export interface Finding {
+  /** The number of the trial that led to it. */
+  readonly trial: number;
   /** The name of the expectation that was violated. */
   readonly expectation: string;
+  readonly expectationId: string;
   /** When shrinking began. That is before `foundAfterMs` if the service might still have recovered. */
   readonly suspectedAfterMs: number;
   readonly foundAfterMs: number;
@@ -45,4 +56,10 @@ export interface Finding {
   readonly isShrunk: boolean;
   /** How many further runs of the shrunk scenario violated the expectation. */
   readonly replays: { readonly failed: number; readonly of: number };
+}
+
+/** Undefined without an `exclusive` workload. */
+export function holderChangesOf({ workloads = [] }: ChaosResult): number | undefined {
+  const changes = workloads.flatMap((it) => it.holderChanges ?? []);
+  return changes.length === 0 ? undefined : changes.reduce((sum, it) => sum + it);
 }

@@ -1,56 +1,40 @@
-// A violation that a search follows up, perhaps before the trial that shows it has ended.
-import type { Alarm } from "../run/trial.ts";
-import { endingAt, type Plan } from "../scenario/plan.ts";
-import { isFaultStep, type PlannedStep, timelineOf } from "../scenario/steps.ts";
-import type { ChaosResult } from "../schema/result.ts";
-
-export interface Lead {
-  readonly plan: Plan;
-  /** The name of the expectation. A smaller scenario that violates another would explain nothing. */
-  readonly expectation: string;
-  /** The steps to try alone first. */
-  readonly suspects: readonly PlannedStep[];
-  /** How long the suspects had lasted when the violation began. */
-  readonly onsetMs: number;
-}
+// What a violation or an alarm suggests about its cause. Pure.
+import type { Plan } from "../scenario/plan.ts";
+import { isFaultStep } from "../scenario/steps.ts";
+import type { Expectation } from "../schema/result.ts";
+import { type Run, violates } from "./runs.ts";
+import type { Origin } from "./shrink-plan.ts";
 
 /** A fault can also lose a write that was acknowledged shortly before it. */
 const LEAD_MS = 1_000;
 
-/** An alarm follows its cause closely, so the suspects are the latest faults. */
-export function leadOfAlarm(plan: Plan, { expectation, positionMs, onsetMs }: Alarm): Lead {
-  const last = appliedSteps(plan).findLast((it) => isFaultStep(it) && it.atMs <= positionMs);
-  return { plan: endingAt(plan, positionMs), expectation, ...suspectsAt(plan, last, onsetMs) };
+/** The suspects are the faults under which the alarm was raised, or the violation began. Errors in the data come first. */
+export function leadOf(run: Run): { readonly expectation: Expectation; readonly origin: Origin } {
+  const { plan, alarm, result } = run;
+  if (alarm !== undefined && (result === undefined || violates(run, alarm.expectation)))
+    return { expectation: alarm.expectation, origin: originOf(plan, alarm.positionMs, alarm.onsetMs) };
+  const violated = (result?.expectations ?? [])
+    .filter(({ status }) => status === "violated")
+    .map(({ violations: [first], ...it }) => ({ ...it, atMs: first?.witness?.[0]?.endMs ?? first?.atMs ?? 0 }))
+    .sort((a, b) => Number(b.kind === "workload") - Number(a.kind === "workload") || a.atMs - b.atMs);
+  const expectation = violated.find(({ id }) => id === run.expectation?.id) ?? violated[0];
+  if (expectation === undefined) throw new Error(`${run.name} has neither an alarm nor a violation`);
+  const faultTimes = plan.steps.filter(isFaultStep).map(({ atMs }) => atMs);
+  const last = result?.faults.findLast(
+    ({ scheduledMs = -1, startMs }) => faultTimes.includes(scheduledMs) && startMs <= expectation.atMs + LEAD_MS,
+  );
+  return { expectation, origin: originOf(plan, last?.scheduledMs ?? -1, expectation.atMs - (last?.startMs ?? 0)) };
 }
 
-/** The suspects are the faults under which the first violation began. */
-export function leadOfResult(plan: Plan, { expectations, faults }: ChaosResult): Lead {
-  const { name = "", violations: [violation] = [] } = expectations.find(({ status }) => status === "violated") ?? {};
-  const atMs = violation?.witness?.[0]?.endMs ?? violation?.atMs ?? 0;
-  const applied = appliedSteps(plan);
-  const last = applied.findLastIndex((it, n) => isFaultStep(it) && (faults[n]?.startMs ?? Infinity) <= atMs + LEAD_MS);
-  const onsetMs = atMs - (faults[last]?.startMs ?? 0);
-  return { plan, expectation: name, ...suspectsAt(plan, applied[last], onsetMs) };
-}
-
-/** A certain violation stands even if its run was not completed. */
-export function violates({ verdict, expectations }: ChaosResult, expectation: string, alarm?: Alarm): boolean {
-  const isViolated = expectations.some(({ name, status }) => name === expectation && status === "violated");
-  return isViolated && (verdict === "violated" || alarm?.kind === "certain");
-}
-
-/** In the order of a result's `faults`. */
-function appliedSteps({ steps }: Plan): PlannedStep[] {
-  return timelineOf(steps).flatMap((it) => (it.kind === "apply" ? it.step : []));
-}
-
-/** The faults that began together with `last`, and the steps that are not faults. */
-function suspectsAt(
-  { steps }: Plan,
-  last: PlannedStep | undefined,
-  onsetMs: number,
-): Pick<Lead, "suspects" | "onsetMs"> {
-  const suspects = last === undefined ? [] : steps.filter((it) => it.atMs === last.atMs || !isFaultStep(it));
-  // A violation that shows only afterwards, as with a crash, says nothing about how long the fault must be.
-  return { suspects, onsetMs: onsetMs < (last?.forMs ?? 0) ? onsetMs : 0 };
+/** Suspects the faults that began last by `positionMs`, and the steps that are not faults. */
+function originOf(plan: Plan, positionMs: number, onsetMs: number): Origin {
+  const steps = plan.steps.toSorted((a, b) => a.atMs - b.atMs || 0);
+  const last = steps.findLast((it) => isFaultStep(it) && it.atMs <= positionMs);
+  return {
+    plan: { ...plan, steps },
+    ids: [...steps.keys()],
+    suspects: steps.flatMap((it, id) => (last && (it.atMs === last.atMs || !isFaultStep(it)) ? id : [])),
+    // A violation that shows only afterwards, as with a crash, says nothing about how long the fault must be.
+    onsetMs: onsetMs < (last?.forMs ?? 0) ? onsetMs : 0,
+  };
 }

@@ -15,8 +15,8 @@ export interface SlotRequest {
   readonly isUrgent?: boolean;
   /** Withdraws the request. */
   readonly signal: AbortSignal;
-  /** Asked when its turn has come. `false` withdraws it too. */
-  mayStart?(): boolean;
+  /** Called when its turn has come. The request can still be withdrawn then. */
+  onTurn?(): void;
 }
 
 /** The right to run one trial. Its holder keeps `phase` up to date. */
@@ -134,7 +134,8 @@ export class Pool {
     const isShared = this.#slots.length > 0;
     if (next === undefined || (isShared && (next.isAlone || this.#isExclusive || !this.#hasRoom(next)))) return;
     this.#waiting = this.#waiting.filter((it) => it !== next);
-    next.resolve(next.mayStart?.() === false ? undefined : this.#occupy(next));
+    next.onTurn?.();
+    next.resolve(next.signal.aborted ? undefined : this.#occupy(next));
   }
 
   #occupy({ isAlone = false }: SlotRequest): Slot {

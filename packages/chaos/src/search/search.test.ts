@@ -5,9 +5,10 @@ import { describeSearch } from "../report/search-text.ts";
 import { resultWith } from "../report/testing/results.ts";
 import type { Alarm } from "../run/trial.ts";
 import { fitPlan } from "../scenario/fit.ts";
+import { formatScenario } from "../scenario/format.ts";
 import { endingAt, type Plan, planScenario } from "../scenario/plan.ts";
 import { formatTiming, nameOf } from "../scenario/steps.ts";
-import type { ChaosResult } from "../schema/result.ts";
+import { type ChaosResult, type Expectation, expectationOf } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
 import { Search, type SearchOptions } from "./search.ts";
@@ -46,10 +47,14 @@ interface World extends Partial<SearchOptions> {
 const SPEED = 20;
 const SEARCH_MAX_MS = 7_200_000;
 
+function expectationNamed(name: string): Expectation {
+  return name === LOST ? expectationOf("workload", ["orders"], name) : expectationOf("probe", [name], name);
+}
+
 function violated(name: string): Partial<ChaosResult> {
   return {
     verdict: "violated",
-    expectations: [{ kind: "workload", id: name, name, status: "violated", observed: "", violations: [] }],
+    expectations: [{ ...expectationNamed(name), status: "violated", observed: "", violations: [] }],
   };
 }
 
@@ -76,16 +81,28 @@ async function search(system: System, scenario: Scenario = {}, world: World = {}
     const step = given.steps.find((it) => nameOf(it) === "partition eu");
     const [kind, positionMs] = [step && world.alarm?.(given), (step?.atMs ?? 0) + Math.min(4_000, step?.forMs ?? 0)];
     await wait(positionMs);
+    const isCertain = kind === "certain" && !signal?.aborted;
     const isCut =
-      kind && observer?.onAlarm({ kind, expectation: LOST, text: "", positionMs, onsetMs: world.onsetMs ?? 0 });
+      kind &&
+      observer?.onAlarm({
+        kind,
+        expectation: expectationNamed(LOST),
+        text: "",
+        positionMs,
+        onsetMs: world.onsetMs ?? 0,
+      });
     const plan = isCut ? endingAt(given, positionMs) : given;
     const outcome = system(plan, trial, isShared());
     await wait(plan.durationMs - positionMs + (outcome === LOST ? 30_000 : 0));
     observer?.onEnd();
     span.endMs = now();
-    const faults = plan.steps.map((it) => ({ text: nameOf(it), startMs: it.atMs }));
+    const faults = plan.steps.map((it) => ({ text: nameOf(it), scheduledMs: it.atMs, startMs: it.atMs }));
     const fields = typeof outcome === "string" ? violated(outcome) : outcome;
-    const result = resultWith({ faults, ...fields, ...(signal?.aborted && { verdict: "interrupted" }) });
+    const result = resultWith({
+      faults,
+      scenario: formatScenario(plan),
+      ...(signal?.aborted && !isCertain ? { verdict: "interrupted" } : fields),
+    });
     if (!wantsReport?.(result)) return result;
     if (world.isDiskFull) throw new Error("no space left on device");
     reported = plan.steps.map(formatTiming);
@@ -265,20 +282,16 @@ test.each([1, 2, 8])("with %d at once, alarms lead to the same result sooner", a
   expect(found).toEqual(found.toSorted((a, b) => b - a));
 });
 
-test.each(["missing", "certain"] as const)(
-  "a false alarm (%s) costs no trial and no fault, however late it is",
-  async (kind) => {
-    const world = { parallel: 3, forMs: 20_000 };
-    const { trials } = await search(() => false, {}, world);
-    const alarmed = await search(() => false, {}, { ...world, alarm: () => kind });
-    expect(alarmed).toMatchObject({
-      verdict: "passed",
-      trials,
-      reported: [],
-      log: expect.stringContaining("candidate 1"),
-    });
-  },
-);
+test.each([
+  ["missing", "passed"],
+  ["certain", "error"],
+] as const)("a false alarm (%s) costs no trial and no fault, and gives the verdict %s", async (kind, verdict) => {
+  const world = { parallel: 3, forMs: 20_000 };
+  const { trials } = await search(() => false, {}, world);
+  const alarmed = await search(() => false, {}, { ...world, alarm: () => kind });
+  expect(alarmed).toMatchObject({ verdict, trials, log: expect.stringContaining("candidate 1") });
+  expect(alarmed.reported.length > 0).toBe(verdict === "error");
+});
 
 test("a fault after which the service is only slow does not become the shrunk scenario", async () => {
   const { finding, reported } = await search(LOSES, {}, { parallel: 3, alarm: () => "missing" });
@@ -315,13 +328,56 @@ test.each([
 test.each<[string, System, World]>([
   ["the machine was starved", (_, trial) => trial < 2 && LOST, { waitMs: (ms) => (ms > 15_000 ? 4_000 : 0) }],
   ["the trials share data", (_, __, isShared) => isShared && LOST, { sharesData: true }],
-  ["it exceeded a limit", (_, __, isShared) => isShared && "outage", {}],
   ["it was inconclusive", (_, __, isShared) => isShared && { verdict: "error", error: "port in use" }, {}],
 ])("a trial is repeated alone before it counts if %s", async (reason, system, world) => {
   const { verdict, trials, text, reported } = await search(system, {}, { parallel: 2, forMs: 10_000, ...world });
   expect([verdict, reported]).toEqual(["passed", []]);
   expect(trials[0]).toMatchObject({ number: 1, verdict: "passed", repeated: expect.stringContaining(reason) });
   expect(text).toContain("Trial 1 was repeated alone");
+});
+
+test("a limit that is exceeded only beside other trials makes the search inconclusive, with that trial's report", async () => {
+  const found = await search((_, __, isShared) => isShared && "outage", {}, { parallel: 2, forMs: 10_000 });
+  expect(found).toMatchObject({ verdict: "error", finding: undefined, result: { verdict: "violated", report: "out" } });
+  expect(found.trials[0]).toMatchObject({ verdict: "passed", repeated: expect.stringContaining("exceeded a limit") });
+  expect(found.text).toContain('Unconfirmed: trial 1 violated "outage" (beside other trials, it exceeded a limit).');
+});
+
+/** Drops a value once it has run for 15 s after a crash of one of the targets. */
+function losesLate(targets: RegExp): System {
+  return ({ steps, durationMs }) => {
+    const last = steps.findLast((it) => it.do?.kind === "crash" && targets.test(nameOf(it)));
+    return last !== undefined && last.atMs + (last.forMs ?? 0) + 15_000 <= durationMs && LOST;
+  };
+}
+
+test.each<[string, System, Scenario, number]>([
+  ["the last crash of a sweep", losesLate(/./), {}, 2],
+  ["a crash in a long scenario", losesLate(/./), { steps: ["crash eu -at 2s -for 4s"], durationMs: 300_000 }, 1],
+  [
+    "a crash that another follows",
+    losesLate(/eu/),
+    { steps: ["crash eu -at 2s -for 4s", "crash us -at 30s -for 4s"] },
+    1,
+  ],
+])(
+  "a loss 15 s after %s is found, and the shrunk scenario keeps its quiet time",
+  async (_, system, scenario, trial) => {
+    const { finding, result } = await search(system, scenario);
+    const shrunk = [expect.stringMatching(/^crash \w+ -at 2s -for 1s$/)];
+    expect(finding).toMatchObject({ trial, shrunk, replays: { failed: 4, of: 4 } });
+    expect(result?.scenario).toMatch(/duration += "33s"/);
+  },
+);
+
+test("the shrunk scenario drops a quiet time that its violation does not need", async () => {
+  const { result } = await search((plan) => has(plan, "crash eu", 3_000) && LOST);
+  expect(result?.scenario).toMatch(/duration += "1[56]s"/);
+});
+
+test("a plan that is cut at an alarm lasts beyond the alarm", async () => {
+  const plan = await planScenario({ ...SCENARIO, steps: ["crash eu -at 1s -for 5s", "crash us -at 5m -for 1s"] });
+  expect([3_000, 40_000].map((it) => endingAt(plan, it).durationMs)).toEqual([16_000, 45_000]);
 });
 
 test("on a machine that stays starved, the repetition counts, and says so", async () => {

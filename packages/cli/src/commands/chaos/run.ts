@@ -1,12 +1,11 @@
 import { existsSync } from "node:fs";
 import {
   describeResult,
-  emptyResult,
-  messageOf,
   planScenario,
   prepareReport,
   readScenario,
   temporaryReportFolder,
+  unstartedResult,
   writeReport,
 } from "@steppe/chaos";
 import { command } from "../../command.ts";
@@ -41,9 +40,7 @@ export const run = command({
     logWarnings();
     const signal = interruption();
     const result = await runOnCluster({ report, signal, onProgress: log }).catch(async (error: unknown) => {
-      const unstarted = signal.aborted
-        ? emptyResult(plan, "interrupted")
-        : emptyResult(plan, "error", messageOf(error));
+      const unstarted = unstartedResult(plan, error, signal);
       return { ...(await writeReport(unstarted, report)), report };
     });
     if (flags.json) process.stdout.write(`${JSON.stringify(result, null, 2)}\n`);

@@ -1,0 +1,68 @@
+// The runs that shrink a violation to the fewest and shortest steps, and then replay it. Pure.
+//
+// 1. The first round tries the likeliest plan alone. In the others the candidates run side by side, and the first in
+//    their order that fails wins, whichever ends first.
+// 2. A candidate fails as soon as it raises an alarm. The winner's run goes on to its end, unless a smaller plan wins.
+// 3. After a round without a winner come the replays. The runs that chose the plan are biased, and do not count as such.
+import type { Expectation } from "../schema/result.ts";
+import { leadOf } from "./lead.ts";
+import { type Run, type RunRequest, violates } from "./runs.ts";
+import { type Candidate, candidatesOf, guessOf, type Origin } from "./shrink-plan.ts";
+
+export interface Shrinking {
+  /** The run whose violation or alarm is followed up. */
+  readonly source: Run;
+  /** The run of the smallest plan that has failed. */
+  readonly best: RunRequest;
+  /** A smaller scenario that violates another expectation would explain nothing. */
+  readonly expectation: Expectation;
+  readonly origin: Origin;
+  readonly stage: "guess" | "rounds" | "replays";
+  readonly round: number;
+  readonly candidates: readonly Candidate[];
+  /** The keys of the candidates that did not fail. */
+  readonly passed: readonly string[];
+}
+
+/** The runs that are not void, by key. */
+export type RunsByKey = ReadonlyMap<string, Run>;
+
+export function beginShrinking(source: Run, round: number): Shrinking {
+  const { expectation, origin } = leadOf(source);
+  return { source, best: source, expectation, origin, stage: "guess", round, candidates: guessOf(origin), passed: [] };
+}
+
+/** Moves past the rounds that are decided. Returns the runs that the present stage needs. */
+export function shrink(from: Shrinking, runs: RunsByKey, replays: number): [Shrinking, RunRequest[]] {
+  let shrinking = from;
+  while (shrinking.stage !== "replays") {
+    const all = shrinking.candidates.map((it, rank) => attempt(shrinking, it, rank, runs));
+    const winner = all.find(({ status }) => status === "failed");
+    const preferred = all.slice(0, winner?.request.rank);
+    if (preferred.some(({ status }) => status === "open"))
+      return [shrinking, [...preferred, ...(winner ? [winner] : [])].map(({ request }) => request)];
+    const passed = [...shrinking.passed, ...preferred.map(({ key }) => key)];
+    const origin = { ...shrinking.origin, ...(winner && { plan: winner.request.plan, ids: winner.ids }) };
+    const stage = winner || shrinking.stage === "guess" ? "rounds" : "replays";
+    const candidates = candidatesOf(origin).filter(({ key }) => !passed.includes(key));
+    const best = winner?.request ?? shrinking.best;
+    shrinking = { ...shrinking, best, origin, stage, round: shrinking.round + 1, candidates, passed };
+  }
+  const { best, expectation, round } = shrinking;
+  const replay = { role: "replay", trial: best.trial, plan: best.plan, round, expectation, isDecisive: false } as const;
+  return [shrinking, Array.from({ length: replays }, (_, rank) => ({ ...replay, key: `${round}/${rank}`, rank }))];
+}
+
+/** How a candidate stands, with the run that decided that or is due next. */
+function attempt({ source, round, expectation }: Shrinking, candidate: Candidate, rank: number, runs: RunsByKey) {
+  const { plans, needs } = candidate;
+  const common = { role: "candidate", trial: source.trial, round, rank, expectation } as const;
+  const attempts = plans.map((plan, n) => {
+    const [isDecisive, isOwed] = [needs === "any" || n === plans.length - 1, needs === "all" && n > 0];
+    const request: RunRequest = { ...common, key: `${round}/${rank}/${n}`, plan, isDecisive, isOwed };
+    const run = runs.get(request.key);
+    const hasFailed = run !== undefined && (run.alarm !== undefined || violates(run, expectation));
+    return { ...candidate, request, status: hasFailed ? "failed" : run?.result ? "passed" : "open" } as const;
+  });
+  return attempts.reduce((it, next) => (it.status === (needs === "all" ? "failed" : "passed") ? next : it));
+}
