@@ -3,6 +3,7 @@
 // 1. A violation stands, whatever else went wrong.
 // 2. Having seen nothing wrong is not enough. Each thing that a pass claims is an expectation, which holds only on
 //    evidence and is otherwise unchecked.
+import { untestedDisks } from "../run/untested-disks.ts";
 import type { ChaosResult, ExpectationResult, Verdict } from "../schema/result.ts";
 
 export interface Decision<Of extends Verdict = Verdict> {
@@ -55,19 +56,16 @@ export function decideRun(evidence: Evidence, errors: readonly string[], isInter
 export function decideSearch({ trials, hasViolation, hasUnconfirmed, isInterrupted }: SearchEvidence): Verdict {
   if (hasViolation) return "violated";
   if (isInterrupted) return "interrupted";
-  const passed = trials.filter(({ verdict }) => verdict === "passed");
-  const missesData = trials.some(hasMissedData) && !passed.some(hasReachedData);
-  return passed.length === 0 || hasUnconfirmed || missesData || trials.some(hasUncheckedWorkload) ? "error" : "passed";
+  const hasGap = hasUnconfirmed || trials.some(hasUncheckedWorkload) || hasMissedData(trials);
+  return !hasGap && trials.some(({ verdict }) => verdict === "passed") ? "passed" : "error";
+}
+
+/** One trial may cut the power of only a stateless task, so the power losses of all trials are judged together. */
+function hasMissedData(trials: readonly ChaosResult[]): boolean {
+  const isRequired = trials.some(({ expectations }) => expectations.some(({ id }) => id === "hits/data"));
+  return isRequired && untestedDisks(trials.flatMap(({ faults }) => faults)).length > 0;
 }
 
 export function hasUncheckedWorkload({ durationMs, expectations }: ChaosResult): boolean {
   return durationMs > 0 && expectations.some(({ kind, status }) => kind === "workload" && status === "unchecked");
-}
-
-function hasMissedData({ expectations }: ChaosResult): boolean {
-  return expectations.some(({ id, status }) => id === "hits/data" && status === "unchecked");
-}
-
-function hasReachedData({ faults }: ChaosResult): boolean {
-  return faults.some(({ damage, hasHit }) => damage !== undefined && hasHit);
 }

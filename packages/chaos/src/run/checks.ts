@@ -13,7 +13,7 @@ import type { RunContext } from "./context.ts";
 const POLL_MS = 200;
 
 /** A check needs no name, so its ID is its time and its number among `all` checks at that time. */
-export function describeCheck(check: Check, all: readonly Check[] = [check]): Expectation {
+export function describeCheck(check: Check, all: readonly Check[]): Expectation {
   const number = all.filter(({ atMs }) => atMs === check.atMs).indexOf(check) + 1;
   return expectationOf(
     "check",

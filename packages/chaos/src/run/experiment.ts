@@ -44,6 +44,7 @@ import {
   notesOnNames,
   notesOnOtherJobs,
   notesOnPlan,
+  notesOnPowerLoss,
   notesOnReplacements,
   notesOnRestarts,
   notesOnUnchecked,
@@ -210,6 +211,7 @@ export class Experiment {
       ...notesOnReplacements(this.#context, running, remaining),
       ...notesOnOtherJobs(this.#context, running),
       ...notesOnKinds(plan.jobs.length + running.length + (target.composeServices?.length ?? 0) > 0 ? kinds : []),
+      ...notesOnPowerLoss(faults, verdict),
       ...notesOnWrites(ledger, ofWrites),
     ];
     const rates = new Map(plan.workloads.map(({ name, rate }) => [name, rate]));

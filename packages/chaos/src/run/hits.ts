@@ -31,6 +31,7 @@ import { regionOf, type TargetProcess } from "../target/target.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { RunContext } from "./context.ts";
 import { jobsIn } from "./leftovers.ts";
+import { untestedDisks } from "./untested-disks.ts";
 
 type Hits = { -readonly [Key in "allocations" | "alsoHit" | "leaks" | "uncovered" | "hasHit"]?: FaultRecord[Key] };
 
@@ -112,13 +113,6 @@ export function judgeHits(
   const example = services[0]?.name ?? `job:${tested[0]?.job ?? "NAME"}`;
   const remedy = `Use a fault such as \`crash ${example}\`, or -aim with a seed. To test that the service is independent of the target, set -min-hits 0`;
   return [unchecked(expectation, `${misses}.${places} ${remedy}`)];
-}
-
-/** Other steps that hit do not make up for these. A service without a volume is excused if another lost power with one. */
-function untestedDisks(records: readonly FaultRecord[]): string[] {
-  const hasReached = records.some(({ damage, hasHit }) => damage !== undefined && hasHit);
-  const all = records.flatMap(({ uncovered = [] }) => uncovered);
-  return [...new Set(all.flatMap(({ mount, reason }) => (mount === undefined && hasReached ? [] : reason)))];
 }
 
 /** A run without jobs tests whatever the cluster runs. */

@@ -294,6 +294,8 @@ function drawOperation(
   const target = isWhole ? region : choose(candidates.sort());
   const fields = parameters.map(({ field, type, isRequired }) => {
     if (field === "target") return [field, target];
+    // The user's choice. A draw would also change what every seed gives.
+    if (field === "ext4") return [field, undefined];
     if (type === "name" && isRequired) return [field, isWhole && others.length > 0 ? choose(others) : "*"];
     return [field, choose(VALUES.get(field) ?? VALUES.get(type) ?? [undefined])];
   });

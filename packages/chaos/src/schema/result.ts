@@ -1,6 +1,6 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
 import type { Dependency, Outage } from "@steppe/checkers";
-import type { FileDamage, Uncovered, WriteCounts } from "@steppe/cluster";
+import type { FileDamage, LastWrite, Uncovered, WriteCounts } from "@steppe/cluster";
 
 /** The outcome of a run. `error` means that it violated nothing, but could not be carried out or checked as written. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
@@ -176,7 +176,9 @@ export interface FaultRecord {
   readonly leaks?: readonly string[] | undefined;
   /** For `power-loss` and `corrupt`: the files that lost something. */
   readonly damage?: readonly FileDamage[] | undefined;
-  /** For `power-loss`: the data of Compose services that it could not take. It then counts as having hit nothing. */
+  /** For a `power-loss` after acknowledged writes: where the services under test had written to its disks during the test. */
+  readonly lastWrites?: readonly LastWrite[] | undefined;
+  /** For `power-loss`: the data of services that it could not take. It then counts as having hit nothing. */
   readonly uncovered?: readonly Uncovered[] | undefined;
   /** Whether it hit something under test. Absent for a command or function, whose effect Steppe cannot observe. */
   readonly hasHit?: boolean | undefined;
