@@ -253,7 +253,12 @@ export class Experiment {
     const workloads = runners.map((it) => historyOf(it, hasEnded(it) ? durationMs : undefined));
     const faults = timeline.injector.records.flatMap((it) =>
       it.error === undefined
-        ? { text: it.text, startMs: effectMsOf(it), injectionMs: effectMsOf(it) - it.startMs, endMs: it.endMs }
+        ? {
+            text: it.text,
+            startMs: effectMsOf(it),
+            injectionMs: effectMsOf(it) - (it.stoppedMs ?? it.startMs),
+            endMs: it.endMs,
+          }
         : [],
     );
     this.history = { workloads, faults };
