@@ -190,5 +190,6 @@ function planCheck(check: Check, probes: ReadonlySet<string>, durationMs: number
     const hint = command === undefined ? "" : "; to run a command inside a region, set from";
     throw new Error(`job and region require running or min_running${hint}`);
   }
-  return withCommand(check);
+  // A copy, because a run identifies its checks by reference, and a scenario may list one twice.
+  return { ...withCommand(check) };
 }
