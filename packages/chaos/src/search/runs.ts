@@ -58,7 +58,8 @@ export function violates({ result }: Run, expectation: Expectation | undefined):
 }
 
 export function deservesReport(run: Run, reported: Run | undefined): boolean {
-  const confirms = (it: Run): boolean => it.isDecisive && !it.isVoid && violates(it, it.expectation);
+  const confirms = (it: Run): boolean =>
+    it.isDecisive && !it.isVoid && outcomeOf(it) === "violated" && violates(it, it.expectation);
   if (confirms(run)) return reported === undefined || !confirms(reported) || run.round >= reported.round;
   return OUTCOMES.indexOf(outcomeOf(run)) > OUTCOMES.indexOf(reported ? outcomeOf(reported) : "nothing");
 }

@@ -32,9 +32,9 @@ function findingOf(state: SearchState, found: Run, reported: Run, { planOf }: Se
   const { expectation } = leadOf(reported);
   const { endedMs = 0, trial } = found;
   const { suspectedMs = endedMs, isCutShort } = state.timing;
-  const replays = state.runs.filter(
-    (it) => it.role === "replay" && it.plan === reported.plan && !it.isVoid && it.result?.verdict !== "interrupted",
-  );
+  const replays = state.runs
+    .filter(({ role, plan, isVoid }) => role === "replay" && plan === reported.plan && !isVoid)
+    .filter(({ alarm, result }) => alarm !== undefined || result?.verdict !== "interrupted");
   return {
     trial: trial + 1,
     expectation: expectation.name,
