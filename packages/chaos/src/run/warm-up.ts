@@ -1,11 +1,12 @@
-// Before the faults, a workload shows that it can see: its writes are acknowledged, and reads return them as written.
+// Before the faults, a workload shows that it can see: its writes are acknowledged, reads return them as written,
+// and the reply to every form of request can be read.
 import type { ModelName } from "@steppe/checkers";
 import { instanceOf } from "../expectations/workloads.ts";
 import { instanceVariables } from "../target/services.ts";
 import { attemptWithin } from "../workloads/attempt.ts";
 import { COMMAND_TIMEOUT_MS, cannotStart } from "../workloads/command.ts";
 import { type Caller, instanceName } from "../workloads/placement.ts";
-import { valuesOf, WRONG_TYPE, writtenBy } from "../workloads/values.ts";
+import { valuesOf, WrongResult, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
 import type { Problem, RunContext } from "./context.ts";
 
@@ -32,6 +33,8 @@ export class WarmUp {
   readonly #confirmed = new Set<string>();
   #isSetUp: boolean;
   #reads: readonly Recorded[] = [];
+  /** The latest attempts at the other forms of request: a `cas`, or transactions that both read and append. */
+  #others: readonly Recorded[] = [];
   /** Counts up to the next instance, whenever a write has not led to a value that can be read. */
   #writer = 0;
   #writtenAtMs = -Infinity;
@@ -61,6 +64,7 @@ export class WarmUp {
       if (model === "register" || present.has(value)) runner.record(write);
       else runner.values.ignore(value);
     }
+    runner.unreadable.clear();
     const answered = this.#reads.filter(({ outcome }) => outcome === "ok");
     const haveAllServed = this.#reads.every((it) => this.#confirmed.has(instanceOf(it)));
     runner.minInstances = minInstances ?? Math.max(1, (haveAllServed ? this.#reads : answered).length);
@@ -90,8 +94,8 @@ export class WarmUp {
     if (!isFormed) this.#confirmed.clear();
     else if (model !== "exclusive") await this.#write();
     this.#reads = await this.#runner.readAll();
-    const mistaken = [...this.#reads, ...this.#writes.slice(-1)].find(
-      ({ error = "" }) => cannotStart(error) || error.startsWith(WRONG_TYPE),
+    const mistaken = [...this.#reads, ...this.#writes.slice(-1), ...this.#others].find(
+      (it) => cannotStart(it.error ?? "") || this.#runner.unreadable.get(it) instanceof WrongResult,
     );
     if (mistaken !== undefined) return { severity: "fatal", text: describeFailure(mistaken) };
     if (model === "exclusive") return this.#roleProblem();
@@ -107,12 +111,30 @@ export class WarmUp {
       const caller = callers[this.#writer % callers.length] as Caller;
       const write = await runner.perform(caller, runner.newWrite());
       this.#writes.push(write);
-      if (write.outcome === "ok" && this.#acknowledged.length >= WRITES_MIN) break;
+      if (write.outcome === "ok" && this.#acknowledged.length >= WRITES_MIN) {
+        await this.#tryOtherForms(caller, write);
+        break;
+      }
       if (write.outcome === "ok") continue;
       failures++;
       this.#writer++;
     }
     this.#writtenAtMs = performance.now();
+  }
+
+  async #tryOtherForms(caller: Caller, write: Recorded): Promise<void> {
+    if (this.#others.length > 0 && this.#failedForm() === undefined) return;
+    const others: Recorded[] = [];
+    for (const request of this.#runner.otherForms(write.call.value ?? ""))
+      others.push(await this.#runner.perform(caller, request));
+    this.#others = others;
+    this.#writes.push(...others.filter(({ call }) => call.op === "cas"));
+  }
+
+  /** A service may reject one form, such as a read after a write, but a test without any would prove little. */
+  #failedForm(): Recorded | undefined {
+    if (this.#others.every(({ outcome }) => outcome !== "ok")) return this.#others[0];
+    return this.#others.find((it) => this.#runner.unreadable.has(it));
   }
 
   get #acknowledged(): Recorded[] {
@@ -134,8 +156,10 @@ export class WarmUp {
       const failed = this.#writes.findLast(({ outcome }) => outcome !== "ok") as Recorded;
       return { severity: "pending", text: describeFailure(failed) };
     }
-    const garbled = reads.find((read) => !valuesOf(read).every((it) => values.isOwn(it)));
+    const garbled = [...reads, ...this.#others].find((read) => !valuesOf(read).every((it) => values.isOwn(it)));
     if (garbled !== undefined) return { severity: "fatal", text: this.#describeOutput(garbled) };
+    const failedForm = this.#failedForm();
+    if (failedForm !== undefined) return { severity: "pending", text: describeFailure(failedForm) };
     for (const read of reads) if (valuesOf(read).length > 0) this.#confirmed.add(instanceOf(read));
     const lacking = reads.filter((it) => !this.#confirmed.has(instanceOf(it)));
     const first = lacking.find(({ outcome }) => outcome === "ok") ?? lacking[0];

@@ -78,8 +78,12 @@ export class WorkloadRecovery {
   async #awaitAgreement(): Promise<void> {
     const runner = this.#runner;
     const known = new Set(runner.history.flatMap(({ call, outcome }) => (outcome === "ok" ? writtenBy(call) : [])));
+    // A transaction is whole or absent, so one of its values makes the others due.
+    const unsure = runner.history.flatMap(({ call, outcome }) => (outcome === "unknown" ? [writtenBy(call)] : []));
+    const writtenWith = new Map(unsure.flatMap((values) => values.map((it) => [it, values] as const)));
     const learn = (read: Recorded): void => {
-      for (const value of valuesOf(read)) if (!known.has(value) && runner.values.isOwn(value)) known.add(value);
+      const unseen = valuesOf(read).filter((it) => !known.has(it) && runner.values.isOwn(it));
+      for (const value of unseen.flatMap((it) => writtenWith.get(it) ?? it)) known.add(value);
     };
     runner.history.forEach(learn);
     /** The last answer of each instance, or for want of one its last failure. These are recorded last. */

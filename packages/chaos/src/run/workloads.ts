@@ -2,6 +2,7 @@
 import { isRead } from "@steppe/checkers";
 import { ofTest, type WorkloadHistory } from "../expectations/workloads.ts";
 import type { WorkloadRunner } from "../workloads/workload-runner.ts";
+import { describeFailure } from "./warm-up.ts";
 
 /** `durationMs` is the length of the test, or undefined if the run has not come to its end. */
 export function historyOf(runner: WorkloadRunner, durationMs: number | undefined): WorkloadHistory {
@@ -23,15 +24,18 @@ export function historyOf(runner: WorkloadRunner, durationMs: number | undefined
 
 /** The operations before and after the test must not pass for one in which nothing could be observed. */
 function whyIncomplete(
-  { workload, history, hasRunOutOfMemory }: WorkloadRunner,
+  { workload, history, hasRunOutOfMemory, unreadable }: WorkloadRunner,
   durationMs: number,
 ): string | undefined {
   if (hasRunOutOfMemory) return `out of memory after ${history.length} operations: lower the rate or the duration`;
+  const [first] = unreadable.keys();
+  if (first !== undefined) return `${unreadable.size} of the replies could not be read: ${describeFailure(first)}`;
   const succeeded = ofTest(history, durationMs).filter(({ outcome }) => outcome === "ok");
   const reads = succeeded.filter(({ call }) => isRead(call)).length;
-  if (workload.model !== "exclusive" && reads === succeeded.length) return "no write was acknowledged during the test";
   const needsReads = workload.model === "register" || workload.model === "exclusive";
-  return needsReads && reads === 0 ? "no read succeeded during the test" : undefined;
+  if (needsReads && reads === 0) return "no read succeeded during the test";
+  if (workload.model !== "exclusive" && reads === succeeded.length) return "no write was acknowledged during the test";
+  return undefined;
 }
 
 export function notesOnWorkload({ workload: { name }, values }: WorkloadRunner): string[] {

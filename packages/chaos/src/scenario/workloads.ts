@@ -5,8 +5,6 @@ import { planCommand } from "../workloads/command.ts";
 import type { PlannedWorkload } from "../workloads/workload-runner.ts";
 import { FIELDS } from "./fields.ts";
 
-/** Each operation may start a process or two. */
-const RATE = 5;
 const TIMEOUT_MS = 2_000;
 /** After a partition, TCP may take about as long to retransmit as the partition lasted. */
 const RECOVERY_TIMEOUT_MS = 30_000;
@@ -27,8 +25,8 @@ export function planWorkload(workload: Workload): PlannedWorkload {
       throw new Error("min_instances does not apply to the exclusive model, which needs one holder");
     if (model !== "set" && (workload.converges ?? workload.maxLagMs) !== undefined)
       throw new Error("converges and max_lag apply only to the set model");
-    const { rate = RATE, timeoutMs = TIMEOUT_MS, recoveryTimeoutMs = RECOVERY_TIMEOUT_MS } = workload;
-    return { ...planCommand(workload), rate, timeoutMs, recoveryTimeoutMs };
+    const { timeoutMs = TIMEOUT_MS, recoveryTimeoutMs = RECOVERY_TIMEOUT_MS } = workload;
+    return { ...planCommand(workload), timeoutMs, recoveryTimeoutMs };
   });
 }
 

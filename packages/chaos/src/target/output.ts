@@ -11,6 +11,9 @@ const GAP = " … ";
 const LF = 0x0a;
 const HEX = Buffer.from("0123456789abcdef");
 
+/** A client has replied, but not in a form that can be read. */
+export class UnreadableReply extends Error {}
+
 /** Collects one output outside the heap. */
 export class Output {
   #pieces: Buffer[] = [];
@@ -19,7 +22,7 @@ export class Output {
   /** Throws if the output has become too long. */
   add(piece: Buffer): void {
     this.#length += piece.length;
-    if (this.#length > OUTPUT_MAX_MB * MB) throw new Error(`it printed more than ${OUTPUT_MAX_MB} MB`);
+    if (this.#length > OUTPUT_MAX_MB * MB) throw new UnreadableReply(`it printed more than ${OUTPUT_MAX_MB} MB`);
     this.#pieces.push(piece);
   }
 

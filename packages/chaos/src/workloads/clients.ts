@@ -2,7 +2,7 @@
 // JSON lines, and functions.
 import type { Duplex } from "node:stream";
 import type { ClientSession, TransactionStep, Workload } from "../schema/scenario.ts";
-import { abridge, Excerpt, linesOf, withOutput } from "../target/output.ts";
+import { abridge, Excerpt, linesOf, UnreadableReply, withOutput } from "../target/output.ts";
 import { ExitError, exitOf } from "../target/program.ts";
 import type { Place } from "../target/programs.ts";
 import { type Instance, instanceVariables } from "../target/services.ts";
@@ -220,7 +220,7 @@ function parseReply(line: Buffer, id: number): Reply {
     // Reported below, like any other line that is not the reply.
   }
   const expected = `expected a line such as {"id":${id},"outcome":"ok"}, but the client printed`;
-  throw new Error(withOutput(expected, new Excerpt().add(line).text));
+  throw new UnreadableReply(withOutput(expected, new Excerpt().add(line).text));
 }
 
 function notSwapped(): never {

@@ -1,7 +1,7 @@
 // The transactions of a `list-append` workload.
 import type { TransactionStep } from "../schema/scenario.ts";
 import type { Request } from "./clients.ts";
-import type { Values } from "./values.ts";
+import { Values } from "./values.ts";
 
 /** Few keys at a time, so that transactions conflict. */
 const ACTIVE_KEYS = 4;
@@ -11,38 +11,57 @@ const STEPS_MAX = 4;
 
 export class Transactions {
   readonly #values: Values;
-  /** By the number of the key. */
-  readonly #appends: number[] = Array.from({ length: ACTIVE_KEYS }, () => 0);
-  readonly #active: number[] = [...this.#appends.keys()];
+  /** For each key so far, how many appends were acknowledged. */
+  readonly #appends = new Map<string, number>();
+  readonly #active: string[];
 
   constructor(values: Values) {
     this.#values = values;
+    this.#active = Array.from({ length: ACTIVE_KEYS }, () => this.#newKey());
   }
 
   next(mayAppend: boolean): Request {
     const steps = Array.from({ length: 1 + randomBelow(STEPS_MAX) }, (): TransactionStep => {
-      const slot = randomBelow(ACTIVE_KEYS);
-      return mayAppend && Math.random() < 0.5
-        ? this.#appendAt(slot)
-        : ["read", this.#values.key(this.#active[slot] ?? 0)];
+      const key = this.#active[randomBelow(ACTIVE_KEYS)] ?? "";
+      return mayAppend && Math.random() < 0.5 ? ["append", key, this.#values.next()] : ["read", key];
     });
     return { op: "transaction", steps };
   }
 
   /** Always to one list, so that a few appends show whether a read returns several values correctly. */
   append(): Request {
-    return { op: "transaction", steps: [this.#appendAt(0)] };
+    return { op: "transaction", steps: [["append", this.#active[0] ?? "", this.#values.next()]] };
+  }
+
+  /** Reads before appends, and reads after an append. The lists are new, and no other transaction uses them. */
+  mixedForms(): Request[] {
+    const scratch = new Values();
+    const read = (key: number): TransactionStep => ["read", scratch.key(key)];
+    const append = (key: number): TransactionStep => ["append", scratch.key(key), this.#values.next()];
+    return [
+      { op: "transaction", steps: [read(0), append(0), append(1)] },
+      { op: "transaction", steps: [append(0), append(0), read(0), read(2)] },
+    ];
   }
 
   readAll(): Request {
-    return { op: "transaction", steps: this.#appends.map((_, key) => ["read", this.#values.key(key)]) };
+    return { op: "transaction", steps: [...this.#appends.keys()].map((key) => ["read", key]) };
   }
 
-  #appendAt(slot: number): TransactionStep {
-    const key = this.#active[slot] ?? 0;
-    this.#appends[key] = (this.#appends[key] ?? 0) + 1;
-    if (this.#appends[key] === APPENDS_PER_KEY) this.#active[slot] = this.#appends.push(0) - 1;
-    return ["append", this.#values.key(key), this.#values.next()];
+  /** Failed appends do not count: an outage would retire the very lists that its fault may have damaged. */
+  countCommitted({ steps = [] }: Request): void {
+    for (const [action, key] of steps) {
+      if (action !== "append") continue;
+      const appends = (this.#appends.get(key) ?? 0) + 1;
+      this.#appends.set(key, appends);
+      if (appends === APPENDS_PER_KEY) this.#active[this.#active.indexOf(key)] = this.#newKey();
+    }
+  }
+
+  #newKey(): string {
+    const key = this.#values.key(this.#appends.size);
+    this.#appends.set(key, 0);
+    return key;
   }
 }
 

@@ -1,13 +1,19 @@
 // The values that a workload writes. None is written twice, in this run or in another, so that a read names its write.
 import { randomBytes } from "node:crypto";
+import { inspect } from "node:util";
 import type { ModelName } from "@steppe/checkers";
+import { UnreadableReply, withOutput } from "../target/output.ts";
 import type { Request } from "./clients.ts";
 
 /** `r`, a random ID, `v`, and a counter. */
 const VALUE = /^(r[\da-f]{6}v)\d+$/;
 
-/** Begins the error of a read whose result has the wrong type. */
-export const WRONG_TYPE = "a read must return";
+/** The result of a read has the wrong type or length. */
+export class WrongResult extends UnreadableReply {
+  constructor(expected: string, returned: unknown) {
+    super(withOutput(`a read must return ${expected}; the client returned`, show(returned)));
+  }
+}
 
 export class Values {
   /** Of the values of other runs or workloads that a read has returned. Such a value counts as absent. */
@@ -42,18 +48,19 @@ export class Values {
       // Some databases have null for a list that does not exist yet.
       if (Array.isArray(returned) && returned.length === length) return returned.map((it) => this.#listOf(it ?? []));
       const got = Array.isArray(returned) ? returned.length : "no list";
-      throw new Error(
-        `${WRONG_TYPE} one list, or print one line, for each read of a transaction: expected ${length}, got ${got}`,
+      throw new WrongResult(
+        `one list, or print one line, for each read of a transaction: expected ${length}, got ${got}`,
+        returned,
       );
     }
     if (op !== "read") return null;
     if (model === "exclusive") {
       if (typeof returned === "boolean") return returned;
-      throw new Error(`${WRONG_TYPE} true or false`);
+      throw new WrongResult("true or false", returned);
     }
     if (model === "register") {
       const value = returned ?? "";
-      if (typeof value !== "string") throw new Error(`${WRONG_TYPE} a string, or null`);
+      if (typeof value !== "string") throw new WrongResult("a string, or null", returned);
       return value !== "" && this.#counts(value) ? value : null;
     }
     return this.#listOf(returned);
@@ -62,7 +69,7 @@ export class Values {
   #listOf(returned: unknown): string[] {
     const values: unknown = returned instanceof Set ? [...returned] : returned;
     if (!Array.isArray(values) || values.some((it) => typeof it !== "string"))
-      throw new Error(`${WRONG_TYPE} a list of strings`);
+      throw new WrongResult("a list of strings", returned);
     return values.filter((it) => this.#counts(it));
   }
 
@@ -71,6 +78,13 @@ export class Values {
     if (prefix !== this.prefix) this.otherPrefixes.add(prefix);
     return prefix === this.prefix && !this.#ignored.has(value);
   }
+}
+
+/** The lists of a transaction appear as the lines that a command has printed. */
+function show(returned: unknown): string {
+  const isLine = (it: unknown): it is string[] => Array.isArray(it) && it.every((word) => typeof word === "string");
+  if (!Array.isArray(returned) || returned.length === 0 || !returned.every(isLine)) return inspect(returned);
+  return returned.map((words) => `[${words.join(" ")}]`).join(" ");
 }
 
 /** The values that a call writes. */

@@ -2,27 +2,29 @@
 //
 // 1. An operation's `start` is taken before its call and its `end` after, so the real one lies within.
 // 2. The operations of one client never overlap. One that timed out is `unknown`, and may still take effect.
+// 3. A write to a register destroys the evidence of a lost value. So after a step or an error, a client reads until a
+//    read succeeds. Only behind a network fault is one attempt enough: a minority that refuses reads may accept writes.
 //
 // A register's clients read half of the time, and otherwise write or swap. A set's clients write, and read up to twice
 // a second. For `exclusive`, all instances are asked at the same moments, including those that are no longer
 // registered.
-import { setMaxListeners } from "node:events";
-import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
 import { isRead, type Operation } from "@steppe/checkers";
+import { OPERATIONS } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
 import { MemoryGuard } from "../memory.ts";
 import type { Workload } from "../schema/scenario.ts";
-import { abridge } from "../target/output.ts";
+import { abridge, UnreadableReply } from "../target/output.ts";
 import { nearest } from "../target/services.ts";
 import { within } from "./attempt.ts";
 import { NotDone, type Request } from "./clients.ts";
 import type { ClientContext } from "./context.ts";
+import { Pacer } from "./pacer.ts";
 import { type Caller, instanceName, type PlacedClient, Placement } from "./placement.ts";
 import { Transactions } from "./transactions.ts";
 import { Values, valuesOf } from "./values.ts";
 
 /** A workload with its defaults filled in. */
-export type PlannedWorkload = Workload & Required<Pick<Workload, "rate" | "timeoutMs" | "recoveryTimeoutMs">>;
+export type PlannedWorkload = Workload & Required<Pick<Workload, "timeoutMs" | "recoveryTimeoutMs">>;
 
 export type Recorded = Operation<Request & { readonly instance?: string; readonly final?: true }>;
 
@@ -45,6 +47,9 @@ export class WorkloadRunner {
   readonly pending = new Set<Recorded>();
   readonly values = new Values();
   readonly placement: Placement;
+  readonly pacer: Pacer;
+  /** The operations that are `unknown` only because their reply could not be read. */
+  readonly unreadable = new Map<Recorded, UnreadableReply>();
   /** How many instances must answer a final read. Set before the test, and lowered after it if fewer remain. */
   minInstances = 1;
   hasRunOutOfMemory = false;
@@ -54,9 +59,9 @@ export class WorkloadRunner {
   /** Undefined unless the model is `list-append`. */
   readonly #transactions: Transactions | undefined;
   readonly #memory = new MemoryGuard();
-  readonly #stopped = new AbortController();
   readonly #logged = new Map<string, { readonly isUsual: boolean; readonly atMs: number }>();
   #isWriting = true;
+  #lastStepMs = 0;
   #loops: readonly Promise<void>[] = [];
 
   constructor(context: ClientContext, workload: PlannedWorkload) {
@@ -64,12 +69,18 @@ export class WorkloadRunner {
     this.workload = workload;
     this.placement = new Placement(context, workload);
     this.#transactions = workload.model === "list-append" ? new Transactions(this.values) : undefined;
-    setMaxListeners(Infinity, this.#stopped.signal);
+    this.pacer = new Pacer(workload, context.exactNow);
   }
 
   /** Writes one new value. */
   newWrite(): Request {
     return this.#transactions?.append() ?? { op: "write", value: this.values.next() };
+  }
+
+  /** One of each form of request besides `newWrite` and `readAll`. `written` is the value of the latest write. */
+  otherForms(written: string): Request[] {
+    if (this.workload.cas) return [{ op: "cas", expected: written, value: this.values.next() }];
+    return this.#transactions?.mixedForms() ?? [];
   }
 
   /** One read of each instance, which the caller has to record. */
@@ -84,6 +95,11 @@ export class WorkloadRunner {
     this.#loops = isExclusive ? [this.#askInRounds()] : this.placement.workers.map((it) => this.#work(it));
   }
 
+  /** A step or its undo may have changed the service's data. See rule 3. */
+  noticeStep(): void {
+    this.#lastStepMs = this.#context.exactNow();
+  }
+
   /** The clients go on reading. A write to a register would hide a value that the service loses as it comes back. */
   stopWriting(): void {
     this.#isWriting = false;
@@ -91,7 +107,7 @@ export class WorkloadRunner {
 
   /** Resolves once the operations in progress have been recorded. */
   async stop(): Promise<void> {
-    this.#stopped.abort();
+    this.pacer.stop();
     await Promise.all(this.#loops);
   }
 
@@ -102,7 +118,7 @@ export class WorkloadRunner {
     const bytes = valuesOf(operation).reduce((sum, { length }) => sum + length, 0);
     if (this.hasRunOutOfMemory || !this.#memory.isFullWith(bytes)) return;
     this.hasRunOutOfMemory = true;
-    this.#stopped.abort();
+    this.pacer.stop();
     this.log("the history no longer fits in memory, so the clients stop");
   }
 
@@ -123,12 +139,10 @@ export class WorkloadRunner {
       return { ...head, end: exactNow(), outcome: "ok", result: this.values.resultOf(model, request, returned) };
     } catch (error) {
       const outcome = error instanceof NotDone ? "failed" : "unknown";
-      return {
-        ...head,
-        end: exactNow(),
-        outcome,
-        error: abridge(messageOf(error)).replace(/\s+/g, " ").trim(),
-      };
+      const message = abridge(messageOf(error)).replace(/\s+/g, " ").trim();
+      const operation: Recorded = { ...head, end: exactNow(), outcome, error: message };
+      if (error instanceof UnreadableReply) this.unreadable.set(operation, error);
+      return operation;
     } finally {
       this.pending.delete(unfinished);
     }
@@ -140,17 +154,19 @@ export class WorkloadRunner {
 
   async #work(worker: PlacedClient): Promise<void> {
     const { exactNow } = this.#context;
-    const { model, rate } = this.workload;
-    const intervalMs = 1000 / rate;
+    const { model } = this.workload;
     // Counted apart, or a client that alternates would read one instance and write to another.
     const turns = { read: 0, write: 0, cas: 0, transaction: 0 };
     let known: string | undefined;
-    // Clients in step would only ever overlap, and never see each other's finished operations.
-    let dueMs = exactNow() + Math.random() * Math.min(intervalMs, 200);
+    /** The start of the latest read that allows this client to overwrite. */
+    let checkedMs = -Infinity;
+    let dueMs = this.pacer.firstDue();
     let readDueMs = dueMs + READ_PAUSE_MS;
     while (await this.#waitUntil(this.#isWriting ? dueMs : Math.max(dueMs, readDueMs))) {
       const isReadDue =
-        model === "set" ? exactNow() >= readDueMs && turns.read < turns.write : turns.read === 0 || Math.random() < 0.5;
+        model === "set"
+          ? exactNow() >= readDueMs && turns.read < turns.write
+          : checkedMs < this.#lastStepMs || Math.random() < 0.5;
       const request: Request =
         this.#transactions?.next(this.#isWriting) ??
         (isReadDue || !this.#isWriting ? { op: "read" } : this.#nextWrite(known));
@@ -159,14 +175,23 @@ export class WorkloadRunner {
       const operation = await this.perform({ ...worker, instance }, request);
       this.record(operation);
       const isOk = operation.outcome === "ok";
+      if (isOk) this.#transactions?.countCommitted(request);
+      if (isRead(request) && (isOk || this.#hasOnlyNetworkFaults())) checkedMs = operation.start;
+      else if (!isOk) checkedMs = -Infinity;
       if (isRead(request)) readDueMs = exactNow() + pauseAfter(operation);
       // An abort, like a mismatch, is part of a healthy service's work.
       else if (request.op === "write" || (request.op === "transaction" && operation.outcome !== "failed"))
         this.#report(worker, isOk, `writes of ${worker.name} ${isOk ? "succeed" : `fail: ${operation.error}`}`);
       const value = isOk && (request.value ?? operation.result);
       known = this.values.isOwn(value) ? value : undefined;
-      dueMs = Math.max(dueMs + intervalMs, exactNow() + (operation.outcome === "unknown" ? BACKOFF_MS : -BURST_MS));
+      const earliestMs = exactNow() + (operation.outcome === "unknown" ? BACKOFF_MS : -BURST_MS);
+      dueMs = Math.max(this.pacer.dueAfter(dueMs), earliestMs);
     }
+  }
+
+  #hasOnlyNetworkFaults(): boolean {
+    const { faults } = this.#context.target;
+    return faults.length > 0 && faults.every(({ operation }) => OPERATIONS[operation.kind].scope === "links");
   }
 
   /** `known` is what the client has just read or written, so that a `cas` has a chance. */
@@ -194,7 +219,7 @@ export class WorkloadRunner {
     for (
       let dueMs = 0;
       await this.#waitUntil(dueMs);
-      dueMs = exactNow() + Math.max(1000 / this.workload.rate, BACKOFF_MS)
+      dueMs = exactNow() + Math.max(this.pacer.usualIntervalMs, BACKOFF_MS)
     ) {
       for (const it of await this.placement.readers()) readers.set(it.name, it);
       for (const [name, reader] of readers) if (!busy.has(name)) busy.set(name, ask(reader));
@@ -204,10 +229,7 @@ export class WorkloadRunner {
 
   /** Resolves with false if the workload is over. */
   async #waitUntil(dueMs: number): Promise<boolean> {
-    const waitMs = dueMs - this.#context.exactNow();
-    const { signal } = this.#stopped;
-    await (waitMs > 0 ? sleep(waitMs, undefined, { signal }).catch(() => undefined) : yieldTurn());
-    return !signal.aborted && !this.#context.signal.aborted;
+    return (await this.pacer.waitUntil(dueMs)) && !this.#context.signal.aborted;
   }
 
   /** Logs when the results of a client change, but not each turn of one that alternates. It begins as `isUsual`. */

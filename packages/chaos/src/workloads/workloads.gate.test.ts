@@ -139,7 +139,7 @@ test.each<[string, Partial<Workload>, string]>([
 
 test.each<[string, Partial<Workload>]>([
   ["no write was acknowledged", { write: "if [ -e down ]; then echo >>calls; exit 1; fi; echo $STEPPE_VALUE >>store" }],
-  ["no read succeeded", { model: "register", read: "[ ! -e down ] && tail -n 1 store" }],
+  ["no read succeeded", { model: "register", read: "if [ -e down ]; then echo >>calls; exit 1; fi; tail -n 1 store" }],
 ])("a workload is unchecked if %s during the test", async (reason, workload) => {
   const onProgress = (line: string) => {
     if (line.startsWith("Ready")) writeFileSync(join(dir, "down"), "");
@@ -232,7 +232,7 @@ test("what a service prints stays text in the terminal", async () => {
   expect(describeResult(result)).not.toMatch(/(?!\n)\p{Cc}/u);
 });
 
-test("a long-lived client is replaced when it dies, hangs or prints something else, and nothing is misread", async () => {
+test("a long-lived client is replaced when it dies, hangs or prints something else, and only the last prevents a pass", async () => {
   const script = `
     const fs = require("node:fs");
     require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
@@ -250,7 +250,10 @@ test("a long-lived client is replaced when it dies, hangs or prints something el
   const report = join(dir, "out");
   // The call that hangs waits this long. Each new client must start within it.
   const scenario = scenarioOf({ client: `"${process.execPath}" client.cjs`, timeoutMs: 15_000 }, 8);
-  expect(await runChaos(new FakeCluster(), scenario, { report })).toMatchObject({ verdict: "passed" });
+  expect(await runChaos(new FakeCluster(), scenario, { report })).toMatchObject({
+    verdict: "error",
+    error: expect.stringMatching(/1 of the replies could not be read: the write of eu#1 failed: expected a line/),
+  });
   const history = readFileSync(join(report, "history.jsonl"), "utf8");
   expect(history).toMatch(/v4".*"unknown","error":"exit code 9"/);
   expect(history).toMatch(/v6".*"unknown","error":"timed out after/);
@@ -295,4 +298,26 @@ test("a transaction that is called aborted, and yet is read, is G1a", async () =
 test("the test does not begin with transactions that print more than their reads", async () => {
   const result = await run({ ...LISTS, transaction: `echo BEGIN; ${TRANSACTION}` }, 0, { readyTimeoutMs: 1 });
   expect(result).toMatchObject({ verdict: "error", error: expect.stringContaining("expected 4, got 5") });
+});
+
+const CHATTY = TRANSACTION.replace("echo $value >>$key", "echo $value >>$key; [ -e quiet ] || echo INSERT 0 1");
+
+test("the test does not begin with a client that prints a line for each append, and the line is shown", async () => {
+  const result = await run({ ...LISTS, transaction: CHATTY }, 0, { readyTimeoutMs: 1 });
+  expect(result).toMatchObject({ verdict: "error", durationMs: 0, error: expect.stringContaining("[INSERT 0 1]") });
+});
+
+test("replies that become unreadable during the test prevent a pass, also of the saved history", async () => {
+  writeFileSync(join(dir, "quiet"), "");
+  const [report, steps] = [join(dir, "out"), [{ atMs: 0, dir, command: "rm quiet; : >calls" }]];
+  const scenario = scenarioOf({ ...LISTS, transaction: CHATTY }, 40, { steps });
+  const result = await runChaos(new FakeCluster(), scenario, { report });
+  expect(result).toMatchObject({ verdict: "error", error: expect.stringMatching(/could not be read.*INSERT 0 1/) });
+  expect(checkSavedHistory(await readSavedHistory(join(report, "history.jsonl"), undefined), {}).verdict).toBe("error");
+});
+
+test("the test does not begin with a cas that never succeeds", async () => {
+  const register = { model: "register", read: "tail -n 1 store", cas: "echo syntax error; exit 2" } as const;
+  const { error } = await run(register, 0, { readyTimeoutMs: 1 });
+  expect(error).toContain("the cas of eu#1 failed: exit code 2: syntax error");
 });

@@ -1,0 +1,77 @@
+// When the clients of a workload make their next operations.
+//
+// At the default rate a client is idle nearly all the time, so a fault would hit no operation. The clients therefore
+// surge while a fault is injected. A `rate` that the user has set is a limit, and holds throughout.
+import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
+import type { Workload } from "../schema/scenario.ts";
+
+/** Each operation may start a process or two. */
+const DEFAULT_RATE = 5;
+const STAGGER_MAX_MS = 200;
+const SURGE_INTERVAL_MS = 1;
+/** The interval grows by this share of a surge's age, so that even a slow step adds only some hundred operations. */
+const SURGE_DECAY = 0.01;
+
+export class Pacer {
+  /** Between the operations of one client, outside a surge. */
+  readonly usualIntervalMs: number;
+  readonly canSurge: boolean;
+  readonly #now: () => number;
+  readonly #waits = new Set<AbortController>();
+  #surge = { startMs: -Infinity, endMs: -Infinity };
+  #isStopped = false;
+
+  constructor({ model, rate }: Workload, now: () => number) {
+    this.usualIntervalMs = 1000 / (rate ?? DEFAULT_RATE);
+    this.canSurge = rate === undefined && model !== "exclusive";
+    this.#now = now;
+  }
+
+  /** Clients in step would only ever overlap, and never see each other's finished operations. */
+  firstDue(): number {
+    return this.#now() + Math.random() * Math.min(this.usualIntervalMs, STAGGER_MAX_MS);
+  }
+
+  /** When a client's next operation is due, if its last one was due at `lastMs`. */
+  dueAfter(lastMs: number): number {
+    const nowMs = this.#now();
+    const { startMs, endMs } = this.#surge;
+    if (lastMs >= endMs + this.usualIntervalMs) return lastMs + this.usualIntervalMs;
+    // The end of a surge leaves the clients in step.
+    if (nowMs >= endMs) return this.firstDue();
+    const intervalMs = SURGE_INTERVAL_MS + (nowMs - startMs) * SURGE_DECAY;
+    return Math.min(lastMs, nowMs) + Math.min(intervalMs, this.usualIntervalMs);
+  }
+
+  startSurge(): void {
+    this.#surge = { startMs: this.#now(), endMs: Infinity };
+    this.#wake();
+  }
+
+  endSurge(): void {
+    this.#surge.endMs = this.#now();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#wake();
+  }
+
+  /** Resolves early when a surge starts, and with false once the workload has stopped. */
+  async waitUntil(dueMs: number): Promise<boolean> {
+    const waitMs = dueMs - this.#now();
+    await (waitMs > 0 && !this.#isStopped ? this.#sleep(waitMs) : yieldTurn());
+    return !this.#isStopped;
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    const wait = new AbortController();
+    this.#waits.add(wait);
+    await sleep(ms, undefined, { signal: wait.signal }).catch(() => undefined);
+    this.#waits.delete(wait);
+  }
+
+  #wake(): void {
+    for (const wait of this.#waits) wait.abort();
+  }
+}
