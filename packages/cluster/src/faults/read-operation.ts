@@ -51,7 +51,7 @@ export function formatOperation(operation: Operation): string {
   const words = OPERATIONS[operation.kind].parameters.flatMap(({ field, flag, type, default: fallback }) => {
     const value = values.get(field);
     if (value === undefined || value === fallback) return [];
-    if (type === "switch") return [`-${flag}`];
+    if (type === "switch") return value ? [`-${flag}`] : [];
     const text = VALUE_TYPES[type].format(value);
     return flag === undefined ? [text] : [`-${flag}`, text];
   });
