@@ -9,6 +9,7 @@ import { type ChaosResult, type ExpectationResult, type RegionTimeline, unchecke
 import type { Check } from "../schema/scenario.ts";
 import { watchRegion } from "../target/observe.ts";
 import type { Prober } from "../workloads/prober.ts";
+import { applyAmidWork, undoAmidWork } from "./amid-work.ts";
 import { describeCheck, runCheck } from "./checks.ts";
 import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
@@ -130,11 +131,11 @@ export class Timeline {
 
   async #perform(event: TimelineEvent): Promise<void> {
     if (event.kind === "check") return await this.#check(event.check, this.#context.signal);
-    if (event.kind === "undo") return await this.injector.undo(event.step);
+    if (event.kind === "undo") return await undoAmidWork(this.#context, () => this.injector.undo(event.step));
     if (event.step.settle) await this.steadyState.regain();
     // The step may take down the servers, which alone know the job of each allocation.
     await this.#context.inventory.refresh();
-    await this.injector.apply(event.step);
+    await applyAmidWork(this.#context, event.step, () => this.injector.apply(event.step));
   }
 
   async #check(check: Check, signal: AbortSignal): Promise<void> {
