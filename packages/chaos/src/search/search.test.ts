@@ -8,7 +8,7 @@ import { fitPlan } from "../scenario/fit.ts";
 import { formatScenario } from "../scenario/format.ts";
 import { endingAt, type Plan, planScenario } from "../scenario/plan.ts";
 import { formatTiming, nameOf } from "../scenario/steps.ts";
-import { type ChaosResult, type Expectation, expectationOf } from "../schema/result.ts";
+import { type ChaosResult, type Expectation, expectationOf, unchecked } from "../schema/result.ts";
 import type { Scenario } from "../schema/scenario.ts";
 import { expectedLayout } from "../target/target.ts";
 import { Search, type SearchOptions } from "./search.ts";
@@ -214,6 +214,20 @@ test.each<[string, System, string]>([
   ],
 ])("a search with %s does not pass", async (_, system, message) => {
   expect(await search(system)).toMatchObject({ verdict: "error", text: expect.stringContaining(message) });
+});
+
+test.each([
+  [false, "error"],
+  [true, "passed"],
+])("a power loss misses the data, and that of another trial reaches it (%s): %s", async (hasHit, verdict) => {
+  const fault = { text: "power-loss eu", startMs: 0, damage: [] };
+  const missed: Partial<ChaosResult> = {
+    verdict: "error",
+    expectations: [unchecked(expectationOf("hits", ["data"], "reaches the data"), "")],
+    faults: [{ ...fault, uncovered: [{ service: "web", reason: "web has no volume" }] }],
+  };
+  const system: System = (_, trial) => (trial === 0 ? missed : hasHit && { faults: [{ ...fault, hasHit }] });
+  expect(await search(system)).toMatchObject({ verdict });
 });
 
 test("a seed always gives the same trials, and in one region they separate its nodes", async () => {

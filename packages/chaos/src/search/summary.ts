@@ -33,7 +33,9 @@ function findingOf(state: SearchState, found: Run, reported: Run, { planOf }: Se
   const { endedMs = 0, trial } = found;
   const { suspectedMs = endedMs, isCutShort } = state.timing;
   const replays = state.runs
-    .filter(({ role, plan, isVoid }) => role === "replay" && plan === reported.plan && !isVoid)
+    .filter(
+      (it) => it.role === "replay" && it.round === state.shrinking?.round && it.plan === reported.plan && !it.isVoid,
+    )
     .filter(({ alarm, result }) => alarm !== undefined || result?.verdict !== "interrupted");
   return {
     trial: trial + 1,
