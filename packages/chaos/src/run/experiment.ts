@@ -214,8 +214,8 @@ export class Experiment {
       ...notesOnPowerLoss(faults, verdict),
       ...notesOnWrites(ledger, ofWrites),
     ];
-    const rates = new Map(plan.workloads.map(({ name, rate }) => [name, rate]));
-    const activity = judged.map((it) => workloadResult(it, 1000 / (rates.get(it.history.name) ?? 1), seen.durationMs));
+    const intervalsMs = new Map(workloads.map(({ workload, pacer }) => [workload.name, pacer.usualIntervalMs]));
+    const activity = judged.map((it) => workloadResult(it, intervalsMs.get(it.history.name) ?? 0, seen.durationMs));
     return {
       ...emptyResult(plan, { verdict, error }),
       ...seen,
