@@ -169,7 +169,8 @@ export function unlessMissing<T>(attempt: () => T): T | undefined {
 /** Replaces a file atomically, creating its directories. Throws if `path` escapes `root` by `..` or a symlink. */
 export function writeInside(root: string, path: string, content: string | Uint8Array, rights: FileRights): void {
   using folder = pinInside(root, dirname(path), { create: true });
-  const temporary = folder.entry(`.${basename(path)}.new`);
+  // By this suffix, the lossy disk of a test cluster tells the agent's writes from the task's.
+  const temporary = folder.entry(`.${basename(path)}.steppe`);
   unlessMissing(() => unlinkSync(temporary));
   const file = openSync(temporary, "wx", rights.mode);
   try {

@@ -39,13 +39,14 @@ export function renderPage(result: ChaosResult, details: Details = detailsOf(res
     section("Probes", probeTable(probes) ?? (!result.workloads && absent("No probe results were recorded."))),
     section("Outages", outageTable(result)),
     section("Faults", faultTable(faults) ?? absent("No fault was injected.")),
-    section("Lost and changed files", damageTable(faults)),
+    section("Lost and changed files", damageTable(faults, "services")),
     section("Replay", result.scenario !== "" && replay(result.scenario)),
     section("Logs", logs.length > 0 ? logLinks(logs.filter((it) => !isOfSteppe(it))) : absent("No logs were saved.")),
     section(
       "Writes to Steppe's own state",
       ledger ? ledgerTables(ledger) : absent("Acknowledged writes were not checked."),
     ),
+    section("Steppe's own lost and changed files", damageTable(faults, "steppe")),
     section("Logs of Steppe's own processes", logLinks(logs.filter(isOfSteppe))),
   ];
   return markup`<!doctype html>

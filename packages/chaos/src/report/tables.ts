@@ -116,11 +116,18 @@ export function faultTable(faults: readonly FaultRecord[]): Content {
   return longTable("steps", ["Step", "From", "Until", "Hit"], rows);
 }
 
-export function damageTable(faults: readonly FaultRecord[]): Content {
+export function damageTable(faults: readonly FaultRecord[], owner: "services" | "steppe"): Content {
   const rows = faults.flatMap(({ text, damage = [] }) =>
     damage
+      .filter(({ isOfSteppe }) => owner === (isOfSteppe ? "steppe" : "services"))
       .toSorted((a, b) => b.bytes - a.bytes)
-      .map(({ machine, path, effect, bytes }) => [markup`<code>${text}</code>`, machine, path, effect, bytes]),
+      .map(({ machine, path, effect, bytes, isKeptByExt4 }) => [
+        markup`<code>${text}</code>`,
+        machine,
+        path,
+        isKeptByExt4 ? `${effect}, unlike on ext4` : effect,
+        bytes,
+      ]),
   );
   return longTable("files", ["Step", "Machine", "File", "Effect", "Bytes"], rows);
 }

@@ -68,7 +68,7 @@ function describeVerdict(result: Pick<ChaosResult, "verdict" | "error" | "expect
     case "passed":
       return `Passed: ${shareOf(expectations, "held")}.`;
     case "violated":
-      return `Failed: ${shareOf(expectations, "violated")}.`;
+      return `Failed: ${shareOf(expectations, "violated")}.${error === undefined ? "" : `\nThe run also had an error: ${error}`}`;
     case "interrupted":
       return durationMs === 0 ? "Interrupted before the test began." : `Interrupted after ${seconds(durationMs)}.`;
     case "error":

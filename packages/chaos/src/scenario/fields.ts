@@ -25,6 +25,7 @@ export const FIELDS = {
     kinds: ["kinds", types.TEXTS],
     overlap: ["overlap", types.SWITCH],
     aim: ["aim", types.SWITCH],
+    ext4: ["ext4", types.SWITCH],
   },
   cluster: {
     regions: ["regions", types.TEXTS],

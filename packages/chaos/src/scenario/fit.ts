@@ -37,13 +37,18 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
   }
   for (const [subject, it] of itemsOf(plan)) inContext(it, subject, () => checkPlace(it, layout));
   const written = plan.steps.map((it) => withServiceSelectors(it, layout));
-  const steps = plan.seed === undefined ? written : randomSteps({ ...plan, seed: plan.seed }, layout);
+  const chosen = plan.seed === undefined ? written : randomSteps({ ...plan, seed: plan.seed }, layout);
+  const steps = plan.ext4 ? chosen.map(onExt4) : chosen;
   rehearse(steps, layout);
   checkHolders(steps, plan);
   checkDrivers(plan, layout.shape);
   // A replay needs the same port only if the scenario asked for it.
   const { httpPort: _, ...shape } = layout.shape;
   return { ...plan, steps, cluster: { ...shape, ...plan.cluster } };
+}
+
+function onExt4(step: PlannedStep): PlannedStep {
+  return step.do?.kind === "power-loss" ? { ...step, do: { ext4: true, ...step.do } } : step;
 }
 
 /** For a cluster that is yet to start, and so will have only the plan's own jobs and services. */

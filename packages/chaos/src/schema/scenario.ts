@@ -26,6 +26,8 @@ export interface Scenario {
   readonly overlap?: boolean;
   /** With `seed`: aims every fault at the tasks of `jobs`, and at Compose services. */
   readonly aim?: boolean;
+  /** Gives every `power-loss` the flag `-ext4`, including random ones and those of a search. */
+  readonly ext4?: boolean;
   /** Default: until 10 s after the last step or check, and at least 30 s with a seed or an untimed step. */
   readonly durationMs?: number;
   /** How long to wait for jobs to run and probes to pass before the test. Default: 2 minutes. */

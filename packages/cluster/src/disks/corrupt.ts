@@ -4,15 +4,12 @@ import { closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, re
 import { join } from "node:path";
 import { namesIn } from "../host/files.ts";
 import { type Corruption, type Disk, type FileDamage, NODE_RECORDS } from "./disks.ts";
+import { isOfSteppe } from "./ownership.ts";
 import { type Random, seeded, withoutIds } from "./random.ts";
 
-interface Candidate {
+interface Candidate extends Pick<FileDamage, "path" | "isOfSteppe"> {
   readonly file: string;
-  /** As in `FileDamage`. */
-  readonly path: string;
 }
-
-const OF_TASKS = /^(alloc|host_volumes)\//;
 
 /** Throws if no file matches. The machines must be down. */
 export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDamage[] {
@@ -23,7 +20,9 @@ export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDam
     const random = seeded(seed, machine);
     const order = ({ path }: Candidate): string => withoutIds(path);
     const chosen = candidates.sort((a, b) => (order(a) < order(b) ? -1 : 1))[random(candidates.length)];
-    return chosen === undefined ? [] : { machine, path: chosen.path, ...damageFile(chosen.file, corruption, random) };
+    if (chosen === undefined) return [];
+    const { file, ...described } = chosen;
+    return { machine, ...described, ...damageFile(file, corruption, random) };
   });
   if (damage.length > 0) return damage;
   const owners = machines.length === 0 ? "the target has no volume, and so" : `${machines.join(", ")} has`;
@@ -32,7 +31,8 @@ export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDam
   );
 }
 
-function candidatesOn({ path: root, prefix, isNode }: Disk, glob: string | undefined): Candidate[] {
+function candidatesOn(disk: Disk, glob: string | undefined): Candidate[] {
+  const { path: root, prefix, isNode } = disk;
   const pattern = glob === undefined ? undefined : patternOf(glob);
   const device = lstatSync(`${root}/.`, { throwIfNoEntry: false })?.dev;
   const walk = (name: string): Candidate[] => {
@@ -40,8 +40,11 @@ function candidatesOn({ path: root, prefix, isNode }: Disk, glob: string | undef
     const info = lstatSync(file, { throwIfNoEntry: false });
     if (info === undefined || info.dev !== device || (isNode && NODE_RECORDS.test(name))) return [];
     if (info.isDirectory()) return namesIn(file).flatMap((it) => walk(join(name, it)));
-    const isWanted = pattern?.test(path) ?? (!isNode || OF_TASKS.test(name));
-    return isWanted && info.isFile() && info.size > 0 && info.nlink === 1 ? [{ file, path }] : [];
+    const isOwn = isOfSteppe(disk, name);
+    const isWanted = pattern?.test(path) ?? (!isNode || !isOwn);
+    return isWanted && info.isFile() && info.size > 0 && info.nlink === 1
+      ? [{ file, path, ...(isOwn && { isOfSteppe: true }) }]
+      : [];
   };
   return namesIn(root).flatMap(walk);
 }

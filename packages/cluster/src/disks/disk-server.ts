@@ -8,26 +8,33 @@ import { Worker } from "node:worker_threads";
 import { createMutex } from "@steppe/model/mutex";
 import { corrupt } from "./corrupt.ts";
 import type { DiskThreadData } from "./disk-thread.ts";
-import type { Disk, DiskChange, FileDamage } from "./disks.ts";
+import type { Disk, DiskChange, DiskOutcome, FileDamage, LastWrite } from "./disks.ts";
 import { fileOf, O_PATH } from "./inodes.ts";
 import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 
 export class DiskServer {
   /** By path. */
   readonly #mounts = new Map<string, Mount>();
+  /** By the path of the disk, and then by allocation. They outlast a mount. */
+  readonly #lastWrites = new Map<string, Map<string | undefined, LastWrite>>();
   readonly #inOrder = createMutex();
 
   /** Except for `mount` and `sync`, nothing may be using the disks. Only those that were mounted are so afterwards. */
-  change(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+  change(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
     return this.#inOrder(async () => {
       const mounts = disks.flatMap(({ path }) => this.#mounts.get(path) ?? []);
       const isMounted = ({ path }: Disk): boolean => this.#mounts.has(path);
-      if (change.kind === "mount") return await this.#mount(disks.filter((it) => !isMounted(it)));
+      if (change.kind === "mount") {
+        await this.#mount(disks.filter((it) => !isMounted(it)));
+        return { damage: [] };
+      }
       const stray = disks.find((it) => change.kind === "power-loss" && !isMounted(it));
       if (stray !== undefined) throw new Error(`the disk of ${stray.machine} is not mounted: restart it first`);
       try {
-        const lost = await Promise.all(mounts.map((it) => it.change(change)));
-        return change.kind === "corrupt" ? corrupt(disks, change) : lost.flat();
+        const lost = await Promise.all(mounts.map((it) => this.#changeMount(it, change)));
+        if (change.kind !== "power-loss") return { damage: change.kind === "corrupt" ? corrupt(disks, change) : [] };
+        const lastWrites = disks.flatMap(({ path }) => [...(this.#lastWrites.get(path)?.values() ?? [])]);
+        return { damage: lost.flat(), lastWrites };
       } finally {
         if (change.kind !== "sync") await this.#mount(mounts.map(({ disk }) => disk));
       }
@@ -49,10 +56,17 @@ export class DiskServer {
     });
   }
 
-  async #mount(disks: readonly Disk[]): Promise<[]> {
+  async #changeMount(mount: Mount, change: DiskChange): Promise<readonly FileDamage[]> {
+    const { damage, lastWrites = [] } = await mount.change(change);
+    const known = this.#lastWrites.get(mount.disk.path) ?? new Map<string | undefined, LastWrite>();
+    for (const write of lastWrites) known.set(write.allocation, write);
+    this.#lastWrites.set(mount.disk.path, known);
+    return damage;
+  }
+
+  async #mount(disks: readonly Disk[]): Promise<void> {
     for (const { path } of disks) this.#mounts.delete(path);
     await Promise.all(disks.map(async (disk) => this.#mounts.set(disk.path, await Mount.open(disk))));
-    return [];
   }
 }
 
@@ -87,13 +101,13 @@ class Mount {
   }
 
   /** Any change but `sync` ends the mount. */
-  async change(change: DiskChange): Promise<FileDamage[]> {
+  async change(change: DiskChange): Promise<DiskOutcome> {
     const reply = once(this.#thread, "message");
     this.#thread.postMessage(change);
     const woken = statfs(fileOf({ fd: this.#top }));
-    const [[damage]] = await Promise.all([reply, woken]);
+    const [[outcome]] = await Promise.all([reply, woken]);
     if (change.kind !== "sync") await this.#ended;
-    return damage;
+    return outcome;
   }
 }
 

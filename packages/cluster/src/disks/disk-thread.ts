@@ -1,6 +1,6 @@
 // The thread that serves one mount. It blocks between requests, and reads its messages whenever `statfs` was called.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
-import type { Disk, DiskChange } from "./disks.ts";
+import type { Disk, DiskChange, DiskOutcome } from "./disks.ts";
 import { FuseServer } from "./fuse.ts";
 import { LossyDisk } from "./lossy-disk.ts";
 
@@ -22,7 +22,8 @@ for (;;) {
   const change: DiskChange | undefined = receiveMessageOnPort(port)?.message;
   if (change === undefined) continue;
   if (change.kind === "sync") lossy.syncAll();
-  port.postMessage(change.kind === "power-loss" ? lossy.losePower(change.seed) : []);
+  const damage = change.kind === "power-loss" ? lossy.losePower(change) : [];
+  port.postMessage({ damage, lastWrites: lossy.lastWrites } satisfies DiskOutcome);
   // After any other change, what the kernel has cached is wrong, and the disk is mounted anew.
   if (change.kind !== "sync") break;
 }

@@ -89,18 +89,30 @@ export interface Uncovered {
 }
 
 /** On a node: the directories of the tasks' output and of the records of their processes, which a fault must leave for its report. */
-export const NODE_RECORDS: RegExp = /^alloc\/(\.supervisor|[^/]+\/alloc\/logs)$/;
+export const NODE_RECORDS: RegExp = /^alloc\/(\.supervisor|[^/]+\/alloc\/logs)(\/|$)/;
 
-/** A line for each machine, which names the files that lost most. */
+/** A line for each machine, which names the files that lost most. Steppe's own files follow in lines of their own. */
 export function describeDamage(damage: readonly FileDamage[], filesMax = 3): string[] {
+  const [ofServices, ofSteppe] = [damage.filter((it) => !it.isOfSteppe), damage.filter((it) => it.isOfSteppe)];
+  return [
+    ...byMachine(ofServices, filesMax),
+    ...byMachine(ofSteppe, filesMax).map((it) => `Steppe's own files: ${it}`),
+  ];
+}
+
+function byMachine(damage: readonly FileDamage[], filesMax: number): string[] {
   return [...new Set(damage.map(({ machine }) => machine))].map((machine) => {
     const own = damage.filter((it) => it.machine === machine).sort((a, b) => b.bytes - a.bytes);
     const total = own.reduce((sum, { bytes }) => sum + bytes, 0);
-    const files = own.slice(0, filesMax).map((it) => `${shortPath(it.path)} (${it.effect}, ${bytesOf(it.bytes)})`);
+    const files = own.slice(0, filesMax).map(describeFile);
     const more = own.length > filesMax ? ` and ${own.length - filesMax} more` : "";
     const count = `${own.length} file${own.length === 1 ? "" : "s"}`;
     return `On ${machine}, ${bytesOf(total)} of ${count} ${total === 1 ? "was" : "were"} lost or changed: ${files.join(", ")}${more}.`;
   });
+}
+
+function describeFile({ path, effect, bytes, isKeptByExt4 }: FileDamage): string {
+  return `${shortPath(path)} (${effect}, ${bytesOf(bytes)}${isKeptByExt4 ? ", unlike on ext4" : ""})`;
 }
 
 /** With short allocation IDs, and without the characters that a terminal would act on. */

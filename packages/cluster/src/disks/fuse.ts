@@ -5,8 +5,9 @@
 // another, as from CREATE on MKNOD.
 import * as fs from "node:fs";
 import { constants as os } from "node:os";
+import { DIRENT, IN, IN_HEADER, OPCODES, OUT_HEADER } from "./fuse-layout.ts";
 import { dataFdOf, type Entry, fail, fileAt, fileOf, type Inode } from "./inodes.ts";
-import { link, mknod } from "./linux.ts";
+import { mknod } from "./linux.ts";
 import type { LossyDisk } from "./lossy-disk.ts";
 
 interface Request {
@@ -19,39 +20,11 @@ interface Request {
 /** Returns the body of the reply, if that has one. */
 type Handler = (request: Request) => unknown;
 
-const [IN_HEADER, OUT_HEADER] = [40, 16];
 const WRITE_MAX = 2 ** 20;
-const OPCODES = {
-  LOOKUP: 1,
-  FORGET: 2,
-  GETATTR: 3,
-  SETATTR: 4,
-  READLINK: 5,
-  SYMLINK: 6,
-  MKNOD: 8,
-  MKDIR: 9,
-  UNLINK: 10,
-  RMDIR: 11,
-  RENAME: 12,
-  LINK: 13,
-  READ: 15,
-  WRITE: 16,
-  STATFS: 17,
-  FSYNC: 20,
-  INIT: 26,
-  OPENDIR: 27,
-  READDIR: 28,
-  RELEASEDIR: 29,
-  FSYNCDIR: 30,
-  BATCH_FORGET: 42,
-  FALLOCATE: 43,
-  RENAME2: 45,
-  SYNCFS: 50,
-} as const;
 const WITHOUT_REPLY: readonly number[] = [OPCODES.FORGET, OPCODES.BATCH_FORGET];
 const [ASYNC_READ, BIG_WRITES, AUTO_INVAL_DATA, MAX_PAGES] = [1, 1 << 5, 1 << 12, 1 << 22];
 const [SET_MODE, SET_UID, SET_GID, SET_SIZE, SET_ATIME, SET_MTIME] = [1, 2, 4, 8, 16, 32];
-const [RENAME_NOREPLACE, FALLOC_KEEP_SIZE, SETGID] = [1, 1, 0o2000];
+const [RENAME_NOREPLACE, FALLOC_KEEP_SIZE, FSYNC_FDATASYNC, SETGID] = [1, 1, 1, 0o2000];
 /** How long the kernel may miss what a program outside the mount has changed. */
 const CACHE_SECONDS = 1;
 
@@ -77,11 +50,11 @@ export class FuseServer {
     for (let opcode = 0; opcode !== OPCODES.STATFS; ) {
       const length = unlessInterrupted(() => fs.readSync(this.#device, this.#input, 0, this.#input.length, null));
       if (length === undefined) continue;
-      opcode = this.#input.readUInt32LE(4);
-      const [errno, body] = this.#handle(opcode, this.#input.subarray(IN_HEADER, length));
+      opcode = this.#input.readUInt32LE(IN_HEADER.opcode);
+      const [errno, body] = this.#handle(opcode, this.#input.subarray(IN_HEADER.end, length));
       if (WITHOUT_REPLY.includes(opcode)) continue;
-      const header = words(OUT_HEADER + body.length, -errno, 0, 0);
-      this.#input.copy(header, 8, 8, 16);
+      const header = words(OUT_HEADER.end + body.length, -errno, 0, 0);
+      this.#input.copy(header, OUT_HEADER.unique, IN_HEADER.unique, IN_HEADER.nodeId);
       unlessInterrupted(() => fs.writevSync(this.#device, [header, body]));
     }
   }
@@ -90,8 +63,13 @@ export class FuseServer {
     const input = this.#input;
     try {
       const handler = this.#handlers.get(opcode) ?? fail("ENOSYS");
-      const inode = this.#disk.inodes.get(long(input, 16) || 1);
-      const reply = handler({ inode, body, uid: input.readUInt32LE(24), gid: input.readUInt32LE(28) });
+      const inode = this.#disk.inodes.get(long(input, IN_HEADER.nodeId) || 1);
+      const reply = handler({
+        inode,
+        body,
+        uid: input.readUInt32LE(IN_HEADER.uid),
+        gid: input.readUInt32LE(IN_HEADER.gid),
+      });
       return [0, Buffer.isBuffer(reply) ? reply : words()];
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
@@ -102,53 +80,83 @@ export class FuseServer {
   #createHandlers(): Record<keyof typeof OPCODES, Handler> {
     const disk = this.#disk;
     const { inodes } = disk;
-    const remove: Handler = (it) => disk.remove(entryOf(it, 0));
+    const remove: Handler = (it) => disk.remove(entryOf(it));
     const rename = (it: Request, at: number): void =>
-      disk.rename(entryOf(it, at), { directory: inodes.get(long(it.body, 0)), name: namesIn(it.body, at)[1] ?? "" });
+      disk.rename(entryOf(it, at), {
+        directory: inodes.get(long(it.body, IN.rename.newDirectory)),
+        name: namesIn(it.body, at)[1] ?? "",
+      });
     return {
       INIT({ body }) {
-        const flags = body.readUInt32LE(12) & (ASYNC_READ | BIG_WRITES | AUTO_INVAL_DATA | MAX_PAGES);
-        return words(7, 31, body.readUInt32LE(8), flags, 0, WRITE_MAX, 1, WRITE_MAX / 4_096, 0, 0, 0, 0, 0, 0, 0, 0);
+        const flags = body.readUInt32LE(IN.init.flags) & (ASYNC_READ | BIG_WRITES | AUTO_INVAL_DATA | MAX_PAGES);
+        return words(
+          7,
+          31,
+          body.readUInt32LE(IN.init.maxReadahead),
+          flags,
+          0,
+          WRITE_MAX,
+          1,
+          WRITE_MAX / 4_096,
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+          0,
+        );
       },
-      LOOKUP: (it) => this.#lookUp(entryOf(it, 0)),
-      FORGET: ({ inode, body }) => inodes.release(inode, long(body, 0)),
+      LOOKUP: (it) => this.#lookUp(entryOf(it)),
+      FORGET: ({ inode, body }) => inodes.release(inode, long(body, IN.forget.lookups)),
       BATCH_FORGET({ body }) {
-        for (let at = 8; at < body.length; at += 16) inodes.release(inodes.get(long(body, at)), long(body, at + 8));
+        for (let at = IN.batchForget.end; at < body.length; at += IN.forgetOne.end)
+          inodes.release(inodes.get(long(body, at + IN.forgetOne.nodeId)), long(body, at + IN.forgetOne.lookups));
       },
       GETATTR: ({ inode }) => attributesReply(inode),
       SETATTR: (it) => this.#setAttributes(it),
       READLINK: ({ inode }) => inode.linkTarget ?? fail("EINVAL"),
       SYMLINK: (it) =>
-        this.#create(it, 0, undefined, (file) =>
-          fs.symlinkSync(Buffer.from(namesIn(it.body, 0)[1] ?? "", "latin1"), file),
+        this.#create(it, IN.symlink.end, undefined, (file) =>
+          fs.symlinkSync(Buffer.from(namesIn(it.body, IN.symlink.end)[1] ?? "", "latin1"), file),
         ),
       MKNOD: (it) =>
-        this.#create(it, 16, it.body.readUInt32LE(0), (file) =>
-          mknod(file, it.body.readUInt32LE(0), it.body.readUInt32LE(4)),
+        this.#create(it, IN.mknod.end, it.body.readUInt32LE(IN.mknod.mode), (file) =>
+          mknod(file, it.body.readUInt32LE(IN.mknod.mode), it.body.readUInt32LE(IN.mknod.device)),
         ),
       MKDIR: (it) =>
-        this.#create(it, 8, it.body.readUInt32LE(0) | (fs.fstatSync(it.inode.fd).mode & SETGID), (file) =>
-          fs.mkdirSync(file),
+        this.#create(
+          it,
+          IN.mkdir.end,
+          it.body.readUInt32LE(IN.mkdir.mode) | (fs.fstatSync(it.inode.fd).mode & SETGID),
+          (file) => fs.mkdirSync(file),
         ),
       LINK: (it) => {
-        const linked = inodes.get(long(it.body, 0));
-        disk.create(entryOf(it, 8), (file) => link(fileOf(linked), file), linked);
-        return this.#lookUp(entryOf(it, 8));
+        const entry = entryOf(it, IN.link.end);
+        disk.link(inodes.get(long(it.body, IN.link.oldNodeId)), entry);
+        return this.#lookUp(entry);
       },
       UNLINK: remove,
       RMDIR: remove,
-      RENAME: (it) => rename(it, 8),
+      RENAME: (it) => rename(it, IN.rename.end),
       // The kernel has checked that nothing is replaced.
-      RENAME2: (it) => (it.body.readUInt32LE(8) === RENAME_NOREPLACE ? rename(it, 16) : fail("EINVAL")),
+      RENAME2: (it) =>
+        it.body.readUInt32LE(IN.rename2.flags) === RENAME_NOREPLACE ? rename(it, IN.rename2.end) : fail("EINVAL"),
       READ: ({ inode, body }) =>
-        this.#output.subarray(0, fs.readSync(dataFdOf(inode), this.#output, 0, body.readUInt32LE(16), long(body, 8))),
-      WRITE: ({ inode, body }) => words(disk.write(inode, long(body, 8), body.subarray(40)), 0),
+        this.#output.subarray(
+          0,
+          fs.readSync(dataFdOf(inode), this.#output, 0, body.readUInt32LE(IN.read.size), long(body, IN.read.offset)),
+        ),
+      WRITE: ({ inode, body }) => words(disk.write(inode, long(body, IN.write.offset), body.subarray(IN.write.end)), 0),
       FALLOCATE({ inode, body }) {
-        const [mode, end] = [body.readUInt32LE(24), long(body, 8) + long(body, 16)];
+        const mode = body.readUInt32LE(IN.fallocate.mode);
+        const end = long(body, IN.fallocate.offset) + long(body, IN.fallocate.length);
         if (mode > FALLOC_KEEP_SIZE) fail("EOPNOTSUPP");
         if (mode === 0 && end > fs.fstatSync(inode.fd).size) disk.truncate(inode, end);
       },
-      FSYNC: ({ inode }) => disk.sync(inode),
+      FSYNC: ({ inode, body }) =>
+        disk.sync(inode, body.readUInt32LE(IN.fsync.flags) & FSYNC_FDATASYNC ? "fdatasync" : "fsync"),
       FSYNCDIR: ({ inode }) => disk.sync(inode),
       SYNCFS: () => disk.syncAll(),
       STATFS({ inode }) {
@@ -160,7 +168,7 @@ export class FuseServer {
       },
       OPENDIR: () => longs(++this.#lastHandle, 0),
       READDIR: (it) => this.#list(it),
-      RELEASEDIR: ({ body }) => this.#listings.delete(long(body, 0)),
+      RELEASEDIR: ({ body }) => this.#listings.delete(long(body, IN.release.handle)),
     };
   }
 
@@ -182,30 +190,35 @@ export class FuseServer {
   }
 
   #setAttributes({ inode, body }: Request): Buffer {
-    const [file, valid] = [fileOf(inode), body.readUInt32LE(0)];
+    const { setattr } = IN;
+    const [file, valid] = [fileOf(inode), body.readUInt32LE(setattr.valid)];
     const owner = (flag: number, at: number): number => (valid & flag ? body.readUInt32LE(at) : -1);
     const time = (flag: number, at: number, nanosAt: number, ms: number): number =>
       valid & flag ? long(body, at) + body.readUInt32LE(nanosAt) / 1e9 : ms / 1e3;
-    if (valid & (SET_UID | SET_GID)) fs.chownSync(file, owner(SET_UID, 76), owner(SET_GID, 80));
-    if (valid & SET_MODE) fs.chmodSync(file, body.readUInt32LE(68) & 0o7777);
-    if (valid & SET_SIZE) this.#disk.truncate(inode, long(body, 16));
+    if (valid & (SET_UID | SET_GID)) fs.chownSync(file, owner(SET_UID, setattr.uid), owner(SET_GID, setattr.gid));
+    if (valid & SET_MODE) fs.chmodSync(file, body.readUInt32LE(setattr.mode) & 0o7777);
+    if (valid & SET_SIZE) this.#disk.truncate(inode, long(body, setattr.size));
     if (valid & (SET_ATIME | SET_MTIME)) {
       const { atimeMs, mtimeMs } = fs.fstatSync(inode.fd);
-      fs.utimesSync(file, time(SET_ATIME, 32, 56, atimeMs), time(SET_MTIME, 40, 60, mtimeMs));
+      fs.utimesSync(
+        file,
+        time(SET_ATIME, setattr.atime, setattr.atimeNs, atimeMs),
+        time(SET_MTIME, setattr.mtime, setattr.mtimeNs, mtimeMs),
+      );
     }
     return attributesReply(inode);
   }
 
   #list({ inode, body }: Request): Buffer {
-    const [handle, offset] = [long(body, 0), long(body, 8)];
+    const [handle, offset] = [long(body, IN.read.handle), long(body, IN.read.offset)];
     if (offset === 0 || !this.#listings.has(handle))
       this.#listings.set(handle, [".", "..", ...fs.readdirSync(fileOf(inode), "latin1")]);
     const names = this.#listings.get(handle) ?? [];
     const entries: Buffer[] = [];
-    for (let [n, room] = [offset, body.readUInt32LE(16)]; n < names.length; n++) {
+    for (let [n, room] = [offset, body.readUInt32LE(IN.read.size)]; n < names.length; n++) {
       const name = names[n] ?? "";
       const padded = Buffer.from(name.padEnd(8 * Math.ceil(name.length / 8), "\0"), "latin1");
-      room -= 24 + padded.length;
+      room -= DIRENT.end + padded.length;
       if (room < 0) break;
       // `..` may lead into the mount, where this thread would wait for itself.
       const stats = fs.lstatSync(fileAt({ directory: inode, name: name === ".." ? "." : name }), {
@@ -243,7 +256,7 @@ function unlessInterrupted(call: () => number): number | undefined {
   }
 }
 
-function entryOf({ inode, body }: Request, at: number): Entry {
+function entryOf({ inode, body }: Request, at = 0): Entry {
   return { directory: inode, name: namesIn(body, at)[0] ?? "" };
 }
 

@@ -17,8 +17,8 @@ export interface Inode {
   fd: number;
   /** For reading and writing, once that was needed. */
   dataFd?: number;
-  /** Where it was last seen. Undefined for the root, and once that name is removed. */
-  entry: Entry | undefined;
+  /** The names under which it was seen, the latest first. Empty for the root, and once they are removed. */
+  entries: readonly Entry[];
   readonly isDirectory: boolean;
   readonly linkTarget: Buffer | undefined;
   /** Whatever happens to it, or below it, is synced at once. */
@@ -27,6 +27,8 @@ export interface Inode {
   references: number;
   /** How many unsynced changes create, rename or remove it. */
   unsyncedNames: number;
+  /** Whether its last change was Steppe's own, and not a service's. */
+  isOfSteppe?: boolean | undefined;
   unsyncedData?: UnsyncedData | undefined;
 }
 
@@ -61,7 +63,9 @@ export class Inodes {
     const known = this.#byKey.get(keyOf(stats));
     if (known !== undefined) closeSync(fd);
     const inode = known ?? this.#add(fd, stats, entry);
-    inode.entry = entry;
+    moveEntry(inode, entry, entry);
+    // A program outside the mount may have renamed the file.
+    inode.entries = inode.entries.slice(0, inode.isDirectory ? 1 : Number(stats.nlink));
     inode.references++;
     return [inode, stats];
   }
@@ -80,7 +84,7 @@ export class Inodes {
       id: ++this.#lastId,
       key: keyOf(stats),
       fd,
-      entry,
+      entries: [],
       isDirectory,
       linkTarget: entry && stats.isSymbolicLink() ? readlinkSync(fileAt(entry), "buffer") : undefined,
       isExempt: isDirectory && (this.#exempt?.test(pathOf(entry)) ?? false),
@@ -117,10 +121,18 @@ export function dataFdOf(inode: Inode): number {
   return inode.dataFd;
 }
 
+/** Records that the inode has lost the name `from`, and has the name `to`. */
+export function moveEntry(inode: Inode, from: Entry | undefined, to: Entry | undefined): void {
+  const others = inode.entries.filter(
+    ({ name, directory }) => ![from, to].some((it) => it?.name === name && it.directory.key === directory.key),
+  );
+  inode.entries = to === undefined ? others : [to, ...others];
+}
+
 /** The inode and the directories above it. */
 export function lineageOf(inode: Inode | undefined): Inode[] {
   const lineage = new Set<Inode>();
-  for (let it = inode; it !== undefined && !lineage.has(it); it = it.entry?.directory) lineage.add(it);
+  for (let it = inode; it !== undefined && !lineage.has(it); it = it.entries[0]?.directory) lineage.add(it);
   return [...lineage];
 }
 
@@ -130,7 +142,7 @@ export function isExempt(inode: Inode | undefined): boolean {
 
 /** From the root, as text. Empty without an entry. */
 export function pathOf(entry: Entry | undefined): string {
-  const names = [entry, ...lineageOf(entry?.directory).map((it) => it.entry)].flatMap((it) => it?.name ?? []);
+  const names = [entry, ...lineageOf(entry?.directory).map((it) => it.entries[0])].flatMap((it) => it?.name ?? []);
   return Buffer.from(names.reverse().join("/"), "latin1").toString();
 }
 

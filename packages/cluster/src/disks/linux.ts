@@ -1,16 +1,19 @@
 // The system calls on files and mounts that Node does not offer.
+import type { BigIntStats } from "node:fs";
 import { checked, ffi } from "../host/libc.ts";
 
 const { functions: libc } = ffi.dlopen(null, {
   mount: { return: "i32", arguments: ["string", "string", "string", "u64", "string"] },
   umount2: { return: "i32", arguments: ["string", "i32"] },
   linkat: { return: "i32", arguments: ["i32", "string", "i32", "buffer", "i32"] },
+  utimensat: { return: "i32", arguments: ["i32", "string", "buffer", "i32"] },
   syscall: { return: "i32", arguments: ["i64", "i64", "buffer", "u64", "u64"] },
 });
 
 const [AT_FDCWD, AT_SYMLINK_FOLLOW, MNT_DETACH] = [-100, 0x400, 2];
 /** glibc exports `mknodat` only since 2.33. */
 const SYS_MKNODAT = process.arch === "arm64" ? 33n : 259n;
+const SECOND_NS = 1_000_000_000n;
 
 export const FILE_SYSTEM = "fuse.steppe";
 
@@ -34,6 +37,15 @@ export function link(existing: string, file: Buffer): void {
 
 export function mknod(file: Buffer, mode: number, device: number): void {
   checked("mknodat", libc.syscall(SYS_MKNODAT, BigInt(AT_FDCWD), terminated(file), BigInt(mode), BigInt(device)));
+}
+
+/** To the nanosecond, unlike `utimes`. Does nothing to another user's file, which one may write but not date. */
+export function setTimes(file: string, { atimeNs, mtimeNs }: BigIntStats): void {
+  const timespecs = [atimeNs, mtimeNs].flatMap((ns) => {
+    const fraction = ((ns % SECOND_NS) + SECOND_NS) % SECOND_NS;
+    return [(ns - fraction) / SECOND_NS, fraction];
+  });
+  libc.utimensat(AT_FDCWD, file, Buffer.from(BigInt64Array.from(timespecs).buffer), 0);
 }
 
 function terminated(text: Buffer): Buffer {

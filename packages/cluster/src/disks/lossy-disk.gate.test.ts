@@ -72,7 +72,7 @@ test("lossy disk: without a sync, a power loss undoes every change", () => {
     machine.disk.syncAll();
     const synced = treeOf(machine.root);
     for (let n = 0; n < 40; n++) machine.change(random);
-    machine.disk.losePower(undefined);
+    machine.disk.losePower();
     expect(treeOf(machine.root), `seed ${seed}`).toEqual(synced);
   }
 });
@@ -94,7 +94,7 @@ test("lossy disk: what was synced and then left alone survives, whatever the see
       const children = (tree.get(path) ?? "/") === "/" ? NAMES.map((it) => join(path, it)) : [];
       for (const child of children) if (!tree.has(child)) promised.set(child, undefined);
     }
-    machine.disk.losePower(seed % 2 === 0 ? seed : undefined);
+    machine.disk.losePower(seed % 2 === 0 ? { seed } : {});
     const tree = treeOf(machine.root);
     expect(new Map([...promised.keys()].map((it) => [it, tree.get(it)])), `seed ${seed}`).toEqual(promised);
     checked += promised.size;
@@ -107,7 +107,7 @@ test("lossy disk: by its seed, a write is lost, kept, or torn at sectors, and th
     const machine = new Machine();
     fs.writeFileSync(join(machine.root, "a"), "o".repeat(2_048));
     machine.disk.write(machine.inode("a"), 0, Buffer.alloc(4_096, "n"));
-    const [damage] = machine.disk.losePower(seed);
+    const [damage] = machine.disk.losePower({ seed });
     const text = fs.readFileSync(join(machine.root, "a"), "utf8");
     expect(damage?.bytes ?? 0).toBe(4_096 - text.replaceAll("o", "").length);
     return text.replace(/o{512}|n{512}/g, (it) => it.charAt(0));

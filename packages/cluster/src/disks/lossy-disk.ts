@@ -3,16 +3,31 @@
 // undoes what is left. Permissions, owners and times are never undone.
 import { fstatSync, ftruncateSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { type Disk, type FileDamage, NODE_RECORDS } from "./disks.ts";
-import { dataFdOf, type Entry, fileAt, type Inode, Inodes, isExempt, pathOf } from "./inodes.ts";
-import { seeded } from "./random.ts";
+import { isDeepStrictEqual } from "node:util";
+import { type Disk, type FileDamage, type LastWrite, NODE_RECORDS, type PowerLossOptions } from "./disks.ts";
+import { dataFdOf, type Entry, fileAt, fileOf, type Inode, Inodes, isExempt, pathOf } from "./inodes.ts";
+import { Journal, type SyncCall } from "./journal.ts";
+import { link, setTimes } from "./linux.ts";
+import { allocationOf, isOfSteppe } from "./ownership.ts";
+import { type Random, seeded } from "./random.ts";
 import { UnsyncedData } from "./unsynced-data.ts";
-import { UnsyncedNames } from "./unsynced-names.ts";
+import { type NameChange, UnsyncedNames } from "./unsynced-names.ts";
+
+/** A file whose unsynced data is gone, with the paths and the size that it had before. */
+interface LostData {
+  readonly inode: Inode;
+  readonly paths: readonly string[];
+  readonly size: number;
+  readonly bytes: number;
+}
 
 export class LossyDisk {
   readonly inodes: Inodes;
   readonly #disk: Disk;
   readonly #names: UnsyncedNames;
+  readonly #journal = new Journal();
+  /** By allocation. */
+  readonly #lastWrites = new Map<string | undefined, { readonly path: string; readonly timeMs: number }>();
 
   /** `rootFd` is the real directory. */
   constructor(disk: Disk, rootFd: number) {
@@ -21,17 +36,37 @@ export class LossyDisk {
     this.#names = new UnsyncedNames(this.inodes);
   }
 
-  /** `make` creates the file. If that is a hard link, `linked` is its inode. */
-  create(entry: Entry, make: (file: Buffer) => void, linked?: Inode): void {
-    const former = linked?.entry;
-    make(fileAt(entry));
-    this.#holding(entry, (inode) => this.#names.add({ inode, to: entry, linked: former }));
+  get lastWrites(): LastWrite[] {
+    const { machine, prefix } = this.#disk;
+    return [...this.#lastWrites].map(([allocation, { path, timeMs }]) => ({
+      machine,
+      allocation,
+      path: join(prefix, path),
+      time: new Date(timeMs).toISOString(),
+    }));
+  }
+
+  /** `make` creates the file. */
+  create(to: Entry, make: (file: Buffer) => void): void {
+    make(fileAt(to));
+    this.#holding(to, (inode) => {
+      // A node agent makes the directories of tasks.
+      if (!inode.isDirectory) this.#noteWrite(inode);
+      this.#journal.touch(inode, true);
+      this.#changeName({ inode, to });
+    });
+  }
+
+  link(inode: Inode, to: Entry): void {
+    link(fileOf(inode), fileAt(to));
+    this.#changeName({ inode, to });
+    this.#noteWrite(inode);
   }
 
   remove(from: Entry): void {
     this.#holding(from, (inode) => {
       (inode.isDirectory ? rmdirSync : unlinkSync)(fileAt(from));
-      this.#names.add({ inode, from });
+      this.#changeName({ inode, from });
     });
   }
 
@@ -40,7 +75,10 @@ export class LossyDisk {
     try {
       this.#holding(from, (inode) => {
         renameSync(fileAt(from), fileAt(to));
-        this.#names.add({ inode, from, to, replaced });
+        // The old name tells who renames: a node agent moves templates and artifacts into place.
+        this.#noteWrite(inode);
+        if (replaced !== undefined) replaced.isOfSteppe = inode.isOfSteppe;
+        this.#changeName({ inode, from, to, replaced });
       });
     } finally {
       if (replaced !== undefined) this.inodes.release(replaced);
@@ -49,17 +87,21 @@ export class LossyDisk {
 
   write(inode: Inode, position: number, data: Buffer): number {
     this.#preserve(inode, position, position + data.length);
-    return writeSync(dataFdOf(inode), data, 0, data.length, position);
+    return this.#changeData(inode, (fd) => writeSync(fd, data, 0, data.length, position));
   }
 
   truncate(inode: Inode, size: number): void {
     this.#preserve(inode, size, Infinity);
-    ftruncateSync(dataFdOf(inode), size);
+    this.#changeData(inode, (fd) => ftruncateSync(fd, size));
   }
 
-  sync(inode: Inode): void {
+  sync(inode: Inode, call: SyncCall = "fsync"): void {
     inode.unsyncedData = undefined;
-    this.#names.sync(inode);
+    if (inode.isDirectory) this.#noteWrite(inode);
+    // What a task keeps must not depend on when its node agent happens to sync.
+    const isOfAgent = this.#disk.isNode && isOfSteppe(this.#disk, pathOf(inode.entries[0]));
+    if (!isOfAgent) this.#journal.sync(inode, call);
+    this.#names.sync(inode, isOfAgent ? Infinity : this.#journal.committed);
   }
 
   syncAll(): void {
@@ -71,24 +113,54 @@ export class LossyDisk {
   }
 
   /** Without a seed, all that was not synced is lost. With one, the oldest changes of names and some data survive. */
-  losePower(seed: number | undefined): FileDamage[] {
+  losePower({ seed, ext4 }: PowerLossOptions = {}): FileDamage[] {
     const { machine, prefix } = this.#disk;
     const randomFor = (purpose: string) => (seed === undefined ? undefined : seeded(seed, `${machine}/${purpose}`));
     this.#names.syncOldest(randomFor(prefix)?.(this.#names.count + 1) ?? 0);
-    const files = this.inodes.all
-      .filter(({ isDirectory }) => !isDirectory)
-      .map((inode) => {
-        const [path, { size }] = [pathOf(inode.entry), fstatSync(inode.fd)];
-        return { inode, path, size, bytes: inode.unsyncedData?.lose(randomFor(path)) ?? 0 };
-      });
-    this.#names.undo();
-    return files.flatMap(({ inode, path, size, bytes }): FileDamage | [] => {
-      const after = pathOf(inode.entry);
-      if (after === path && (bytes === 0 || path === "")) return [];
-      const file = { machine, path: join(prefix, path || after) };
-      if (after === "") return { ...file, effect: "lost file", bytes: size };
-      return { ...file, effect: after === path ? "lost writes" : path === "" ? "lost removal" : "lost rename", bytes };
-    });
+    const files = this.inodes.all.filter(({ isDirectory }) => !isDirectory).map((it) => loseData(it, randomFor));
+    this.#names.undoAfter(this.#journal.committed);
+    const pathsOnExt4 = files.map(({ inode }) => pathsOf(inode));
+    if (!ext4) this.#names.undoAfter(0);
+    return files.flatMap((file, n) => this.#damageOf(file, pathsOnExt4[n] ?? []) ?? []);
+  }
+
+  #damageOf({ inode, paths, size, bytes }: LostData, pathsOnExt4: readonly string[]): FileDamage | undefined {
+    const after = pathsOf(inode);
+    const [gone, back] = [paths.find((it) => !after.includes(it)), after.find((it) => !paths.includes(it))];
+    const path = gone ?? back ?? (bytes > 0 ? paths[0] : undefined);
+    if (path === undefined) return undefined;
+    // The name alone would not have saved a file whose data was never synced.
+    const isEmptied = after.length === 0 && size > 0 && fstatSync(inode.fd).size === 0;
+    return {
+      machine: this.#disk.machine,
+      path: join(this.#disk.prefix, path),
+      effect: effectOf(gone, back),
+      bytes: after.length === 0 ? size : bytes,
+      ...((inode.isOfSteppe ?? isOfSteppe(this.#disk, path)) && { isOfSteppe: true }),
+      ...(!isEmptied && !isDeepStrictEqual(after, pathsOnExt4) && { isKeptByExt4: true }),
+    };
+  }
+
+  #changeName(change: Omit<NameChange, "position">): void {
+    for (const it of [change.inode, change.replaced]) if (it !== undefined) this.#journal.touch(it, false);
+    this.#names.add({ ...change, position: this.#journal.append() });
+  }
+
+  #changeData<T>(inode: Inode, change: (fd: number) => T): T {
+    const before = fstatSync(inode.fd);
+    const result = change(dataFdOf(inode));
+    const { size, blocks } = fstatSync(inode.fd);
+    this.#journal.touch(inode, size !== before.size || blocks !== before.blocks);
+    this.#noteWrite(inode);
+    return result;
+  }
+
+  #noteWrite(inode: Inode): void {
+    const path = pathOf(inode.entries[0]);
+    // A file that was removed while open stores nothing.
+    if (path === "" && !inode.isDirectory) return;
+    inode.isOfSteppe = isOfSteppe(this.#disk, path);
+    if (!inode.isOfSteppe) this.#lastWrites.set(allocationOf(this.#disk, path), { path, timeMs: Date.now() });
   }
 
   #preserve(inode: Inode, start: number, end: number): void {
@@ -105,6 +177,23 @@ export class LossyDisk {
       this.inodes.release(inode);
     }
   }
+}
+
+function loseData(inode: Inode, randomFor: (path: string) => Random | undefined): LostData {
+  const [paths, stats] = [pathsOf(inode), fstatSync(inode.fd, { bigint: true })];
+  const bytes = inode.unsyncedData?.lose(randomFor(paths[0] ?? ""));
+  if (bytes !== undefined) setTimes(fileOf(inode), stats);
+  return { inode, paths, size: Number(stats.size), bytes: bytes ?? 0 };
+}
+
+function pathsOf({ entries }: Inode): string[] {
+  return entries.map(pathOf).sort();
+}
+
+/** `gone` is a path that the file has lost, and `back` one that it has regained. */
+function effectOf(gone: string | undefined, back: string | undefined): FileDamage["effect"] {
+  if (gone === undefined) return back === undefined ? "lost writes" : "lost removal";
+  return back === undefined ? "lost file" : "lost rename";
 }
 
 function unlessMissing<T>(action: () => T): T | undefined {

@@ -1,12 +1,34 @@
 // The creations, renames and removals that were not synced, in their order, and how to undo them.
 //
+// The strict rule for names:
 // 1. Syncing a directory syncs the changes of its entries.
-// 2. Syncing a file or directory also syncs its own name, and those of the directories above it. POSIX does not promise
-//    that, but ext4, XFS and Btrfs do it, and correct programs rely on it.
+// 2. Syncing a file or directory also syncs its own name, and those of the directories above it, as far as ext4 does.
+//    POSIX does not promise that, but correct programs rely on it.
 // 3. A rename is undone whole or not at all.
 // 4. A synced change takes with it the earlier ones that it builds on. So the rest can be undone, newest first.
-import { chmodSync, copyFileSync, fstatSync, lchownSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { type Entry, fileAt, fileOf, type Inode, type Inodes, isExempt, lineageOf, openEntry } from "./inodes.ts";
+import {
+  chmodSync,
+  closeSync,
+  copyFileSync,
+  fstatSync,
+  lchownSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import {
+  type Entry,
+  fileAt,
+  fileOf,
+  type Inode,
+  type Inodes,
+  isExempt,
+  lineageOf,
+  moveEntry,
+  openEntry,
+} from "./inodes.ts";
+import { link, setTimes } from "./linux.ts";
 
 /** A creation has no `from`, and a removal no `to`. */
 export interface NameChange {
@@ -15,8 +37,8 @@ export interface NameChange {
   readonly to?: Entry | undefined;
   /** What had the name `to` before. */
   readonly replaced?: Inode | undefined;
-  /** For a new hard link: the name that the file had already. */
-  readonly linked?: Entry | undefined;
+  /** In the journal. */
+  readonly position: number;
 }
 
 /** Beyond this the oldest are written back, because each holds a descriptor, and perhaps a removed file. */
@@ -37,8 +59,8 @@ export class UnsyncedNames {
   /** Call once the real disk has the change. */
   add(change: NameChange): void {
     const { inode, from, to, replaced } = change;
-    if (replaced !== undefined) replaced.entry = undefined;
-    inode.entry = to;
+    if (replaced !== undefined) moveEntry(replaced, to, undefined);
+    moveEntry(inode, from, to);
     for (const held of heldBy(change)) held.references++;
     inode.unsyncedNames++;
     this.#changes.push(change);
@@ -50,7 +72,8 @@ export class UnsyncedNames {
     for (const change of this.#changes.splice(0, count)) this.#forget(change);
   }
 
-  sync(synced: Inode): void {
+  /** Changes after the position `committed` stay unsynced. */
+  sync(synced: Inode, committed = Infinity): void {
     const named = new Set(lineageOf(synced));
     if (!synced.isDirectory && [...named].every(({ unsyncedNames }) => unsyncedNames === 0)) return;
     const [directories, places] = [new Set([synced]), new Set<string>()];
@@ -59,7 +82,9 @@ export class UnsyncedNames {
     for (const change of this.#changes.reverse()) {
       const { inode, from, to, replaced } = change;
       const entries = [from, to].filter((it) => it !== undefined);
-      if (!named.has(inode) && !entries.some((it) => directories.has(it.directory) || places.has(placeOf(it)))) {
+      const isNeeded =
+        named.has(inode) || entries.some((it) => directories.has(it.directory) || places.has(placeOf(it)));
+      if (!isNeeded || change.position > committed) {
         left.push(change);
         continue;
       }
@@ -72,9 +97,10 @@ export class UnsyncedNames {
     this.#changes = left.reverse();
   }
 
-  /** Undoes them all. The inodes must not be used afterwards, except for their entries. */
-  undo(): void {
-    for (const change of this.#changes.splice(0).reverse()) {
+  /** The inodes must not be used afterwards, except for their entries. */
+  undoAfter(position: number): void {
+    const kept = this.#changes.findLastIndex((it) => it.position <= position) + 1;
+    for (const change of this.#changes.splice(kept).reverse()) {
       try {
         undo(change);
       } catch (error) {
@@ -94,22 +120,30 @@ function heldBy({ inode, from, to, replaced }: NameChange): Inode[] {
   return [inode, from?.directory, to?.directory, replaced].filter((it) => it !== undefined);
 }
 
-function undo({ inode, from, to, replaced, linked }: NameChange): void {
+function undo({ inode, from, to, replaced }: NameChange): void {
   if (from !== undefined && to !== undefined) renameSync(fileAt(to), fileAt(from));
   else if (to !== undefined) rmSync(fileAt(to), { recursive: true, force: true });
   else if (from !== undefined) restore(inode, from);
-  inode.entry = from ?? linked;
+  moveEntry(inode, to, from);
   if (replaced !== undefined && to !== undefined) restore(replaced, to);
 }
 
-/** A removed inode cannot get a name again, so a copy takes its place. Sockets and FIFOs hold no data, and stay away. */
 function restore(inode: Inode, entry: Entry): void {
-  const [stats, file] = [fstatSync(inode.fd), fileAt(entry)];
+  if (!inode.isDirectory && fstatSync(inode.fd).nlink > 0) link(fileOf(inode), fileAt(entry));
+  else recreate(inode, entry);
+  moveEntry(inode, undefined, entry);
+}
+
+/** An inode without a name cannot get one again, so a copy takes its place. Sockets and FIFOs hold no data, and stay away. */
+function recreate(inode: Inode, entry: Entry): void {
+  const [stats, file, removedFd] = [fstatSync(inode.fd, { bigint: true }), fileAt(entry), inode.fd];
   if (inode.linkTarget !== undefined) symlinkSync(inode.linkTarget, file);
   else if (stats.isDirectory()) mkdirSync(file);
   else if (stats.isFile()) copyFileSync(fileOf(inode), file);
   else return;
-  lchownSync(file, stats.uid, stats.gid);
-  if (inode.linkTarget === undefined) chmodSync(file, stats.mode);
-  [inode.fd, inode.entry] = [openEntry(entry), entry];
+  lchownSync(file, Number(stats.uid), Number(stats.gid));
+  if (inode.linkTarget === undefined) chmodSync(file, Number(stats.mode));
+  inode.fd = openEntry(entry);
+  closeSync(removedFd);
+  setTimes(fileOf(inode), stats);
 }

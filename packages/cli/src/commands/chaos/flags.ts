@@ -16,6 +16,7 @@ export const SHARED_FLAGS = {
       `What to probe: a URL, a shell command, service:NAME/PATH, tcp://HOST:PORT or tcp://SERVICE. A service probe passes if
       any instance in a reachable region responds with 2xx. Can be repeated.`,
     ),
+    ext4: flag.toggle("In every power-loss, let a sync also keep earlier changes of other files' names, as ext4 does."),
     "ready-timeout": flag.text(
       "2m",
       "How long to wait for jobs to run and probes to pass before the test. Default: 2m.",

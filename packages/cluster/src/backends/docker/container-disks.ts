@@ -3,7 +3,7 @@
 //
 // Unlike the router and the processes' containers, it mounts a directory of the engine's machine.
 import { dirname, join } from "node:path";
-import type { Disk, DiskChange, FileDamage } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";
 import type { ClusterProcess } from "../../process.ts";
 import { diskServerArguments, type Engine } from "./create-arguments.ts";
@@ -34,7 +34,7 @@ export class ContainerDisks {
     });
   }
 
-  async change(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]> {
+  async change(disks: readonly Disk[], change: DiskChange): Promise<DiskReply> {
     try {
       if (!(await this.#sidecar.responds()))
         await this.#sidecar.start(diskServerArguments(this.#engine, await this.#findVolumes()));

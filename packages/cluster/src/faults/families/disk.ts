@@ -26,6 +26,12 @@ export const DISK_FAULTS: Family<DiskFault> = {
         type: "count",
         help: "Let some unsynced data survive or be torn, as this seed decides. Default: all of it is lost.",
       },
+      {
+        field: "ext4",
+        flag: "ext4",
+        type: "switch",
+        help: "Let a sync also keep the earlier creations, renames and removals of other files, as ext4 does.",
+      },
     ],
     describe: ({ target }) => `Cut the power of ${target}.`,
     needsLossyDisks: true,

@@ -1,5 +1,5 @@
 // What the host and the container that serves the disks agree on.
-import type { Disk, DiskChange, FileDamage } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
 
 /** The container's name within its cluster. */
 export const DISK_SERVER = "disk-server";
@@ -13,7 +13,7 @@ export interface DiskUse {
 export interface Commands {
   ping(): void;
   /** As in `DiskServer`. The paths are those of the engine's machine. */
-  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<FileDamage[]>;
+  changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
   /** For each use, as `isMountedIn` of `DiskServer`. Null if the process was not found. */
   areMounted(uses: readonly DiskUse[]): (boolean | null)[];
   /** The engine cannot remove a volume that has a mount on it. */
