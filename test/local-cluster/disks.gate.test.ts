@@ -65,6 +65,8 @@ test("a power loss leaves what was synced, in an allocation's directory and in a
       msync: "new",
       mmap: "old",
       truncated: "kept",
+      before_fdatasync: "kept",
+      after_fsync: "kept",
       "synced/file": "new",
       "synced/created": "",
       "unsynced/file": "old",
@@ -76,6 +78,7 @@ test("a power loss leaves what was synced, in an allocation's directory and in a
     path.startsWith(volume) ? `${path.slice(volume.length + 1)}: ${effect}, ${bytes}` : [],
   );
   expect(inVolume.sort()).toEqual([
+    "after_fdatasync: lost rename, 0",
     "done: lost file, 0",
     "fsync: lost writes, 9",
     "mmap: lost writes, 3",
@@ -126,13 +129,35 @@ test.for([undefined, 1, 2, 3])(
       Artifacts: [{ GetterSource }],
     });
 
-    await cluster.powerLoss(NODE, seed === undefined ? {} : { seed });
+    const { damage = [], lastWrites } = await cluster.perform({
+      kind: "power-loss",
+      target: NODE,
+      ...(seed && { seed }),
+    });
     await cluster.restart(NODE);
 
     await eventually(() => expect(filesIn(outside)[`starts-${seed}`]).toBe("templateartifact".repeat(2)));
     expect(filesIn(local)).toEqual({ rendered: "template", download: "artifact" });
+    expect(damage.filter(({ isOfSteppe }) => !isOfSteppe)).toEqual([]);
+    expect(lastWrites?.filter(({ allocation }) => allocation && local.includes(allocation))).toEqual([]);
   },
 );
+
+test("a write through a mapping counts as the task's own, and with ext4 a later sync keeps a rename", async () => {
+  const map = `import mmap, os; mmap.mmap(os.open("local/file", os.O_RDWR), 0)[0] = 65`;
+  const rename = `cd ${volume}; echo 1 >epoch.tmp; sync epoch.tmp; mv epoch.tmp epoch; echo 1 >log; sync -d log`;
+  const Templates = [{ DestPath: "local/file", EmbeddedTmpl: "template" }];
+  await run("mapper", `python3 -c '${map}'; ${rename}; :>${outside}/mapped`, { Templates });
+  await eventually(() => expect(filesIn(outside)).toHaveProperty("mapped"));
+
+  const { lastWrites } = await cluster.perform(`power-loss ${NODE} -ext4`);
+
+  expect(lastWrites?.map(({ path }) => path)).toEqual(
+    expect.arrayContaining([expect.stringMatching(/task\/local\/file$/), join(volume, "log")]),
+  );
+  expect(filesIn(volume).epoch).toBe("1\n");
+  await cluster.restart(NODE);
+});
 
 test("a node agent's own database is synced at a checkpoint, so that no power loss can tear it", async () => {
   await cluster.stop(NODE);

@@ -47,4 +47,8 @@ write("truncated", "kept", sync=os.fsync)
 os.truncate("truncated", 1)
 replace("synced", True)
 replace("unsynced", False)
+for sync in os.fdatasync, os.fsync:
+    write(f"before_{sync.__name__}", "kept", sync=os.fsync)
+    os.rename(f"before_{sync.__name__}", f"after_{sync.__name__}")
+    write(f"after_{sync.__name__}", "", sync=sync)
 write("done", "")

@@ -44,6 +44,11 @@ test.each<Claim>([
     faults({ damage: [{ machine: "eu", path: "wal", effect: "flipped", bytes: 1 }] }),
     faults(),
   ],
+  [
+    "own lost and changed files",
+    faults({ damage: [{ machine: "eu", path: "db", effect: "flipped", bytes: 1, isOfSteppe: true }] }),
+    faults({ damage: [{ machine: "eu", path: "db", effect: "flipped", bytes: 1 }] }),
+  ],
   ["seed", { seed: 0 }, {}],
   ["The run ended before the test began.", { durationMs: 0 }, { verdict: "error" }],
   ["No probe results were recorded.", {}, outages()],

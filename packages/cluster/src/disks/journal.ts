@@ -7,6 +7,12 @@ import type { Inode } from "./inodes.ts";
 
 export type SyncCall = "fsync" | "fdatasync";
 
+/**
+ * `layout` is a file's creation or truncation. `growth` is a write that adds length or blocks, which ext4 delays.
+ * `attributes` is any other change.
+ */
+type Aspect = "layout" | "growth" | "attributes";
+
 interface Transaction {
   /** The position of its last change of a name. */
   end: number;
@@ -15,10 +21,7 @@ interface Transaction {
 export class Journal {
   #running: Transaction = { end: 0 };
   #committed = 0;
-  readonly #awaitedBy: Readonly<Record<SyncCall, WeakMap<Inode, Transaction>>> = {
-    fsync: new WeakMap(),
-    fdatasync: new WeakMap(),
-  };
+  readonly #lastChanges = new WeakMap<Inode, Partial<Record<Aspect, Transaction>>>();
 
   /** The changes of names up to this position are committed. */
   get committed(): number {
@@ -30,15 +33,20 @@ export class Journal {
     return ++this.#running.end;
   }
 
-  /** `changesLayout` is for the file's creation, length and blocks. */
-  touch(inode: Inode, changesLayout: boolean): void {
-    this.#awaitedBy.fsync.set(inode, this.#running);
-    if (changesLayout) this.#awaitedBy.fdatasync.set(inode, this.#running);
+  touch(inode: Inode, aspect: Aspect): void {
+    this.#lastChanges.set(inode, { ...this.#lastChanges.get(inode), attributes: this.#running, [aspect]: this.#running });
+  }
+
+  /** Appended data that is cut off again may never have reached the journal. */
+  cancelGrowth(inode: Inode): void {
+    delete this.#lastChanges.get(inode)?.growth;
   }
 
   sync(inode: Inode, call: SyncCall): void {
-    const transaction = inode.isDirectory ? this.#running : this.#awaitedBy[call].get(inode);
-    this.#committed = Math.max(this.#committed, transaction?.end ?? 0);
+    const { layout, growth, attributes } = this.#lastChanges.get(inode) ?? {};
+    const ofFile = call === "fsync" ? [attributes] : [layout, growth];
+    const awaited = inode.isDirectory ? [this.#running] : ofFile;
+    this.#committed = Math.max(this.#committed, ...awaited.map((it) => it?.end ?? 0));
     // Any sync may commit more, by allocating delayed blocks. So later changes may be in another transaction.
     this.#running = { end: this.#running.end };
   }

@@ -1,11 +1,9 @@
 // Random changes and syncs on a real directory, without FUSE. It needs Linux's /proc.
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { type Entry, type Inode, O_PATH } from "./inodes.ts";
-import { LossyDisk } from "./lossy-disk.ts";
 import { type Random, seeded } from "./random.ts";
+import { UnmountedDisk } from "./testing/unmounted-disk.ts";
 
 const NAMES = ["a", "b", "c"];
 
@@ -16,23 +14,13 @@ function treeOf(root: string): Map<string, string> {
   return new Map(paths.map((it) => [it, contentOf(join(root, it))]));
 }
 
-class Machine {
-  readonly root = fs.mkdtempSync(join(tmpdir(), "steppe-disk-"));
-  readonly disk = new LossyDisk(
-    { machine: "m", path: this.root, prefix: "", isNode: false },
-    fs.openSync(this.root, O_PATH),
-  );
+class Machine extends UnmountedDisk {
+  /** The new paths of renames. */
+  readonly moved = new Set<string>();
 
   constructor() {
-    onTestFinished(() => fs.rmSync(this.root, { recursive: true }));
-  }
-
-  entry(path: string): Entry {
-    return { directory: this.inode(dirname(path)), name: basename(path) };
-  }
-
-  inode(path: string): Inode {
-    return path === "." ? this.disk.inodes.get(1) : this.disk.inodes.lookUp(this.entry(path))[0];
+    super();
+    onTestFinished(() => this[Symbol.dispose]());
   }
 
   /** Returns the paths that it may have changed. Many changes are invalid, and fail as they would for a program. */
@@ -52,7 +40,11 @@ class Machine {
       () => disk.create(this.entry(path), (file) => fs.mkdirSync(file)),
       () => disk.truncate(this.inode(path), random(9_000)),
       () => disk.remove(this.entry(path)),
-      () => path !== other && disk.rename(this.entry(path), this.entry(other)),
+      () => {
+        if (path === other) return;
+        disk.rename(this.entry(path), this.entry(other));
+        this.moved.add(other);
+      },
     ];
     try {
       changes[random(changes.length)]?.();
@@ -90,7 +82,10 @@ test("lossy disk: what was synced and then left alone survives, whatever the see
       const path = [".", ...tree.keys()][random(3 * (tree.size + 1))];
       if (path === undefined) continue;
       machine.disk.sync(machine.inode(path));
-      if (path !== ".") promised.set(path, tree.get(path));
+      if ((tree.get(path) ?? "/") === "/") machine.moved.clear();
+      // As on ext4, the sync of a file may not keep the rename of a directory above it.
+      if (path !== "." && ![...machine.moved].some((it) => path.startsWith(`${it}/`)))
+        promised.set(path, tree.get(path));
       const children = (tree.get(path) ?? "/") === "/" ? NAMES.map((it) => join(path, it)) : [];
       for (const child of children) if (!tree.has(child)) promised.set(child, undefined);
     }
@@ -118,3 +113,20 @@ test("lossy disk: by its seed, a write is lost, kept, or torn at sectors, and th
   for (const it of outcomes) expect(it).toMatch(/^[on]{4}n{0,4}$/);
   expect(SEEDS.slice(0, 30).map(outcomeOf)).toEqual(outcomes);
 });
+
+test.for([["a"], ["a", "b"]])(
+  "lossy disk: hard links are links again, with their time, after removing %j",
+  (removed) => {
+    const machine = new Machine();
+    fs.writeFileSync(join(machine.root, "a"), "data");
+    fs.linkSync(join(machine.root, "a"), join(machine.root, "b"));
+    fs.utimesSync(join(machine.root, "a"), 1, 1_000.123_456);
+    const statsOf = (name: string) => fs.statSync(join(machine.root, name), { bigint: true });
+    const { mtimeNs } = statsOf("a");
+    for (const path of removed) machine.play({ call: "remove", path });
+
+    expect(machine.disk.losePower()).toMatchObject([{ path: "/data/a", effect: "lost removal" }]);
+
+    expect(statsOf("a")).toMatchObject({ ino: statsOf("b").ino, nlink: 2n, mtimeNs });
+  },
+);

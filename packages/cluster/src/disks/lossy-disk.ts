@@ -52,7 +52,7 @@ export class LossyDisk {
     this.#holding(to, (inode) => {
       // A node agent makes the directories of tasks.
       if (!inode.isDirectory) this.#noteWrite(inode);
-      this.#journal.touch(inode, true);
+      this.#journal.touch(inode, "layout");
       this.#changeName({ inode, to });
     });
   }
@@ -87,12 +87,23 @@ export class LossyDisk {
 
   write(inode: Inode, position: number, data: Buffer): number {
     this.#preserve(inode, position, position + data.length);
-    return this.#changeData(inode, (fd) => writeSync(fd, data, 0, data.length, position));
+    const before = fstatSync(inode.fd);
+    const length = writeSync(dataFdOf(inode), data, 0, data.length, position);
+    const hasGrown = position + length > before.size || fstatSync(inode.fd).blocks > before.blocks;
+    this.#journal.touch(inode, hasGrown ? "growth" : "attributes");
+    this.#noteWrite(inode);
+    return length;
   }
 
   truncate(inode: Inode, size: number): void {
+    const formerSize = fstatSync(inode.fd).size;
+    const cutsOnlyAppended = size === inode.unsyncedData?.shortestSize;
     this.#preserve(inode, size, Infinity);
-    this.#changeData(inode, (fd) => ftruncateSync(fd, size));
+    ftruncateSync(dataFdOf(inode), size);
+    if (size === formerSize) return;
+    if (cutsOnlyAppended) this.#journal.cancelGrowth(inode);
+    else this.#journal.touch(inode, "layout");
+    this.#noteWrite(inode);
   }
 
   sync(inode: Inode, call: SyncCall = "fsync"): void {
@@ -142,17 +153,8 @@ export class LossyDisk {
   }
 
   #changeName(change: Omit<NameChange, "position">): void {
-    for (const it of [change.inode, change.replaced]) if (it !== undefined) this.#journal.touch(it, false);
+    for (const it of [change.inode, change.replaced]) if (it !== undefined) this.#journal.touch(it, "attributes");
     this.#names.add({ ...change, position: this.#journal.append() });
-  }
-
-  #changeData<T>(inode: Inode, change: (fd: number) => T): T {
-    const before = fstatSync(inode.fd);
-    const result = change(dataFdOf(inode));
-    const { size, blocks } = fstatSync(inode.fd);
-    this.#journal.touch(inode, size !== before.size || blocks !== before.blocks);
-    this.#noteWrite(inode);
-    return result;
   }
 
   #noteWrite(inode: Inode): void {

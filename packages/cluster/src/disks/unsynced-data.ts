@@ -22,6 +22,10 @@ export class UnsyncedData {
     this.#shortestSize = this.#syncedSize;
   }
 
+  get shortestSize(): number {
+ return this.#shortestSize;
+}
+
   /** Call before a write, or with an `end` of Infinity before a truncation. Returns false if it has too much to keep. */
   preserve(start: number, end: number): boolean {
     const syncedEnd = Math.min(end, this.#syncedSize);

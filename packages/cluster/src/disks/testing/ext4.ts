@@ -1,0 +1,94 @@
+// Real ext4 on a loop device over a temporary image. It needs root.
+import { execFileSync } from "node:child_process";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { checked, ffi } from "../../host/libc.ts";
+import type { Step } from "./sequence.ts";
+
+const { functions: libc } = ffi.dlopen(null, { ioctl: { return: "i32", arguments: ["i32", "u64", "buffer"] } });
+const [EXT4_IOC_SHUTDOWN, NOLOGFLUSH] = [0x8004587dn, 2];
+
+export class Ext4 implements Disposable {
+  readonly #folder = fs.realpathSync(fs.mkdtempSync("/dev/shm/steppe-ext4-"));
+  readonly #image = join(this.#folder, "image");
+  readonly #top = join(this.#folder, "mount");
+
+  constructor() {
+    fs.mkdirSync(this.#top);
+    execFileSync("mkfs.ext4", ["-q", "-b4096", "-O^fast_commit", "-Elazy_itable_init=0", this.#image, "32M"]);
+    this.#mount();
+  }
+
+  /** Plays the steps in an empty directory, cuts the power, and returns that directory after the journal's recovery. */
+  afterPowerLoss(steps: readonly Step[]): string {
+    const root = join(this.#top, "root");
+    fs.rmSync(root, { recursive: true, force: true });
+    fs.mkdirSync(root);
+    withFile(root, "r", fs.fsyncSync);
+    for (const step of steps) play(root, step);
+    withFile(this.#top, "r", (fd) => this.#shutDown(fd));
+    execFileSync("umount", [this.#top]);
+    this.#mount();
+    return root;
+  }
+
+  [Symbol.dispose](): void {
+    execFileSync("umount", [this.#top]);
+    fs.rmSync(this.#folder, { recursive: true });
+  }
+
+  /** With a late timer, so that a slow machine commits no more than a fast one. */
+  #mount(): void {
+    execFileSync("mount", ["-t", "ext4", "-o", "loop,commit=600", this.#image, this.#top]);
+  }
+
+  /** The same call would stop the machine's own ext4, so the descriptor must be on the image's loop device. */
+  #shutDown(fd: number): void {
+    const { dev } = fs.fstatSync(fd, { bigint: true });
+    const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
+    const backing = fs.readFileSync(`/sys/dev/block/${major}:${minor}/loop/backing_file`, "utf8").trim();
+    if (backing !== this.#image) throw new Error(`${this.#top} is on ${backing}, and not on ${this.#image}`);
+    checked("ioctl", libc.ioctl(fd, EXT4_IOC_SHUTDOWN, Buffer.from(Uint32Array.of(NOLOGFLUSH).buffer)));
+  }
+}
+
+/** The owner of a file is its ID, by which it is recognized after the power loss. */
+export function make(file: fs.PathLike, { call, id }: Extract<Step, { id: number }>): void {
+  if (call === "mkdir") fs.mkdirSync(file);
+  else fs.writeFileSync(file, "", { flag: "wx" });
+  fs.chownSync(file, id, 0);
+}
+
+function play(root: string, step: Step): unknown {
+  const file = join(root, step.path);
+  switch (step.call) {
+    case "create":
+    case "mkdir":
+      return make(file, step);
+    case "write":
+      return withFile(file, "r+", (fd) => {
+        // An overwrite enters the journal only by the file's time, which some kernels advance once per tick.
+        for (const { mtimeMs } = fs.fstatSync(fd); fs.fstatSync(fd).mtimeMs === mtimeMs; )
+          fs.writeSync(fd, Buffer.alloc(step.length, step.byte), 0, step.length, step.at);
+      });
+    case "truncate":
+      return fs.truncateSync(file, step.size);
+    case "link":
+      return fs.linkSync(file, join(root, step.to));
+    case "rename":
+      return fs.renameSync(file, join(root, step.to));
+    case "remove":
+      return fs.rmSync(file, { recursive: true });
+    default:
+      return withFile(file, "r", step.call === "fsync" ? fs.fsyncSync : fs.fdatasyncSync);
+  }
+}
+
+function withFile(file: string, flags: string, action: (fd: number) => void): void {
+  const fd = fs.openSync(file, flags);
+  try {
+    action(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
