@@ -21,7 +21,7 @@ import { planProbe } from "./probes.ts";
 import { type PlannedStep, readStep, timeSteps, withCommand } from "./steps.ts";
 import { planWorkload } from "./workloads.ts";
 
-export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim"> {
+export interface Plan extends Pick<Scenario, "seed" | "kinds" | "overlap" | "aim" | "ext4"> {
   readonly name: string;
   readonly cluster: ClusterShape;
   /** Of the scenario's own `compose`. A running cluster may have services although the scenario names none. */

@@ -34,7 +34,11 @@ export class Journal {
   }
 
   touch(inode: Inode, aspect: Aspect): void {
-    this.#lastChanges.set(inode, { ...this.#lastChanges.get(inode), attributes: this.#running, [aspect]: this.#running });
+    this.#lastChanges.set(inode, {
+      ...this.#lastChanges.get(inode),
+      attributes: this.#running,
+      [aspect]: this.#running,
+    });
   }
 
   /** Appended data that is cut off again may never have reached the journal. */

@@ -23,8 +23,8 @@ export class UnsyncedData {
   }
 
   get shortestSize(): number {
- return this.#shortestSize;
-}
+    return this.#shortestSize;
+  }
 
   /** Call before a write, or with an `end` of Infinity before a truncation. Returns false if it has too much to keep. */
   preserve(start: number, end: number): boolean {
