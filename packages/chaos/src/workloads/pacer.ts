@@ -38,9 +38,13 @@ export class Pacer {
     const { startMs, endMs } = this.#surge;
     if (lastMs >= endMs + this.usualIntervalMs) return lastMs + this.usualIntervalMs;
     // The end of a surge leaves the clients in step.
-    if (nowMs >= endMs) return this.firstDue();
+    if (!this.isSurging) return this.firstDue();
     const intervalMs = SURGE_INTERVAL_MS + (nowMs - startMs) * SURGE_DECAY;
     return Math.min(lastMs, nowMs) + Math.min(intervalMs, this.usualIntervalMs);
+  }
+
+  get isSurging(): boolean {
+    return this.#surge.endMs === Infinity;
   }
 
   startSurge(): void {

@@ -60,6 +60,8 @@ export class WorkloadRunner {
   readonly #transactions: Transactions | undefined;
   readonly #memory = new MemoryGuard();
   readonly #logged = new Map<string, { readonly isUsual: boolean; readonly atMs: number }>();
+  /** The clients that have had a write acknowledged since the latest step. */
+  readonly #writers = new Set<PlacedClient>();
   #isWriting = true;
   #lastStepMs = 0;
   #loops: readonly Promise<void>[] = [];
@@ -98,6 +100,7 @@ export class WorkloadRunner {
   /** A step or its undo may have changed the service's data. See rule 3. */
   noticeStep(): void {
     this.#lastStepMs = this.#context.exactNow();
+    this.#writers.clear();
   }
 
   /** The clients go on reading. A write to a register would hide a value that the service loses as it comes back. */
@@ -168,13 +171,14 @@ export class WorkloadRunner {
           ? exactNow() >= readDueMs && turns.read < turns.write
           : checkedMs < this.#lastStepMs || Math.random() < 0.5;
       const request: Request =
-        this.#transactions?.next(this.#isWriting) ??
+        this.#transactions?.next(this.#isWriting && !this.#isObserver(worker)) ??
         (isReadDue || !this.#isWriting ? { op: "read" } : this.#nextWrite(known));
       const instances = nearest(await this.placement.instances(), worker.region);
       const instance = instances[turns[request.op]++ % instances.length];
       const operation = await this.perform({ ...worker, instance }, request);
       this.record(operation);
       const isOk = operation.outcome === "ok";
+      if (isOk && !isRead(request)) this.#writers.add(worker);
       if (isOk) this.#transactions?.countCommitted(request);
       if (isRead(request) && (isOk || this.#hasOnlyNetworkFaults())) checkedMs = operation.start;
       else if (!isOk) checkedMs = -Infinity;
@@ -187,6 +191,12 @@ export class WorkloadRunner {
       const earliestMs = exactNow() + (operation.outcome === "unknown" ? BACKOFF_MS : -BURST_MS);
       dueMs = Math.max(this.pacer.dueAfter(dueMs), earliestMs);
     }
+  }
+
+  /** Clients that all wait for their commits would not see what a fault takes back, so in a surge one only reads. */
+  #isObserver(worker: PlacedClient): boolean {
+    const [first, second] = this.#writers;
+    return this.pacer.isSurging && worker === first && second !== undefined;
   }
 
   #hasOnlyNetworkFaults(): boolean {
