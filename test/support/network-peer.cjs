@@ -1,5 +1,5 @@
 // A task for tests of the network. It echoes TCP and UDP at the port "echo". At the port "control" it takes a command
-// and its arguments as a JSON line, and replies with one.
+// and its arguments as a JSON line, and replies with one. Without that port, it takes commands on its standard input.
 const { randomBytes } = require("node:crypto");
 const dgram = require("node:dgram");
 const { on, once } = require("node:events");
@@ -11,6 +11,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const echoPort = Number(process.env.NOMAD_PORT_echo);
 const SINK = "!";
 const received = new Set();
+const watched = new Map();
 let held;
 
 const udp = dgram.createSocket({ type: "udp4", recvBufferSize: 1 << 22 }).bind(echoPort);
@@ -60,6 +61,28 @@ const commands = {
     const socket = dgram.createSocket("udp4");
     socket.send(text, port, host);
     return outcome(once(socket, "message"), timeoutMs).finally(() => socket.close());
+  },
+  /** Only a connected socket learns of an ICMP error. */
+  connectedUdp({ host, port }, timeoutMs) {
+    const socket = dgram.createSocket("udp4");
+    socket.connect(port, host, () => socket.send("."));
+    return outcome(once(socket, "message"), timeoutMs).finally(() => socket.close());
+  },
+  /** Opens a connection for `heard`. */
+  async watch(to, name) {
+    const socket = net.connect(to).on("error", () => {});
+    await roundTrip(socket);
+    const ended = once(socket.resume(), "end").then(
+      () => "FIN",
+      ({ code }) => code,
+    );
+    watched.set(JSON.stringify([to, name]), { socket, ended });
+  },
+  /** Sends `text`, if any. Resolves with "FIN", the code of an error, or "nothing". */
+  heard(to, name, timeoutMs, text) {
+    const { socket, ended } = watched.get(JSON.stringify([to, name]));
+    if (text) socket.write(text);
+    return Promise.race([ended, sleep(timeoutMs, "nothing")]);
   },
   async hold(to) {
     held = net.connect({ ...to, noDelay: true }).on("error", () => {});
@@ -112,12 +135,20 @@ const commands = {
   },
 };
 
-net
-  .createServer((socket) => {
-    const lines = createInterface({ input: socket }).on("error", () => {});
-    lines.once("line", async (line) => {
-      const [name, ...args] = JSON.parse(line);
-      socket.end(JSON.stringify((await commands[name](...args)) ?? null));
+if (process.env.NOMAD_PORT_control === undefined) {
+  createInterface({ input: process.stdin })
+    .on("close", () => process.exit())
+    .on("line", async (line) => {
+      const [id, name, ...args] = JSON.parse(line);
+      console.log(JSON.stringify([id, await commands[name](...args)]));
     });
-  })
-  .listen(Number(process.env.NOMAD_PORT_control));
+} else
+  net
+    .createServer((socket) => {
+      const lines = createInterface({ input: socket }).on("error", () => {});
+      lines.once("line", async (line) => {
+        const [name, ...args] = JSON.parse(line);
+        socket.end(JSON.stringify((await commands[name](...args)) ?? null));
+      });
+    })
+    .listen(Number(process.env.NOMAD_PORT_control));

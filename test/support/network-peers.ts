@@ -26,7 +26,7 @@ export interface PeerOptions {
   readonly mode?: string;
 }
 
-const PROGRAM = readFileSync(join(import.meta.dirname, "network-peer.cjs"), "utf8");
+export const PROGRAM = readFileSync(join(import.meta.dirname, "network-peer.cjs"), "utf8");
 
 export async function runPeer(cluster: BaseCluster, region: string, options: PeerOptions = {}): Promise<Peer> {
   const { job = "peer" } = options;
