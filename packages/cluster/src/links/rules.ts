@@ -50,6 +50,10 @@ export interface Links {
    * `kill` must resolve only when the sockets of the processes are closed. It is called even if the rest fails.
    */
   silence?(machines: readonly string[], kill: () => Promise<unknown>): Promise<void>;
+  /** Whether `killPaused` has an effect. Only the emulator's container sees the processes of the others. */
+  readonly canKillPaused?: boolean;
+  /** Kills all but the first process of these paused containers, so that none runs again when Docker kills the first. */
+  killPaused?(containers: readonly string[]): Promise<void>;
   close(): void | Promise<void>;
 }
 

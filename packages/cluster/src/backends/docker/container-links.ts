@@ -74,6 +74,19 @@ export class ContainerLinks implements Links {
     if (this.#emulator.isOpen) await this.#emulator.client.call("plugIn", container).catch(() => undefined);
   }
 
+  get canKillPaused(): boolean {
+    return this.#emulator.isOpen;
+  }
+
+  async killPaused(containers: readonly string[]): Promise<void> {
+    if (!this.canKillPaused) return;
+    await this.#emulator.client.call("killPaused", containers).catch(({ message }: Error) => {
+      this.onWarning(
+        `The processes of a crashed container may have run for a moment after the others had stopped (${message}).`,
+      );
+    });
+  }
+
   /** Restarts a sidecar that was stopped from outside, by the engine's `statuses`. Resolves with whether the router ran. */
   async repair(statuses: ReadonlyMap<string, string>): Promise<boolean> {
     await this.#inOrder(async () => {

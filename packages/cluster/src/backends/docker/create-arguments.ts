@@ -75,7 +75,7 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
     "--user=0:0",
     "--pid=host",
     "--cap-drop=ALL",
-    ...["NET_ADMIN", "NET_RAW", "SYS_ADMIN", "SYS_PTRACE"].map((name) => `--cap-add=${name}`),
+    ...["KILL", "NET_ADMIN", "NET_RAW", "SYS_ADMIN", "SYS_PTRACE"].map((name) => `--cap-add=${name}`),
     // Each of these would forbid writing the other containers' `arp_ignore`.
     ...["systempaths=unconfined", "apparmor=unconfined", "label=disable"].map((it) => `--security-opt=${it}`),
     // Otherwise the kernel would route the packets that are steered to it.

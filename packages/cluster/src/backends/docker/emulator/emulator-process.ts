@@ -7,6 +7,7 @@ import { CONTROL_PORT, SECRET_VARIABLE } from "../router/protocol.ts";
 import { isInSubnet } from "../subnet.ts";
 import { Containers } from "./containers.ts";
 import { Guests, listProjectNetworks } from "./guests.ts";
+import { killPaused } from "./kill-paused.ts";
 import type { Commands, Settings } from "./protocol.ts";
 
 const INTERFACE_TIMEOUT_MS = 5_000;
@@ -69,6 +70,7 @@ const commands: Commands = {
     containers.plugIn(container);
     steer();
   },
+  killPaused,
   outsiders: () => containers.outsiders,
   attachGuests: () => guests.attach(),
 };

@@ -30,6 +30,8 @@ export interface Commands {
   unplug(machines: readonly string[]): Promise<void>;
   /** For a container, by its ID, that was resumed instead of killed. */
   plugIn(container: string): void;
+  /** As in `Links`. */
+  killPaused(containers: readonly string[]): Promise<void>;
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
   /** Resolves when the containers on the cluster's network are on the Compose project's networks too, with any failures. */
