@@ -13,7 +13,7 @@ import { checkPortIsFree, urlOf } from "../../host/ports.ts";
 import { rejectSuspended } from "../../lifecycle/cluster-home.ts";
 import { FOLDER_VARIABLE } from "../../lifecycle/end-processes.ts";
 import { type ClusterProcess, onEach, type Role } from "../../process.ts";
-import { isTaskAddress } from "../../tasks/task-addresses.ts";
+import { inThread } from "../../tasks/in-thread.ts";
 import { bootstrapConfig, mergeConfigs } from "../../topology/agent-config.ts";
 import {
   type AgentConfig,
@@ -224,7 +224,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
       return agents.some((it) => machineOf(it, this.regions).address === host && it.rpc !== `${host}:${port}`);
     }
     const dataDirs = agents.map(({ id }) => join(this.folder, id, "data"));
-    return await isTaskAddress(dataDirs, host, port);
+    return await inThread("isTaskAddress", dataDirs, host, port);
   }
 
   protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
