@@ -90,6 +90,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     });
     this.#project = projectIn(this.folder);
     this.joined = new JoinedContainers(this.#project.name, this.folder, (text) => this.warn(text));
+    this.joined.onSurvived = (container) => this.links.plugIn(container);
     this.#plan = plan;
     this.links.onWarning = (text) => this.warn(text);
     this.#saved = new Map(Object.entries(parts));
