@@ -5,6 +5,8 @@ export interface RunningContainer {
   readonly id: string;
   /** The flags of `docker` that select another engine than the user's. */
   readonly engine?: readonly string[];
+  /** It must not be killed together with the others. */
+  readonly needsPause?: boolean;
 }
 
 /** What runs on one machine. */

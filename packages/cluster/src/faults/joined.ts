@@ -17,8 +17,8 @@ export interface Joined {
   refresh(): Promise<void>;
   /** Takes the containers with these names down, and brings all others back. Calls `wanted` when earlier calls have ended. */
   hold(wanted: () => ReadonlyMap<string, Outage>): Promise<void>;
-  /** Finds the running containers with these names, for the caller to pause. Later calls wait for `until`. */
-  reserve(names: readonly string[], until: Promise<void>): Promise<Running>;
+  /** Finds the running containers with these names, for the caller to stop. Later calls wait for `until`. */
+  reserve(names: readonly string[], outage: Outage, until: Promise<void>): Promise<Running>;
   /** Those of these names that the engine shows as running. */
   survivors(names: readonly string[]): Promise<string[]>;
 }

@@ -6,8 +6,12 @@
 // 4. Silence the network of machines without power. Any earlier, a service would go idle before it stops. Any later, the
 //    kernel would close its connections.
 // 5. Kill, unless it is a freeze.
-import { pauseTogether } from "../host/docker.ts";
+//
+// Docker's own kill lets a paused container run again for a moment. Where `Links.killPaused` cannot prevent that, a crash
+// kills containers in step 2.
+
 import { sendSignal } from "../host/process-table.ts";
+import { killTogether, pauseTogether } from "../host/stop-containers.ts";
 import { onEach } from "../process.ts";
 import type { Running } from "../running.ts";
 import type { Applied, Targets } from "./declaration.ts";
@@ -15,7 +19,7 @@ import { OPERATIONS, type Operation } from "./operations.ts";
 
 /**
  * The faults are of one kind, and `inject` has their family apply them. Resolves with the instant of step 2, or with
- * undefined if Docker could not pause a container.
+ * undefined if Docker could not stop a container.
  */
 export async function startOutage(
   { reserve, joined, links }: Targets,
@@ -23,6 +27,7 @@ export async function startOutage(
   inject: () => Promise<void>,
 ): Promise<Date | undefined> {
   const [declaration] = faults.map(({ operation }) => OPERATIONS[operation.kind]);
+  const { outage = "crashed", isSilent } = declaration ?? {};
   const ids = faults.flatMap(({ parts }) => parts);
   const names = faults.flatMap(({ containers = [] }) => containers);
   const containers = names.length > 0 ? joined() : undefined;
@@ -33,16 +38,19 @@ export async function startOutage(
   // Nothing is awaited between these calls. So the family's work is next in each machine's queue, and completes the fault
   // even if a step fails. And two outages reserve their machines in the same order, so neither waits for the other for ever.
   const found = reserve(ids, released);
-  if (containers !== undefined) found.push(containers.reserve(names, released));
+  if (containers !== undefined) found.push(containers.reserve(names, outage, released));
   const injected = inject();
   const run = async (): Promise<Date | undefined> => {
     const machines = await Promise.all(found);
-    const instant = await stopAll(machines);
-    if (declaration?.outage !== "crashed") return instant;
-    const kill = (): Promise<void> =>
-      onEach([onEach(machines, (it) => it.killTasks?.()).finally(release), injected], (it) => it);
+    const instant = await stopAll(machines, outage === "frozen" || links.canKillPaused === true);
+    if (outage === "frozen") return instant;
+    const killTasks = async (): Promise<void> => {
+      await onEach(machines, (it) => it.killTasks?.());
+      await links.killPaused?.(machines.flatMap(({ containers = [] }) => containers.map(({ id }) => id)));
+    };
+    const kill = (): Promise<void> => onEach([killTasks().finally(release), injected], (it) => it);
     const ofContainers = containers?.known.flatMap(({ name, machine }) => (names.includes(name) ? machine : [])) ?? [];
-    if (declaration.isSilent && links.silence) await links.silence([...new Set([...ids, ...ofContainers])], kill);
+    if (isSilent && links.silence) await links.silence([...new Set([...ids, ...ofContainers])], kill);
     else await kill();
     return instant;
   };
@@ -51,13 +59,16 @@ export async function startOutage(
   return await stopped;
 }
 
-async function stopAll(machines: readonly Running[]): Promise<Date | undefined> {
+async function stopAll(machines: readonly Running[], pausesAll: boolean): Promise<Date | undefined> {
+  const containers = machines.flatMap((it) => it.containers ?? []);
+  const toKill = containers.filter(({ needsPause }) => !pausesAll && !needsPause);
   // Docker takes long to begin, so signals that went first would be far ahead.
-  const isPaused = await pauseTogether(machines.flatMap(({ containers = [] }) => containers));
+  const isPaused = await pauseTogether(containers.filter((it) => !toKill.includes(it)));
   // Each signal may cost this process its processor, so the user's tasks come before Steppe's own processes.
   for (const { tasks = [] } of machines) for (const target of tasks) sendSignal(target, "SIGSTOP");
-  const instant = new Date();
+  const signalled = new Date();
   for (const machine of machines) machine.stopProcess?.();
+  const instant = toKill.length > 0 ? await killTogether(toKill) : signalled;
   await onEach(machines, (it) => it.finishStop?.());
   return isPaused ? instant : undefined;
 }

@@ -2,7 +2,6 @@
 // would hang its caller, so every call has a deadline.
 import { type ChildProcessByStdio, execFile, execFileSync, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import type { RunningContainer } from "../running.ts";
 
 export interface DockerOptions {
   /** More variables for the CLI: `--env NAME` passes one to a container without showing it in the process list. */
@@ -75,23 +74,6 @@ export async function pauseContainer(
       if (attempt >= PAUSE_ATTEMPTS || !String(error).includes("unable to freeze")) throw error;
     }
   }
-}
-
-/**
- * One call of the CLI sends the requests for all its containers at once. Resolves with false if one may still run: a
- * rootless engine on cgroups v1 cannot pause at all, but can kill.
- */
-export async function pauseTogether(containers: readonly RunningContainer[]): Promise<boolean> {
-  const engines = new Map(containers.map(({ engine = [] }) => [String(engine), engine]));
-  const calls = [...engines].map(async ([key, flags]) => {
-    const ids = containers.flatMap(({ id, engine = [] }) => (String(engine) === key ? id : []));
-    return await docker(...flags, "pause", ...ids).then(
-      () => [],
-      () => Promise.allSettled(ids.map((id) => pauseContainer(id, {}, flags))),
-    );
-  });
-  const retries = (await Promise.all(calls)).flat();
-  return retries.every((it) => it.status === "fulfilled" || /not running|no such container/i.test(String(it.reason)));
 }
 
 export async function engineAddress(): Promise<string> {

@@ -126,8 +126,10 @@ export class ContainerBackend implements Backend {
 
   async findRunning(): Promise<Running> {
     this.#checkOpen();
-    const own = this.seen.status === "running" ? [{ id: this.name }] : [];
-    return { containers: [...own, ...((await this.tasks?.findRunning()) ?? [])] };
+    const tasks = (await this.tasks?.findRunning()) ?? [];
+    // An agent that saw its docker tasks end would report them as failed.
+    const own = this.seen.status === "running" ? [{ id: this.name, needsPause: tasks.length > 0 }] : [];
+    return { containers: [...own, ...tasks] };
   }
 
   async remove(): Promise<void> {

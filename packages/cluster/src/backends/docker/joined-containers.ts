@@ -92,13 +92,13 @@ export class JoinedContainers implements Joined {
     });
   }
 
-  reserve(names: readonly string[], until: Promise<void>): Promise<Running> {
+  reserve(names: readonly string[], outage: Outage, until: Promise<void>): Promise<Running> {
     const found = this.#inOrder(async () => {
       const running = (await this.#list()).filter((it) => names.includes(nameOf(it)) && it.State.Status === "running");
       for (const { Id, NetworkSettings } of running)
-        if (!this.#held.has(Id)) this.#held.set(Id, { outage: "frozen", ports: NetworkSettings.Ports ?? {} });
+        if (!this.#held.has(Id)) this.#held.set(Id, { outage, ports: NetworkSettings.Ports ?? {} });
       this.#save();
-      return { containers: running.map(({ Id }) => ({ id: Id })) };
+      return { containers: running.map(({ Id, HostConfig }) => ({ id: Id, needsPause: HostConfig.AutoRemove })) };
     });
     void this.#inOrder(() => until);
     return found;
