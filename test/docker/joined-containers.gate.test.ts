@@ -70,7 +70,10 @@ beforeAll(async () => {
   // It also stands for an engine whose networks have IPv6 by default, which older engines have no option for.
   const wrapper = `#!/bin/sh
 case "$*" in *--ipv6*) ;; "network create "*) set -- "$@" --ipv6 --subnet=fd00:77::/64; esac
-case "$1" in kill|pause) [ "$2" != "$(cat '${PRETEND}' 2>/dev/null)" ] || exit 0; esac
+case "$1" in kill|pause)
+  for word; do shift; [ "$word" = "$(cat '${PRETEND}' 2>/dev/null)" ] || set -- "$@" "$word"; done
+  [ $# -gt 1 ] || exit 0
+esac
 exec '${real}' "$@"`;
   mkdirSync(join(cwd, "bin"));
   writeFileSync(join(cwd, "bin/docker"), wrapper, { mode: 0o755 });
