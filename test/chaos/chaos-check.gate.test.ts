@@ -41,6 +41,13 @@ test.each([
   expect(stdout + stderr).not.toMatch(/(?!\n)\p{Cc}/u);
 });
 
+test("-initial and -ignore-field apply, and any other field that is ignored gets a note", async () => {
+  const call = { op: "write", value: 1, ttl: 60 };
+  const write = JSON.stringify({ client: "d", key: "x", call, start: 1, end: 2, outcome: "ok", shard: 3 });
+  const result = await check(read(0) + read(1) + write, "-model", "register", "-initial", "0", "-ignore-field", "ttl");
+  expect(result).toMatchObject({ status: 0, stderr: 'Note: The unknown field "shard" is ignored.\n' });
+});
+
 test("a run whose reads are large stops its clients in time, and undoes its fault", async () => {
   const script = `
     import { FakeCluster } from "${new URL("../../packages/chaos/src/run/testing/fake-cluster.ts", import.meta.url)}";

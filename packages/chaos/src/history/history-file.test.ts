@@ -93,6 +93,7 @@ test.each<[string, string, string]>([
 test.each([
   { process: 3, index: 7, type: "ok", f: "read", value: 1, time: 5, reason: "none", op: "read", env: "ci" },
   { region: null, error: null, call: { op: "read", final: null } },
+  { call: { op: "read", key: "x", value: 1, node: "n1" } },
   { outcome: "unknown", end: null, result: null },
   { call: { op: "write", value: 2, final: true, instance: "a" } },
   { call: { op: "cas", expected: 1, value: 2 }, result: "OK" },
@@ -132,6 +133,13 @@ test.each<[string | Buffer, string]>([
   [changed({ call: { ...CAS, result: false }, result: undefined }), 'did you mean "result" beside "call"?'],
   [changed({ call: CAS, result: "false" }), 'has a cas whose result is "false"'],
   [changed({ call: CAS, result: 0 }), "has a cas whose result is 0"],
+  [changed({ call: { op: "read", key: "y" } }), 'unknown field "key" in "call", which could change the verdict'],
+  [changed({ call: { op: "write", value: 2, expected: 1 } }), 'unknown field "expected" in "call"'],
+  [changed({ error: "timeout" }), '"error" that contradicts its outcome'],
+  [changed({ type: "info" }), '"type" that contradicts its outcome'],
+  [changed({ result: null, value: 1 }), 'move the answer to "result"'],
+  ['{"workload":"x","model":"register","starts_at":0}', 'unknown field "starts_at"'],
+  ['{"workload":"x","model":"register","max_lag":5}', "max_lag applies only to the set model"],
   [changed({ incomplete: "cut short" }), "did you mean it in a workload line?"],
   ['{"workload":"x","model":"set","Incomplete":"cut short"}', 'did you mean "incomplete"?'],
   ['{"start":1,"end":2}', 'expected "call", or a string in "workload" or "fault"'],
@@ -142,4 +150,11 @@ test.each<[string | Buffer, string]>([
 
 test("CRLF counts as one line end, also across two reads of the file", async () => {
   await expect(check(`${" ".repeat(65_535)}\r\n\r\n?`)).rejects.toThrow(/^line 3 /);
+});
+
+test("a workload line gives a register's initial value with all its digits", async () => {
+  const head = '{"workload":"x","model":"register","initial":9007199254740993}';
+  const reading = (first: string) => check([head, read(first, 0), after("1", "2", "2")].join("\n"));
+  expect(await reading("9007199254740993")).toContain("Passed");
+  expect(await reading("9007199254740992")).toContain("VIOLATED");
 });

@@ -1,5 +1,6 @@
 // A saved history: JSON lines with the operations of all workloads, their models, and the faults. See docs/testing/workloads.md.
 
+import { isDeepStrictEqual } from "node:util";
 import {
   envelopeProblem,
   ISOLATIONS,
@@ -10,6 +11,7 @@ import {
   type Operation,
   operationProblem,
   quote,
+  type Value,
 } from "@steppe/checkers";
 import { own, setOwn } from "@steppe/model";
 import { decide } from "../expectations/verdict.ts";
@@ -17,9 +19,9 @@ import { type FaultTimes, judgeWorkload, type WorkloadHistory } from "../expecta
 import { COUNT, type Field, oneOf, readFields, SWITCH } from "../schema/field-types.ts";
 import type { ExpectationResult } from "../schema/result.ts";
 import { ExactTimes, ExactValues } from "./exact-numbers.ts";
-import { isJepsenHistory, readJepsenHistory } from "./jepsen.ts";
+import { isJepsenHistory, readJepsenHistory } from "./jepsen/jepsen.ts";
 import { chunksOf, InvalidLine, type JsonLine, type JsonObject, readJsonLines } from "./json-lines.ts";
-import { refuseStrayFields } from "./stray-fields.ts";
+import { type FieldOptions, refuseStrayFields, unknownField, unknownFields } from "./stray-fields.ts";
 
 export interface SavedHistory {
   readonly workloads: readonly WorkloadHistory[];
@@ -29,6 +31,11 @@ export interface SavedHistory {
 export interface HistoryCheck {
   readonly verdict: "passed" | "violated" | "error";
   readonly expectations: readonly ExpectationResult[];
+}
+
+export interface ReadOptions extends FieldOptions {
+  /** What every register holds before its first write. */
+  readonly initial?: Value | undefined;
 }
 
 type WorkloadOptions = Omit<WorkloadHistory, "name" | "model" | "operations">;
@@ -42,12 +49,19 @@ const WORKLOAD_OPTIONS = {
     { expected: "a reason", accepts: () => true, read: (it) => (it ? String(it) : undefined) },
   ],
   isolation: ["isolation", oneOf(ISOLATIONS)],
+  initial: [
+    "initial",
+    { expected: "a string or a number", accepts: (it) => ["string", "number", "bigint"].includes(typeof it) },
+  ],
   recovers: ["recovers", SWITCH],
   recovery_timeout: ["recoveryTimeoutMs", MILLISECONDS],
   min_instances: ["minInstances", COUNT],
   converges: ["converges", SWITCH],
   max_lag: ["maxLagMs", MILLISECONDS],
 } as const satisfies Record<string, Field<keyof WorkloadOptions>>;
+
+/** The options that only one model has. */
+const MODEL_BY_OPTION = { isolation: "list-append", initial: "register", converges: "set", max_lag: "set" };
 
 const WORKLOAD_FIELDS = ["workload", "model", ...Object.keys(WORKLOAD_OPTIONS)];
 const FAULT_FIELDS = ["fault", "start", "injection", "end"];
@@ -95,7 +109,12 @@ const HEAD_BYTES = 64 * 1024;
  * Reads Steppe's format, or Jepsen's. `model` applies to the keys that the file does not declare, and `isolation` to all
  * transactions. Rejects with the first line that is invalid.
  */
-export async function readSavedHistory(file: string, model?: ModelName, isolation?: Isolation): Promise<SavedHistory> {
+export async function readSavedHistory(
+  file: string,
+  model?: ModelName,
+  isolation?: Isolation,
+  options: ReadOptions = {},
+): Promise<SavedHistory> {
   const rest = chunksOf(file);
   const head: Buffer[] = [];
   for (let size = 0; size < HEAD_BYTES; size += head.at(-1)?.length ?? 0) {
@@ -107,13 +126,21 @@ export async function readSavedHistory(file: string, model?: ModelName, isolatio
     yield* head;
     yield* rest;
   })();
-  const reader = new HistoryReader(model);
+  const reader = new HistoryReader(model, options);
   const isJepsens = isJepsenHistory(Buffer.concat(head).toString("latin1"));
   if (!isJepsens) await readJsonLines(file, chunks, (line) => reader.add(line));
-  const workloads = isJepsens ? await readJepsenHistory(file, chunks, model) : [...reader.workloads.values()];
+  const workloads = isJepsens ? await readJepsenHistory(file, chunks, model, options) : [...reader.workloads.values()];
   if (isolation !== undefined && workloads.length > 0 && workloads.every((it) => it.model !== "list-append"))
     throw new Error("-isolation applies only to the list-append model");
-  return { workloads: workloads.map((it) => withIsolation(it, isolation)), faults: reader.faults };
+  const { initial } = options;
+  if (initial !== undefined && workloads.length > 0 && workloads.every((it) => it.model !== "register"))
+    throw new Error("-initial applies only to the register model");
+  return {
+    workloads: workloads.map((it) =>
+      it.model === "register" && initial !== undefined ? { ...it, initial } : withIsolation(it, isolation),
+    ),
+    faults: reader.faults,
+  };
 }
 
 function withIsolation(workload: WorkloadHistory, isolation = workload.isolation): WorkloadHistory {
@@ -129,18 +156,24 @@ class HistoryReader {
   readonly workloads = new Map<string, OpenWorkload>();
   readonly faults: FaultTimes[] = [];
   readonly #model: ModelName | undefined;
+  readonly #options: FieldOptions;
+  readonly #noted = new Set<string>();
   readonly #values = new Map<string, ExactValues>();
   readonly #times = new ExactTimes(() => this.#timesSoFar());
 
-  constructor(model: ModelName | undefined) {
+  constructor(model: ModelName | undefined, options: FieldOptions) {
     this.#model = model;
+    this.#options = options;
   }
 
   add({ object: line, numbers }: JsonLine): void {
+    for (const name of this.#options.ignoredFields ?? [])
+      for (const object of [line, Object(line.call)]) Reflect.deleteProperty(object, name);
     dropNulls(line, "result");
     this.#times.read(line, numbers);
     if (line.call === undefined && typeof line.fault === "string") this.#addFault(line.fault, line);
-    else if (line.call === undefined && typeof line.workload === "string") this.#addWorkload(line.workload, line);
+    else if (line.call === undefined && typeof line.workload === "string")
+      this.#addWorkload(line.workload, line, numbers);
     else this.#addOperation(line, numbers);
   }
 
@@ -158,13 +191,19 @@ class HistoryReader {
     });
   }
 
-  #addWorkload(name: string, line: JsonObject): void {
-    refuseStrayFields([{ object: line, fields: WORKLOAD_FIELDS, where: "" }]);
+  #addWorkload(name: string, line: JsonObject, numbers: JsonLine["numbers"]): void {
+    const place = { object: line, fields: WORKLOAD_FIELDS, where: "" };
+    refuseStrayFields([place]);
+    for (const field of unknownFields(place)) refuse(unknownField(field));
     if (!isModel(line.model))
       throw new InvalidLine(`has no valid model: expected one of ${Object.keys(MODELS).join(", ")}`);
     if (this.workloads.has(name)) throw new InvalidLine(`declares ${quote(name)} again, or after its operations`);
     const errorFor = (field: string, problem: string): Error =>
       new InvalidLine(`has a workload whose ${field} ${problem}`);
+    for (const [field, model] of Object.entries(MODEL_BY_OPTION))
+      if (own(line, field) !== undefined && line.model !== model)
+        throw errorFor(field, `applies only to the ${model} model`);
+    line.initial = this.#valuesOf(name).read(line.initial, "initial", numbers.get("initial") ?? []);
     this.#declare(
       name,
       line.model,
@@ -178,14 +217,15 @@ class HistoryReader {
     // A field is known only where it has a meaning: other tools put a read's result in "value" as well.
     const inCall = VALUE_FIELDS.get(call.op) ?? [];
     const beside = line.call === undefined ? ["workload", "fault"] : call.op === "write" ? [] : ["result"];
-    refuseStrayFields([
-      { object: line, fields: [...OPERATION_FIELDS, ...beside], where: 'beside "call"' },
-      { object: call, fields: [...CALL_FIELDS, ...inCall], where: 'in "call"' },
-    ]);
+    const outer = { object: line, fields: [...OPERATION_FIELDS, ...beside], where: 'beside "call"' };
+    const inner = { object: call, fields: [...CALL_FIELDS, ...inCall], where: 'in "call"' };
+    refuseStrayFields([outer, inner]);
     if (line.incomplete) throw new InvalidLine('has "incomplete" in an operation; did you mean it in a workload line?');
     if ((line.call ?? line.client ?? line.key) === undefined)
       throw new InvalidLine('is of no known kind: expected "call", or a string in "workload" or "fault"');
     refuse(envelopeProblem(line));
+    refuse(contradictionIn(line, call));
+    for (const field of unknownFields(outer)) if (field !== "result") this.#noteIgnored(field);
     const operation = line as unknown as Operation;
     const { key } = operation;
     const workload = this.workloads.get(key) ?? (this.#model && this.#declare(key, this.#model));
@@ -193,16 +233,29 @@ class HistoryReader {
       throw new InvalidLine(`has the key ${quote(key)}, whose model is not declared: pass -model`);
     const readExactly = (holder: JsonObject, name: string, field: string): void => {
       const written = numbers.get(field);
-      if (written === undefined) return;
-      const values = this.#values.get(key) ?? new ExactValues();
-      this.#values.set(key, values);
-      setOwn(holder, name, values.read(own(holder, name), field, written));
+      if (written !== undefined) setOwn(holder, name, this.#valuesOf(key).read(own(holder, name), field, written));
     };
     for (const name of inCall) readExactly(call, name, `call.${name}`);
     if ((call.op === "read" || call.op === "transaction") && operation.outcome === "ok")
       readExactly(line, "result", "result");
     refuse(operationProblem(workload.model, operation));
+    // Anything in a call may change its meaning, unless it repeats the key or the result.
+    for (const field of unknownFields(inner)) {
+      const twin = field === "key" ? key : field === "value" || field === "result" ? line.result : undefined;
+      if (!isDeepStrictEqual(own(call, field), twin)) refuse(unknownField(field, ' in "call"'));
+    }
     workload.operations.push(operation);
+  }
+
+  #noteIgnored(field: string): void {
+    if (!this.#noted.has(field)) this.#options.onNote?.(`The unknown field ${quote(field)} is ignored.`);
+    this.#noted.add(field);
+  }
+
+  #valuesOf(key: string): ExactValues {
+    const values = this.#values.get(key) ?? new ExactValues();
+    this.#values.set(key, values);
+    return values;
   }
 
   #declare(name: string, model: ModelName, options: WorkloadOptions = {}): OpenWorkload {
@@ -217,6 +270,20 @@ class HistoryReader {
       for (const operation of operations) for (const field of ["start", "end"]) yield [operation, field];
     }
   }
+}
+
+/** A converted history may keep the fields of its source, which must not say something else. */
+function contradictionIn(line: JsonObject, call: JsonObject): string | undefined {
+  if (line.outcome !== "ok") return undefined;
+  const conflict = (field: string, other: string): string =>
+    `has a field "${field}" that contradicts its ${other}: correct either, or pass -ignore-field ${field}`;
+  if (line.error && line.result !== false) return conflict("error", "outcome");
+  if (line.type === "fail" || line.type === "info") return conflict("type", "outcome");
+  const isEmpty = line.result === null || isDeepStrictEqual(line.result, []);
+  const hasOtherAnswer = line.value !== undefined && !isDeepStrictEqual(line.value, line.result);
+  return call.op === "read" && isEmpty && hasOtherAnswer
+    ? 'has a read with an empty "result" and a "value": move the answer to "result", or remove "value"'
+    : undefined;
 }
 
 /** Python writes an absent field as null. In the field `except`, null is a value. */

@@ -6,7 +6,15 @@ import { cannotRead } from "@steppe/runtime/unreadable";
 import { MemoryGuard } from "../memory.ts";
 
 /** Its message completes "line 7 of FILE …". */
-export class InvalidLine extends Error {}
+export class InvalidLine extends Error {
+  /** Undefined for the line that is being read. */
+  readonly line: number | undefined;
+
+  constructor(message: string, line?: number) {
+    super(message);
+    this.line = line;
+  }
+}
 
 export type JsonObject = Record<string, unknown>;
 
@@ -136,8 +144,8 @@ function scan(text: string): Map<string, string[]> {
   return numbers;
 }
 
-/** The index after the closing quote. */
-function endOfString(text: string, start: number): number {
+/** The index after the closing quote, or 0 if there is none. */
+export function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); ; end = text.indexOf('"', end + 1)) {
     let backslashes = 0;
     while (text[end - backslashes - 1] === "\\") backslashes++;

@@ -1,8 +1,39 @@
-// Other tools add fields of their own to a history, which are ignored. But ignoring a known field that is misspelt or
-// misplaced would change the verdict.
+// Other tools add fields of their own to a history. One that could change the verdict is refused, unless the user says
+// that it does not.
 import { quote } from "@steppe/checkers";
 import { own } from "@steppe/model";
 import { InvalidLine, type JsonObject } from "./json-lines.ts";
+
+export interface FieldOptions {
+  /** Read as if they were absent. */
+  readonly ignoredFields?: readonly string[] | undefined;
+  /** Gets a sentence for each liberty that the reader takes with the file. */
+  readonly onNote?: (text: string) => void;
+}
+
+/** What a field may describe without bearing on what an operation did. */
+const DESCRIPTIONS = {
+  place: "node|host|hostname|server|address|addr|port|region|zone|dc|leader|env|test|run",
+  caller: "client|thread|worker|pid|session|conn|connection",
+  serialNumber: "(op|txn|tx|request|req|span)(id|index)",
+  cost: "latency|duration|elapsed|retries|attempt",
+  remark: "error|err|exception|cause|reason|message|msg|debug|trace|log|note|comment|description|meta|metadata",
+};
+const DESCRIPTIVE = new RegExp(`^(${Object.values(DESCRIPTIONS).join("|")})(id|name|info|[mun]?s)?$`);
+
+export function isDescriptive(name: string): boolean {
+  return DESCRIPTIVE.test(name.toLowerCase().replace(/[-_]/g, ""));
+}
+
+/** Completes "line 7 of FILE …". */
+export function unknownField(name: string, where = ""): string {
+  return `has the unknown field ${quote(name)}${where}, which could change the verdict: if it does not, pass -ignore-field ${quote(name)}`;
+}
+
+/** The fields that are neither known nor descriptive. */
+export function unknownFields({ object, fields }: FieldPlace): string[] {
+  return Object.keys(object).filter((it) => object[it] !== null && !fields.includes(it) && !isDescriptive(it));
+}
 
 /** An object of a line, and the fields that belong there. */
 export interface FieldPlace {

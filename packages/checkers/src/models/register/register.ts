@@ -22,6 +22,7 @@ import { Budget, BudgetExceeded } from "./budget.ts";
 import { explain, type Finding, unplaceable } from "./findings.ts";
 import { isMismatch, type RegisterOperation, seenBy, writtenBy } from "./operation.ts";
 import { checkSources } from "./sources.ts";
+import { checkVersions } from "./versions.ts";
 import { checkZones } from "./zones.ts";
 
 export function checkRegister(history: readonly RegisterOperation[], options: Limits & Guarantees): Judgement {
@@ -35,6 +36,7 @@ export function checkRegister(history: readonly RegisterOperation[], options: Li
   const observed = `${count(reads.length, "read")}, ${count(writes.length, "acknowledged write")}`;
   const gaps = gapsOf(reads.filter(isFinal));
   const initial = options.initial === undefined ? [] : [initialWrite(options.initial)];
+  const ofVersions = checkVersions([...initial, ...operations]);
   try {
     const anomalies = explain(find([...initial, ...operations], budget), sorted).map((it) => ({
       ...it,
@@ -42,9 +44,9 @@ export function checkRegister(history: readonly RegisterOperation[], options: Li
     }));
     const whyUnchecked =
       whyThin(sorted, reads, writes) ?? (gaps.length > 0 ? "the final reads returned different values" : undefined);
-    return { ...judge(anomalies, observed, whyUnchecked), ...(gaps.length > 0 && { gaps }) };
+    return { ...judge([...anomalies, ...ofVersions], observed, whyUnchecked), ...(gaps.length > 0 && { gaps }) };
   } catch (error) {
-    if (error instanceof BudgetExceeded) return judge([], observed, error.message);
+    if (error instanceof BudgetExceeded) return judge(ofVersions, observed, error.message);
     throw error;
   }
 }

@@ -33,6 +33,8 @@ export const check = command({
       "LEVEL",
       "For list-append: read-committed, snapshot, serializable or strict-serializable. Overrides the file's.",
     ),
+    initial: flag.text("VALUE", "What a register holds before its first write, such as 0. Default: nothing."),
+    "ignore-field": flag.list("NAME", "Read the history as if it lacked this field. May be repeated."),
     timeout: flag.text("1m", "How long to search for an order of one register's operations. Default: 1m."),
     "max-memory": flag.number("MB", "How much memory that search may take. Default: 256."),
     json: flag.switch("Print the result as JSON."),
@@ -51,7 +53,12 @@ export const check = command({
         errorFor,
       );
       const limits = { timeoutMs: durationOf("timeout", flags.timeout), memoryMb: flags["max-memory"] };
-      const result = checkSavedHistory(await readSavedHistory(file, model, isolation), limits);
+      const history = await readSavedHistory(file, model, isolation, {
+        initial: flags.initial === undefined ? undefined : initialOf(flags.initial),
+        ignoredFields: flags["ignore-field"].map((it) => it.replace(/^:/, "")),
+        onNote: (text) => process.stderr.write(`Note: ${text}\n`),
+      });
+      const result = checkSavedHistory(history, limits);
       const json = (): string => JSON.stringify(result, null, 2).split("\n").map(escapeInvisible).join("\n");
       process.stdout.write(`${flags.json ? json() : describeHistoryCheck(result)}\n`);
       return EXIT_CODES[result.verdict];
@@ -62,3 +69,10 @@ export const check = command({
     }
   },
 });
+
+/** A number, or else a string. Double quotes make a string of digits. */
+function initialOf(text: string): string | number | bigint | undefined {
+  if (text === "nil" || text === "null") return undefined;
+  if (!/^-?\d+(\.\d+)?$/.test(text)) return text.replace(/^"(.*)"$/s, "$1");
+  return text.includes(".") || Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text);
+}

@@ -1,6 +1,6 @@
 import type { ModelName } from "@steppe/checkers";
 import { expect, test } from "vitest";
-import { checkSavedHistory } from "./history-file.ts";
+import { checkSavedHistory } from "../history-file.ts";
 import { readJepsenHistory } from "./jepsen.ts";
 
 /** In pieces of `size` bytes, as from a pipe. */

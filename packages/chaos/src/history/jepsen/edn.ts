@@ -1,10 +1,13 @@
 // Reads the maps of a file in EDN or JSON, be they in one list or one after another, as the file arrives. The two
-// notations differ so little that one reader serves both. Keywords and symbols become strings, sets become lists, tags
-// are dropped, and whole numbers stay exact.
+// notations differ so little that one reader serves both. Sets become lists, tags are dropped, and whole numbers stay
+// exact. Keywords, symbols, characters and other numbers become the JavaScript symbol for their text.
 import { quote } from "@steppe/checkers";
-import { InvalidLine } from "./json-lines.ts";
+import { endOfString, InvalidLine } from "../json-lines.ts";
 
-export type EdnMap = ReadonlyMap<unknown, unknown>;
+export class EdnMap extends Map<unknown, unknown> {
+  /** Where the map begins. */
+  line = 0;
+}
 
 /** A collection that has not ended yet. */
 interface Open {
@@ -15,10 +18,9 @@ interface Open {
   discards: number;
 }
 
-const STRING = String.raw`"[^"\\]*(?:\\[^][^"\\]*)*"`;
-/** The group is a token. Anything else is white space or a comment. */
-const EDN = new RegExp(String.raw`[\s,]+|;.*|(${STRING}|#[{_]|[[\](){}]|\\?[^\s,;"[\](){}\\]+|\\.)[\s,]*`, "y");
-const JSON_TOKENS = new RegExp(String.raw`[\s,:]+|(${STRING}|[[\]{}]|[^\s,:"[\]{}]+)[\s,:]*`, "y");
+/** The group is a token other than a string. Anything else is white space or a comment. */
+const EDN = /[\s,]+|;.*|(#[{_]|[[\](){}]|\\?[^\s,;"[\](){}\\]+|\\.)[\s,]*/y;
+const JSON_TOKENS = /[\s,:]+|([[\]{}]|[^\s,:"[\]{}]+)[\s,:]*/y;
 const CLOSERS = new Map([
   ["[", "]"],
   ["(", ")"],
@@ -42,6 +44,8 @@ export class EdnReader {
   #openMaps = 0;
   /** The start of a token that the next piece may continue. */
   #rest = "";
+  /** A long token is scanned again only when its text has doubled, which keeps the time linear. */
+  #retryLength = 0;
 
   constructor(isJson: boolean, take: (map: EdnMap) => void) {
     this.#tokens = isJson ? JSON_TOKENS : EDN;
@@ -50,15 +54,18 @@ export class EdnReader {
 
   read(piece: string, isLast = false): void {
     const text = this.#rest + piece;
-    for (let at = 0; ; at = this.#tokens.lastIndex) {
-      this.#tokens.lastIndex = at;
-      const match = this.#tokens.exec(text);
-      if (match === null || (!isLast && this.#tokens.lastIndex === text.length)) {
+    this.#rest = text;
+    if (!isLast && text.length < this.#retryLength) return;
+    for (let at = 0; ; ) {
+      const match = this.#match(text, at);
+      if (match === null || (!isLast && at + match[0].length === text.length)) {
         this.#rest = text.slice(at);
+        this.#retryLength = 2 * this.#rest.length;
         return;
       }
       if (match[1] !== undefined) this.#readToken(match[1]);
       for (let n = match[0].indexOf("\n"); n >= 0; n = match[0].indexOf("\n", n + 1)) this.line++;
+      at += match[0].length;
     }
   }
 
@@ -68,6 +75,14 @@ export class EdnReader {
     const { opener, line } = this.#open.at(-1) as Open;
     this.line = line;
     if (opener !== "") throw new InvalidLine(`has a ${opener} that is never closed: the file may be cut off`);
+  }
+
+  /** A pattern for strings would overflow the stack on millions of escapes. */
+  #match(text: string, at: number): RegExpExecArray | [all: string, token: string] | null {
+    this.#tokens.lastIndex = at;
+    if (text[at] !== '"') return this.#tokens.exec(text);
+    const token = text.slice(at, endOfString(text, at));
+    return token === "" ? null : [token, token];
   }
 
   #readToken(token: string): void {
@@ -80,39 +95,51 @@ export class EdnReader {
   }
 
   #close(closer: string): void {
-    const { opener, items } = this.#open.pop() as Open;
+    const { opener, items, line } = this.#open.pop() as Open;
     if (CLOSERS.get(opener) !== closer)
       throw new InvalidLine(`has a ${closer} that closes ${opener ? `a ${opener}` : "nothing"}`);
     if (opener === "{") this.#openMaps--;
-    this.#add(opener === "{" ? mapOf(items) : items);
+    this.#add(opener === "{" ? mapOf(items, line) : items);
   }
 
   #add(value: unknown): void {
     const parent = this.#open.at(-1) as Open;
     if (parent.discards > 0) parent.discards--;
     else if (this.#openMaps > 0) parent.items.push(value);
-    else if (value instanceof Map) this.#take(value);
-    else if (!Array.isArray(value)) throw new InvalidLine(`has ${quote(String(value))} where an operation is expected`);
+    else if (value instanceof EdnMap) this.#take(value);
+    else if (!Array.isArray(value)) throw new InvalidLine(`has ${quote(nameOf(value))} where an operation is expected`);
   }
 }
 
-function mapOf(items: readonly unknown[]): EdnMap {
-  const map = new Map<unknown, unknown>();
+function mapOf(items: readonly unknown[], line: number): EdnMap {
+  const map = new EdnMap();
+  map.line = line;
   for (let n = 0; n < items.length; n += 2) map.set(items[n], items[n + 1]);
   if (map.size * 2 !== items.length) throw new InvalidLine("has a map with a repeated key, or a key without a value");
   return map;
 }
 
 function atomOf(token: string): unknown {
-  if (token[0] === ":") return token.slice(1);
+  if (token[0] === ":") return Symbol.for(token);
   if (token[0] === '"') return stringOf(token);
   if (/^\d{1,15}$/.test(token)) return Number(token);
-  if (!/^[+-]?\d/.test(token)) return CONSTANTS.has(token) ? CONSTANTS.get(token) : token;
-  const digits = token.replace(/[NM]$/, "");
-  const number = Number(digits);
-  // A ratio such as 1/3 stays text.
-  if (Number.isNaN(number)) return token;
-  return Number.isSafeInteger(number) || !/^[+-]?\d+$/.test(digits) ? number : BigInt(digits);
+  if (!/^[+-]?\d+N?$/.test(token)) return CONSTANTS.has(token) ? CONSTANTS.get(token) : Symbol.for(token);
+  const whole = BigInt(token.replace("N", ""));
+  return Number.isSafeInteger(Number(whole)) ? Number(whole) : whole;
+}
+
+/** In EDN. */
+export function textOf(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(textOf).join(" ")}]`;
+  if (value instanceof Map) return `{${[...value].flat().map(textOf).join(" ")}}`;
+  if (typeof value === "symbol") return value.description as string;
+  return typeof value === "string" ? JSON.stringify(value) : String(value ?? "nil");
+}
+
+/** `read` for the keyword `:read`, and for the strings that stand for it in JSON: "read" and ":read". */
+export function nameOf(value: unknown): string {
+  const text = typeof value === "string" ? value : textOf(value);
+  return text[0] === ":" ? text.slice(1) : text;
 }
 
 /** EDN has JSON's escapes, and also allows line breaks. */
