@@ -5,7 +5,7 @@
 //   wr  T2 read a list that ends with T1's value.
 //   rw  T1 read a list, and T2 appended the next value. This is an anti-dependency.
 //
-// A committed append that nobody read follows all values that somebody did read.
+// A committed append that nobody read follows all values that somebody did read, unless it is missing for good.
 import { quote } from "../../wording.ts";
 import { deadlineOf } from "../judgement.ts";
 import { FREE, Graph, REAL_TIME, RW, WR, WW } from "./graph.ts";
@@ -26,7 +26,7 @@ export function inferDependencies(lists: readonly List[], history: readonly Tran
 
 function addList(graph: Dependencies, list: List, isCommitted: readonly boolean[]): void {
   const order = (list.longest?.values ?? []).map((it) => list.appends.get(it) as Append);
-  const unread = [...list.appends.values()].filter(({ writer, isRead }) => !isRead && isCommitted[writer]);
+  const unread = [...list.appends.values()].filter((it) => !it.isRead && !it.isMissing && isCommitted[it.writer]);
   const laterWriters = new Set(unread.map(({ writer }) => writer));
   for (const [n, { writer }] of order.entries()) {
     const next = order[n + 1];

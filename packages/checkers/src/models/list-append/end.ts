@@ -1,7 +1,7 @@
 // Applies the rule of final-reads.ts to each list. An isolation level lets a reader see the past, but not at the end.
 import { quote } from "../../wording.ts";
 import type { Value } from "../calls.ts";
-import { type Evidence, findGaps, knownAt, whyUnsettled } from "../final-reads.ts";
+import { type Evidence, findGaps, isViolation, knownAt, whyUnsettled } from "../final-reads.ts";
 import { deadlineOf, type Gap } from "../judgement.ts";
 import type { Append, List } from "./lists.ts";
 import type { Finding } from "./reads.ts";
@@ -22,7 +22,7 @@ export interface EndCheck {
   readonly whyUnchecked: string | undefined;
 }
 
-/** `checkReads` must have marked the appends that were read. */
+/** Also marks the appends that are missing. `checkReads` must have marked those that were read. */
 export function checkEnd(lists: readonly List[], history: readonly TransactionOperation[]): EndCheck {
   const [gaps, findings]: [Gap[], Finding[]] = [[], []];
   const last = history.findLast(({ call }) => call.final && call.steps.some(([action]) => action === "read"));
@@ -49,6 +49,7 @@ export function checkEnd(lists: readonly List[], history: readonly TransactionOp
     if (finals.length === 0 && items.some((it) => knownAt(it) < last.start))
       whyUnread ??= `no final read returned the list ${quote(list.key)}`;
     for (const [item, gap] of findGaps(items, finals, (read) => (it) => read.values.has(it.append.value))) {
+      item.append.isMissing = isViolation(gap);
       gaps.push({ kind: gap.kind, read: history[gap.read.reader] as TransactionOperation });
       findings.push(...explain(list, item, gap));
     }

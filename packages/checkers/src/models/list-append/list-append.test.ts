@@ -76,6 +76,11 @@ test("list-append: the witness of a partial commit shows the part that was read"
   ]);
 });
 
+test("list-append: an append that is missing for good makes up no cycle", () => {
+  const { anomalies } = check("strict-serializable", "x+1 y+1 unknown", "@2 x+2 y+2", "@4 x=1,2 y=2 final");
+  expect(anomalies.map(({ kind }) => kind)).toEqual(["partial commit"]);
+});
+
 test("list-append: each type of dependency has its sentence", () => {
   const { anomalies } = check("strict-serializable", "@4 x+1", "@4 x+2 y+1", "y=1", "@6 x=1,2");
   expect(anomalies[0]?.cycle?.map(({ type, text }) => `${type}: ${text}`)).toEqual([

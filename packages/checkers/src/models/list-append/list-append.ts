@@ -60,6 +60,7 @@ export function checkListAppend(operations: readonly TransactionOperation[], gua
   if (ambiguous !== undefined)
     return judge([], "", `${quote(ambiguous.value)} was appended to ${quote(ambiguous.key)} twice: use unique values`);
   const checks = lists.map((it) => checkReads(it, history, isolation !== "read-committed"));
+  const { gaps, findings: missing, whyUnchecked } = checkEnd(lists, history);
   const ordered = lists.filter((_, n) => checks[n]?.hasOrder);
   const graph = inferDependencies(ordered, history);
   let cycles = findCycles(graph, FORBIDDEN[isolation]);
@@ -68,7 +69,6 @@ export function checkListAppend(operations: readonly TransactionOperation[], gua
     addRealTime(graph, history);
     cycles = findCycles(graph, FORBIDDEN[isolation]);
   }
-  const { gaps, findings: missing, whyUnchecked } = checkEnd(lists, history);
   const findings = [...missing, ...checks.flatMap((it) => it.findings), ...cycles.map(findingOf)];
   const byKind = groupBy(findings, ({ kind }) => kind);
   const anomalies = [...TITLES.keys()].flatMap((kind) => explain(byKind.get(kind) ?? [], history) ?? []);

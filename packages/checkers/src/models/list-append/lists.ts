@@ -12,6 +12,8 @@ export interface Append {
   /** False if its transaction appended to the list again. */
   isLast: boolean;
   isRead: boolean;
+  /** Whether a final read should have had the value, and lacked it. */
+  isMissing: boolean;
 }
 
 export interface Read {
@@ -49,7 +51,14 @@ export function collectLists(history: readonly TransactionOperation[]): Lists {
       const own = appended.get(key) ?? NONE;
       if (values !== undefined) addRead(list, index, values, own);
       if (step[0] !== "append") continue;
-      const append = { writer: index, value: step[2], previous: own.at(-1)?.value, isLast: true, isRead: false };
+      const append = {
+        writer: index,
+        value: step[2],
+        previous: own.at(-1)?.value,
+        isLast: true,
+        isRead: false,
+        isMissing: false,
+      };
       for (const earlier of own) earlier.isLast = false;
       appended.set(key, [...own, append]);
       // A client may repeat a transaction that was aborted.
