@@ -224,7 +224,7 @@ test.each([
   const missed: Partial<ChaosResult> = {
     verdict: "error",
     expectations: [unchecked(expectationOf("hits", ["data"], "reaches the data"), "")],
-    faults: [{ ...fault, uncovered: [{ service: "web", reason: "web has no volume" }] }],
+    faults: [{ ...fault, uncovered: [{ reason: "web has no volume" }] }],
   };
   const system: System = (_, trial) => (trial === 0 ? missed : hasHit && { faults: [{ ...fault, hasHit }] });
   expect(await search(system)).toMatchObject({ verdict });
