@@ -1,0 +1,45 @@
+variable "observations" {
+  description = "The directory in which a member records the death of another."
+  default     = ""
+}
+
+job "store" {
+  update {
+    min_healthy_time = "100ms"
+  }
+
+  group "store" {
+    network {
+      port "store" {}
+    }
+
+    service {
+      name     = "store"
+      port     = "store"
+      provider = "nomad"
+    }
+
+    restart {
+      attempts = 1000
+      delay    = "100ms"
+    }
+
+    disconnect {
+      lost_after = "1h"
+      replace    = false
+    }
+
+    task "store" {
+      driver = "raw_exec"
+
+      config {
+        command = abspath("../../../node_modules/.bin/node")
+        args    = [abspath("store.cjs")]
+      }
+
+      env {
+        OBSERVATIONS = var.observations
+      }
+    }
+  }
+}
