@@ -1,0 +1,106 @@
+// The order of the clients' operations around steps and errors, against stores in memory.
+import { EventEmitter, once } from "node:events";
+import { expect, test } from "vitest";
+import type { Step, Workload } from "../schema/scenario.ts";
+import { FakeCluster, ShopCluster } from "./testing/fake-cluster.ts";
+
+const COMMON = { rate: 500, timeoutMs: 60_000, recoveryTimeoutMs: 0 };
+
+class Register extends EventEmitter {
+  value: string | null = null;
+  refuses = (_op: string): boolean => false;
+
+  workload(name: string): Workload {
+    const serve = (op: string, value = this.value) => {
+      if (this.refuses(op)) {
+        this.emit("refused");
+        throw new Error("refused");
+      }
+      this.value = value;
+      this.emit(op);
+      return value;
+    };
+    return { ...COMMON, name, model: "register", read: () => serve("read"), write: (it) => void serve("write", it) };
+  }
+}
+
+/** By chance alone, each register would be caught half of the time. */
+async function statusesOfTwenty(forget: (registers: Register[]) => Step): Promise<string[]> {
+  const registers = Array.from({ length: 20 }, () => new Register());
+  const written = { atMs: 0, run: () => Promise.all(registers.map((it) => once(it, "write"))) };
+  const { expectations } = await new FakeCluster().run({
+    workloads: registers.map((it, n) => it.workload(`r${n}`)),
+    steps: [written, { atMs: 1, ...forget(registers) }, { ...written, atMs: 5 }],
+  });
+  return expectations.filter(({ kind }) => kind === "workload").map(({ status }) => status);
+}
+
+const ALL_VIOLATED = Array(20).fill("violated");
+
+function clear(registers: readonly Register[]): void {
+  for (const it of registers) it.value = null;
+}
+
+test("a register that forgets its value at a step is read before it is overwritten", async () => {
+  expect(await statusesOfTwenty((all) => ({ run: () => clear(all) }))).toEqual(ALL_VIOLATED);
+});
+
+test("a register that forgets its value at an undo is read before it is overwritten", async () => {
+  expect(await statusesOfTwenty((all) => ({ forMs: 3, run: () => () => clear(all) }))).toEqual(ALL_VIOLATED);
+});
+
+test("a register that comes back empty after errors is read before it is overwritten", async () => {
+  const restart = async (register: Register) => {
+    register.refuses = () => true;
+    for (let n = 0; n < 3; n++) await once(register, "refused");
+    [register.value, register.refuses] = [null, () => false];
+    await once(register, "write");
+  };
+  expect(await statusesOfTwenty((all) => ({ run: () => Promise.all(all.map(restart)) }))).toEqual(ALL_VIOLATED);
+});
+
+test("behind a partition, a client whose reads fail goes on writing", async () => {
+  const [cluster, register] = [
+    Object.assign(await ShopCluster.start(["eu/client-1"]), { network: {} }),
+    new Register(),
+  ];
+  const run = async () => {
+    register.refuses = (op) => op === "read";
+    await once(register, "refused");
+    await once(register, "write");
+    register.refuses = () => false;
+  };
+  const { expectations } = await cluster.run({
+    workloads: [{ ...register.workload("r"), regions: ["eu"], clients: 1 }],
+    steps: ["partition eu -at 0s"],
+    checks: [{ atMs: 5, name: "writes", run }],
+  });
+  expect(expectations).toContainEqual(expect.objectContaining({ kind: "check", status: "held" }));
+});
+
+test("the lists of before an outage are still in use after it", async () => {
+  const [lists, events] = [new Map<string, string[]>(), new EventEmitter()];
+  const keys = new Set<string>();
+  let isDown = false;
+  const transaction: Workload["transaction"] = (steps) => {
+    if (isDown) for (const [, key] of steps) keys.add(key);
+    events.emit("call");
+    if (isDown) return false;
+    return steps.flatMap(([action, key, value]) => {
+      if (action === "append") lists.set(key, [...(lists.get(key) ?? []), value]);
+      return action === "read" ? [lists.get(key) ?? []] : [];
+    });
+  };
+  const run = async () => {
+    isDown = true;
+    for (let n = 0; n < 300; n++) await once(events, "call");
+    isDown = false;
+  };
+  await new FakeCluster().run({
+    workloads: [
+      { ...COMMON, rate: Infinity, name: "lists", model: "list-append", isolation: "serializable", transaction },
+    ],
+    steps: [{ atMs: 0, run }],
+  });
+  expect(keys.size).toBe(4);
+});

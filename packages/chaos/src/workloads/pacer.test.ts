@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import { Pacer } from "./pacer.ts";
+
+const WORKLOAD = { name: "orders", model: "set" } as const;
+
+test("a client surges at the default rate, for a bounded number of operations, and then slows down again", () => {
+  let nowMs = 0;
+  const pacer = new Pacer(WORKLOAD, () => nowMs);
+  const operationsWithin = (ms: number): number => {
+    let count = 0;
+    for (const endMs = nowMs + ms; nowMs < endMs; count++) nowMs = pacer.dueAfter(nowMs);
+    return count;
+  };
+  expect(operationsWithin(1_000)).toBe(5);
+  pacer.startSurge();
+  expect(operationsWithin(200)).toBeGreaterThan(100);
+  expect(operationsWithin(10_000)).toBeLessThan(400);
+  pacer.endSurge();
+  operationsWithin(200);
+  expect(operationsWithin(900)).toBe(5);
+});
+
+test("a surge wakes a waiting client, and so does the end of the workload", async () => {
+  const pacer = new Pacer(WORKLOAD, () => 0);
+  const first = pacer.waitUntil(3_600_000);
+  pacer.startSurge();
+  expect(await first).toBe(true);
+  const second = pacer.waitUntil(3_600_000);
+  pacer.stop();
+  expect(await second).toBe(false);
+});
+
+test("a rate that is set allows no surge", () => {
+  expect([WORKLOAD, { ...WORKLOAD, rate: 5 }].map((it) => new Pacer(it, () => 0).canSurge)).toEqual([true, false]);
+});
