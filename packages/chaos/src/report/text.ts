@@ -1,11 +1,11 @@
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { seconds } from "@steppe/checkers";
 import { describeDamage } from "@steppe/cluster";
 import type { HistoryCheck } from "../history/history-file.ts";
 import { type ChaosResult, type ExpectationResult, type FaultRecord, withoutIncidentals } from "../schema/result.ts";
 import { shellQuote } from "../shell-quote.ts";
 import { FILES } from "./folder.ts";
-import { formatStep, witnessLines } from "./format.ts";
+import { abbreviate, formatStep, witnessLines } from "./format.ts";
 import { printable } from "./markup.ts";
 
 const VIOLATIONS_SHOWN = 5;
@@ -38,12 +38,20 @@ function describeSteps(steps: readonly FaultRecord[]): string[] {
   const lines = steps
     .slice(0, STEPS_SHOWN)
     .map((it) =>
-      [formatStep(it, HITS_SHOWN), ...describeDamage(it.damage ?? [])].join(`\n${" ".repeat(STATUS_WIDTH)}`),
+      [formatStep(it, HITS_SHOWN), ...describeWrites(it), ...describeDamage(it.damage ?? [])].join(
+        `\n${" ".repeat(STATUS_WIDTH)}`,
+      ),
     );
   const rest = steps.slice(STEPS_SHOWN);
   const misses = rest.filter(({ hasHit }) => hasHit === false);
   if (rest.length > 0) lines.push(`and ${rest.length} more, of which ${misses.length} hit nothing under test`);
   return lines.map((it) => `${"step".padEnd(STATUS_WIDTH)}${it}`);
+}
+
+/** Only the reader can tell whether these files are the data, or merely a log. */
+function describeWrites({ lastWrites = [] }: FaultRecord): string[] {
+  const files = lastWrites.map(({ path, machine }) => `${posix.basename(path)} on ${machine}`);
+  return files.length === 0 ? [] : [`The services last wrote to ${abbreviate(files)}.`];
 }
 
 function describeExpectation({ name, status, observed, violations }: ExpectationResult): string[] {

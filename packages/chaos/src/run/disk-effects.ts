@@ -12,6 +12,8 @@ import { addHits, isUnderTest } from "./hits.ts";
 
 type OpenRecord = { -readonly [Key in keyof FaultRecord]: FaultRecord[Key] };
 
+/** The times of the run and of a disk are both rounded to milliseconds. */
+const CLOCK_ERROR_MS = 2;
 const IN_ALLOCATION = "the task's local/ or alloc/ directory, or in a host volume";
 const IN_VOLUME = "a volume";
 
@@ -19,6 +21,8 @@ export class DiskEffects {
   readonly #context: RunContext;
   /** The steps so far, each with the regions and machines of its faults. */
   readonly #targets = new Map<FaultRecord, readonly string[]>();
+  /** The power losses that found no write of a service. */
+  readonly #idle: FaultRecord[] = [];
 
   constructor(context: RunContext) {
     this.#context = context;
@@ -35,8 +39,7 @@ export class DiskEffects {
     if (OPERATIONS[kind].isDestructive)
       addHits(record, { alsoHit: record.damage.map(({ machine }) => `the disk of ${machine}`) });
     // An older daemon does not report writes.
-    if (performed.every(({ lastWrites }) => lastWrites) && this.#firstAcknowledgementMs(0) < record.startMs)
-      record.lastWrites = performed.flatMap(({ lastWrites = [] }) => lastWrites.filter((it) => this.#isEvidence(it)));
+    if (performed.every(({ lastWrites }) => lastWrites)) this.#recordWrites(record, performed);
     const gaps = mountGaps(record, performed);
     const uncovered = gaps.length === 0 && record.lastWrites?.length === 0 ? this.#unwritten(record, performed) : gaps;
     addHits(record, { uncovered });
@@ -45,13 +48,22 @@ export class DiskEffects {
       note(`"${record.text}" lost nothing: all changes on its disks were synced, or survived by the seed.`);
   }
 
+  #recordWrites(record: OpenRecord, performed: readonly Performed[]): void {
+    const writes = performed.flatMap(({ lastWrites = [] }) => lastWrites).filter((it) => this.#isEvidence(it));
+    if (writes.length === 0) this.#idle.push(record);
+    if (this.#acknowledgedAfter(0).some(({ end = Infinity }) => end < record.startMs)) record.lastWrites = writes;
+  }
+
   #isEvidence({ machine, allocation, time }: LastWrite): boolean {
     const owners = this.#allocations.filter(({ id, node }) => (allocation ? id === allocation : node === machine));
     if (owners.length > 0 && !owners.some((it) => isUnderTest(this.#context, it))) return false;
     // A service that had written nothing may write a PID file as it starts again, which is not its data.
-    const missed = [...this.#targets.keys()].findLast((it) => it.lastWrites?.length === 0 && this.#covers(it, machine));
-    const sinceMs = missed === undefined ? 0 : this.#firstAcknowledgementMs(missed.undoMs ?? Infinity);
-    return this.#context.now() - (Date.now() - Date.parse(time)) >= sinceMs;
+    const idle = this.#idle.findLast((it) => this.#covers(it, machine));
+    const writtenMs = this.#context.now() - (Date.now() - Date.parse(time));
+    if (idle === undefined) return writtenMs >= 0;
+    const later = this.#acknowledgedAfter(idle.undoMs ?? Infinity);
+    const isAfter = (ms = Infinity): boolean => writtenMs + CLOCK_ERROR_MS >= ms;
+    return later.some(({ end }) => isAfter(end)) || (later.length > 0 && later.every(({ start }) => isAfter(start)));
   }
 
   /** Empty if no service lost power, as when the target is one of Steppe's servers. */
@@ -76,12 +88,11 @@ export class DiskEffects {
     return this.#targets.get(record)?.some((it) => `${machine}/`.startsWith(`${it}/`)) ?? false;
   }
 
-  /** Of the workloads' writes that began after `afterMs`. Infinity if there is none. */
-  #firstAcknowledgementMs(afterMs: number): number {
+  /** The workloads' acknowledged writes that began after `afterMs`. */
+  #acknowledgedAfter(afterMs: number): { readonly start: number; readonly end?: number | undefined }[] {
     return this.#context.workloads
       .flatMap(({ workload, history }) => (workload.model === "exclusive" ? [] : history))
-      .filter(({ call, outcome, start }) => outcome === "ok" && start > afterMs && !isRead(call))
-      .reduce((first, { end }) => Math.min(first, end), Infinity);
+      .filter(({ call, outcome, start }) => outcome === "ok" && start > afterMs && !isRead(call));
   }
 }
 

@@ -1,5 +1,5 @@
 import * as fs from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname } from "node:path";
 import { type Entry, type Inode, O_PATH } from "../inodes.ts";
 import { LossyDisk } from "../lossy-disk.ts";
 import { make } from "./ext4.ts";

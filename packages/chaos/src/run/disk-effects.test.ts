@@ -1,0 +1,85 @@
+import type { FileDamage, LastWrite } from "@steppe/cluster";
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { FaultRecord } from "../schema/result.ts";
+import type { RunContext } from "./context.ts";
+import { DiskEffects } from "./disk-effects.ts";
+import { notesOnPowerLoss } from "./notes.ts";
+import { untestedDisks } from "./untested-disks.ts";
+
+/** A power loss of one second. Each job has a machine of its name, and `wroteMs` is when its task last wrote there. */
+type Loss = readonly [machine: string, atMs: number, wroteMs?: number];
+
+/** A write is acknowledged at 1.1 s, 2.1 s and so on. The job `other` is not under test, and `server` has no task. */
+function gapsAfter(losses: readonly Loss[], { isOldDaemon = false } = {}): string[] {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const history = [1, 2, 3, 4, 5, 6].map((it) => ({
+    call: { op: "write" },
+    outcome: "ok",
+    start: it * 1000,
+    end: it * 1000 + 100,
+  }));
+  const context: unknown = {
+    plan: { jobs: [{ ID: "db" }, { ID: "web" }] },
+    workloads: [{ workload: { model: "set" }, history }],
+    now: () => Date.now(),
+    note() {},
+  };
+  const effects = new DiskEffects(context as RunContext);
+  const records = losses.map(([machine, startMs, wroteMs]): FaultRecord => {
+    vi.setSystemTime(startMs);
+    const allocation = { id: machine, name: machine, job: machine, namespace: "default", node: machine, tasks: [] };
+    const allocations = machine === "server" ? [] : [allocation];
+    const record = { text: machine, startMs, undoMs: startMs + 1000, allocations, hasHit: true };
+    const operation = { kind: "power-loss", target: machine } as const;
+    const lastWrites: LastWrite[] =
+      wroteMs === undefined
+        ? []
+        : [{ machine, allocation: machine, path: "file", time: new Date(wroteMs).toISOString() }];
+    effects.record(record, operation, [
+      { fault: { id: 1, operation, parts: [machine] }, damage: [], ...(!isOldDaemon && { lastWrites }) },
+    ]);
+    return record;
+  });
+  return untestedDisks(records);
+}
+
+test.for<[string, ...Loss[]]>([
+  ["the service wrote nothing", ["db", 2500]],
+  ["the service wrote only before the test", ["db", 2500, -10]],
+  ["the service wrote only as it started again", ["db", 2500], ["db", 6500, 3700]],
+  ["only a job that is not under test wrote", ["db", 2500], ["other", 2500, 2050]],
+  ["another one hit a server", ["db", 2500], ["server", 2500]],
+  ["another one came before any acknowledgement", ["db", 500], ["db", 2500]],
+  ["the service wrote only as it started after an early one", ["db", 500], ["db", 4500, 1700]],
+])("a power loss is no evidence if %s", ([, ...losses]) => {
+  expect(gapsAfter(losses)).toEqual([expect.stringMatching(/db wrote nothing.*local\/ or alloc\//)]);
+});
+
+test.for<[string, ...Loss[]]>([
+  ["the service wrote", ["db", 2500, 2050]],
+  ["a second one follows at once", ["db", 2500, 2050], ["db", 3600, 2050]],
+  ["a stateless task lost power too", ["web", 2500], ["db", 2600, 2050]],
+  ["the service wrote before a later one", ["db", 2500], ["db", 6500, 6050]],
+  ["the service wrote once after an early one", ["db", 500], ["db", 2500, 2050]],
+  ["no write was acknowledged yet", ["db", 500]],
+  ["it hit only a server", ["server", 2500]],
+])("a power loss does not prevent a pass if %s", ([, ...losses]) => {
+  expect(gapsAfter(losses)).toEqual([]);
+});
+
+test("a daemon that does not report writes does not prevent a pass", () => {
+  expect(gapsAfter([["db", 2500]], { isOldDaemon: true })).toEqual([]);
+});
+
+test.for<[Partial<FileDamage>, RegExp[]]>([
+  [{}, [/syncfs/]],
+  [{ isKeptByExt4: true }, [/of epoch, .*-ext4/, /syncfs/]],
+  [{ isKeptByExt4: true, isOfSteppe: true }, []],
+  [{ effect: "flipped" }, []],
+])("only a violation after the damage %j has notes on the disk's limits: %s", ([fields, notes]) => {
+  const damage: FileDamage[] = [{ machine: "eu", path: "data/epoch", effect: "lost rename", bytes: 0, ...fields }];
+  const faults = [{ text: "power-loss eu", startMs: 0, damage }];
+  expect(notesOnPowerLoss(faults, "violated")).toEqual(notes.map((it) => expect.stringMatching(it)));
+  expect(notesOnPowerLoss(faults, "passed")).toEqual([]);
+});
