@@ -53,11 +53,20 @@ test.each([
 });
 
 test("the nodes of a region share a rate in each direction, and a long backlog is dropped", () => {
-  const model = modelOf(["degrade us eu -rate 10000"]);
-  const arrivals = [EU, EU2, EU, EU2].map((from) => model.arrivalMs(link(from, US), 1000, 0));
+  const model = modelOf(["degrade us eu -rate 100000"]);
+  const arrivals = [EU, EU2, EU, EU2].map((from) => model.arrivalMs(link(from, US), 10_000, 0));
 
   expect(arrivals).toEqual([100, 200, 300, undefined]);
-  expect(model.arrivalMs(link(US, EU), 1000, 0)).toBe(100);
+  expect(model.arrivalMs(link(US, EU), 10_000, 0)).toBe(100);
+});
+
+test("a slow link buffers six packets of tasks, whatever Steppe's own connections send", () => {
+  const model = modelOf(["degrade us eu -rate 10000"]);
+  const burst = (length: number, isControl: boolean) =>
+    Array.from({ length }, () => model.arrivalMs(link(EU, US, isControl), 1500, 0));
+
+  expect(burst(3, true)).toEqual([150, 300, undefined]);
+  expect(burst(7, false)).toEqual([150, 300, 450, 600, 750, 900, undefined]);
 });
 
 test("a full queue still has room for a small packet", () => {

@@ -21,6 +21,11 @@ type Quality = Pick<PacketQuality, "latencyMs" | "loss" | "rate"> & Partial<Pack
 /** Like a router, a bandwidth limit drops what does not fit its buffer, which holds this much traffic and one full packet. */
 const BACKLOG_MAX_MS = 200;
 const PACKET_BYTES_MAX = 1500;
+/**
+ * BBR keeps four to six packets in flight on a slow link. In a smaller buffer it loses its retransmissions too, and leaves the link
+ * idle until a timeout. So the buffer for tasks holds this much, if that takes no longer than a second to send.
+ */
+const TASK_BACKLOG = { bytes: 5 * PACKET_BYTES_MAX, maxMs: 1000 };
 
 export class LinkModel {
   readonly #rules: readonly Rule[];
@@ -29,8 +34,11 @@ export class LinkModel {
   readonly #standing: Latency;
   readonly #random: () => number;
   readonly #qualities = new Map<string, readonly Quality[] | "cut">();
-  /** When each bandwidth limit has sent all that it accepted. */
-  readonly #idleAtMs = new Map<Quality, number>();
+  /**
+   * When each bandwidth limit has sent all that it accepted. Steppe's own connections are limited apart from the tasks,
+   * since even idle regions exchange some kB a second.
+   */
+  readonly #idleAtMs = { control: new Map<Quality, number>(), tasks: new Map<Quality, number>() };
 
   constructor({ rules, latency = "0" }: Conditions, random: () => number = Math.random) {
     // A copy for each rule, so that the two directions of a fault do not share a bandwidth limit.
@@ -60,6 +68,7 @@ export class LinkModel {
   arrivalMs(link: Link, bytes: number, nowMs: number): number | undefined {
     const qualities = this.#qualitiesOf(link);
     if (qualities === "cut") return undefined;
+    const idleAtMs = link.isControl ? this.#idleAtMs.control : this.#idleAtMs.tasks;
     let sentMs = nowMs;
     let delayMs = 0;
     for (const quality of qualities) {
@@ -67,11 +76,11 @@ export class LinkModel {
       if (this.#random() < loss) return undefined;
       delayMs += latencyMs + jitterMs * (2 * this.#random() - 1);
       if (!Number.isFinite(rate)) continue;
-      const startMs = Math.max(sentMs, this.#idleAtMs.get(quality) ?? 0);
+      const startMs = Math.max(sentMs, idleAtMs.get(quality) ?? 0);
       const spareMs = (1000 * Math.max(0, PACKET_BYTES_MAX - bytes)) / rate;
-      if (startMs - sentMs > BACKLOG_MAX_MS + spareMs) return undefined;
+      if (startMs - sentMs > backlogMaxMs(link, rate) + spareMs) return undefined;
       sentMs = startMs + (1000 * bytes) / rate;
-      this.#idleAtMs.set(quality, sentMs);
+      idleAtMs.set(quality, sentMs);
     }
     return sentMs + Math.max(0, delayMs);
   }
@@ -98,6 +107,11 @@ export class LinkModel {
 
 export function keyOf({ from, to, isControl }: Link): string {
   return `${from}\n${to}\n${isControl}`;
+}
+
+function backlogMaxMs({ isControl }: Link, rate: number): number {
+  if (isControl) return BACKLOG_MAX_MS;
+  return Math.max(BACKLOG_MAX_MS, Math.min(TASK_BACKLOG.maxMs, (1000 * TASK_BACKLOG.bytes) / rate));
 }
 
 function regionOf(id: string): string {
