@@ -41,12 +41,18 @@ function ofSet(values: Values, entries: readonly Entry[]): Translation {
 }
 
 /** A versioned register has `[version value]`. An invocation knows its key, but not the version. */
-function ofRegister(values: Values): Translation {
+function ofRegister(values: Values, entries: readonly Entry[]): Translation {
+  const labelOf = (entry: Entry): unknown => unwrap(entry).labels[0] ?? null;
+  const written = entries
+    .flatMap((it) => (it.type === "invoke" && it.f !== "read" ? [labelOf(it)] : []))
+    .filter((it) => it !== null);
+  // What is written twice is no version, even if a read does not name it until its completion.
+  const hasKeys = new Set(written).size < written.length || written.some((it) => typeof it !== "number");
   return (entry, first) => {
     const { f, type } = entry;
     if (f !== "read" && f !== "write" && f !== "cas") return undefined;
     const { labels, value } = unwrap(entry);
-    const hasKey = labels.length > 1 || (unwrap(first).labels[0] ?? null) !== null;
+    const hasKey = labels.length > 1 || labelOf(hasKeys ? entry : first) !== null;
     const [key, version = null, ...rest] = hasKey ? labels : [undefined, ...labels];
     const isVersion = version === null || (type !== "invoke" && ["number", "bigint"].includes(typeof version));
     if (!isVersion || rest.length > 0 || (f === "cas" ? !isPair(value) : Array.isArray(value))) {
