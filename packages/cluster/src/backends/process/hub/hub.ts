@@ -15,6 +15,7 @@ import { ControlClient } from "../../../http/control-client.ts";
 import { FOLDER_VARIABLE, HUB_ENTRY } from "../../../lifecycle/end-processes.ts";
 import type { Links, Rule } from "../../../links/rules.ts";
 import { unplugAndKill } from "../../../links/silence.ts";
+import { NETWORK_NAMESPACE } from "../../../tasks/kernel-state.ts";
 import { MOUNTED_DATA } from "../../../tasks/process-groups.ts";
 import { until } from "../../../until.ts";
 import { Run, type SavedRun } from "../run.ts";
@@ -87,15 +88,14 @@ export class Hub implements Links {
   ): Promise<{ readonly launcher: readonly string[]; readonly httpPort: number }> {
     await this.start();
     const { namespace, httpPort } = await this.#running.client.call("attach", machine, true);
+    replaceLink(namespace, join(this.#setup.folder, machine.id, NETWORK_NAMESPACE));
     if (disks.length === 0) return { launcher: this.launcher(namespace), httpPort };
     await this.changeDisks(disks, { kind: "mount" }).catch((error: Error) =>
       Promise.reject(explainMountFailure(error)),
     );
     const { pid } = this.#running.saved.process;
-    for (const { path } of disks.filter(({ isNode }) => isNode)) {
-      rmSync(join(path, "..", MOUNTED_DATA), { force: true });
-      symlinkSync(`/proc/${pid}/root${path}`, join(path, "..", MOUNTED_DATA));
-    }
+    for (const { path } of disks.filter(({ isNode }) => isNode))
+      replaceLink(`/proc/${pid}/root${path}`, join(path, "..", MOUNTED_DATA));
     // Entering a mount namespace changes the working directory to its root.
     const mounts = [`--mount=/proc/${pid}/ns/mnt`, "--", "env", "-C", process.cwd()];
     return { launcher: [...this.launcher(namespace).slice(0, -1), ...mounts], httpPort };
@@ -193,4 +193,9 @@ export class Hub implements Links {
       this.onFailure();
     });
   }
+}
+
+function replaceLink(target: string, path: string): void {
+  rmSync(path, { force: true });
+  symlinkSync(target, path);
 }
