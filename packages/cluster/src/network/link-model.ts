@@ -24,8 +24,9 @@ const PACKET_BYTES_MAX = 1500;
 /**
  * BBR keeps four to six packets in flight on a slow link. In a smaller buffer it loses its retransmissions too, and leaves the link
  * idle until a timeout. So the buffer for tasks holds this much, if that takes no longer than a second to send.
+ * The half packet leaves room for small packets behind a burst of full ones.
  */
-const TASK_BACKLOG = { bytes: 5 * PACKET_BYTES_MAX, maxMs: 1000 };
+const TASK_BACKLOG = { bytes: 5.5 * PACKET_BYTES_MAX, maxMs: 1000 };
 
 export class LinkModel {
   readonly #rules: readonly Rule[];
