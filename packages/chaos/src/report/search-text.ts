@@ -1,4 +1,6 @@
 import { counted, formatDuration } from "@steppe/cluster";
+import { lastEventMs, type Plan, TAIL_MS } from "../scenario/plan.ts";
+import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import { type Finding, holderChangesOf, type SearchResult, type Trial } from "../schema/search-result.ts";
 import { printable } from "./markup.ts";
@@ -14,6 +16,13 @@ export function describeSearch(search: SearchResult): string {
   if (search.verdict !== "passed") return `${describeResult(result)}\n\n${text}`;
   // In a search that passed, an inconclusive trial is a footnote.
   return result.report === undefined ? text : `${text}\nThe report of the first: ${result.report}`;
+}
+
+/** What one run plays, for a line of progress. */
+export function describePlan(plan: Plan): string {
+  const steps = plan.steps.map(formatTiming).join("; ") || "no fault";
+  const tailMs = plan.durationMs - lastEventMs(plan);
+  return tailMs > TAIL_MS ? `${steps}; then watching for ${formatDuration(tailMs)}` : steps;
 }
 
 /** How one run ended, for a line of progress. */

@@ -367,7 +367,7 @@ function losesLate(targets: RegExp): System {
 
 test.each<[string, System, Scenario, number]>([
   ["the last crash of a sweep", losesLate(/./), {}, 2],
-  ["a crash in a long scenario", losesLate(/./), { steps: ["crash eu -at 2s -for 4s"], durationMs: 300_000 }, 1],
+  ["a crash in a long scenario", losesLate(/./), { steps: ["crash eu -at 0s -for 4s"], durationMs: 300_000 }, 1],
   [
     "a crash that another follows",
     losesLate(/eu/),
@@ -378,9 +378,9 @@ test.each<[string, System, Scenario, number]>([
   "a loss 15 s after %s is found, and the shrunk scenario keeps its quiet time",
   async (_, system, scenario, trial) => {
     const { finding, result } = await search(system, scenario);
-    const shrunk = [expect.stringMatching(/^crash \w+ -at 2s -for 1s$/)];
+    const shrunk = [expect.stringMatching(/^crash \w+ -at [02]s -for 1s$/)];
     expect(finding).toMatchObject({ trial, shrunk, replays: { failed: 4, of: 4 } });
-    expect(result?.scenario).toMatch(/duration += "33s"/);
+    expect(result?.scenario).toMatch(/duration += "3[13]s"/);
   },
 );
 

@@ -39,7 +39,8 @@ export function guessOf(origin: Origin): Candidate[] {
   const cut = steps.map((it) => ((it.forMs ?? 0) > forMs ? { ...it, forMs } : it));
   const plan = movedForward(origin.plan, cut, TAIL_MS);
   const isShorter = cut.some((it) => !steps.includes(it)) && isValid(plan);
-  return isShorter ? [{ key: `${ids} for ${forMs} among ${ids}`, ids, plans: [plan, plan], needs: "all" }] : [];
+  const key = `${ids} for ${forMs} among ${ids}, tail ${TAIL_MS}`;
+  return isShorter ? [{ key, ids, plans: [plan, plan], needs: "all" }] : [];
 }
 
 /** In the order of preference: the suspects alone, then fewer steps, then a shorter tail, then shorter faults. */
@@ -58,7 +59,8 @@ export function candidatesOf(origin: Origin): Candidate[] {
       .filter((forMs) => forMs >= onsetMs || !suspects.includes(ids[n] ?? -1))
       .map((forMs): Candidate => {
         const shorter = withSteps(plan, plan.steps.with(n, { ...step, forMs }), tailMs);
-        return { key: `${ids[n]} for ${forMs} among ${ids}`, ids, plans: [shorter, shorter], needs: "all" };
+        const key = `${ids[n]} for ${forMs} among ${ids}, tail ${tailMs}`;
+        return { key, ids, plans: [shorter, shorter], needs: "all" };
       }),
   );
   const removals = [ids.filter((it) => suspects.includes(it)), ...withoutChunks(ids)]

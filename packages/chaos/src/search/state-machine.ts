@@ -13,10 +13,9 @@
 // 6. No violation is dropped, not even that of a cancelled run. One that is in doubt under rule 5 is unconfirmed, and so is
 //    a certain alarm that proves false. Those prevent a pass; any other is followed up.
 // 7. The report is that of the smallest plan with a confirmed violation, or else of the run with the worst outcome.
-import { describeOutcome } from "../report/search-text.ts";
+import { describeOutcome, describePlan } from "../report/search-text.ts";
 import type { Alarm } from "../run/trial.ts";
 import { endingAt, type Plan } from "../scenario/plan.ts";
-import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
 import { deservesReport, doubtBesideOthers, outcomeOf, type Run, type RunRequest, violates } from "./runs.ts";
 import { beginShrinking, type RunsByKey, type Shrinking, shrink } from "./shrinking.ts";
@@ -98,7 +97,7 @@ function admit(state: SearchState, run: Run, { nowMs, forMs, shrinkForMs, replay
   const number = { trial: rank + 1, candidate: begun.size + 1, replay: `${rank + 1} of ${replays}` }[role];
   const { name = `${role} ${number}` } = run;
   const timing = { ...state.timing, ...(role === "candidate" && { startMs }) };
-  const text = `${name}${repeated ? ", alone" : ""}: ${plan.steps.map(formatTiming).join("; ") || "no fault"}`;
+  const text = `${name}${repeated ? ", alone" : ""}: ${describePlan(plan)}`;
   return [withRun({ ...state, timing }, { ...run, name }), log(text)];
 }
 
