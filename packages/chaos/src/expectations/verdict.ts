@@ -3,8 +3,9 @@
 // 1. A violation stands, whatever else went wrong.
 // 2. Having seen nothing wrong is not enough. Each thing that a pass claims is an expectation, which holds only on
 //    evidence and is otherwise unchecked.
-import { untestedDisks } from "../run/untested-disks.ts";
+
 import type { ChaosResult, ExpectationResult, Verdict } from "../schema/result.ts";
+import { untestedDisks } from "./untested-disks.ts";
 
 export interface Decision<Of extends Verdict = Verdict> {
   readonly verdict: Of;

@@ -15,6 +15,7 @@ import {
   type Operation,
   processesTargeted,
 } from "@steppe/cluster";
+import { untestedDisks } from "../expectations/untested-disks.ts";
 import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
 import { CONTAINER_DRIVERS, isSameJob } from "../schema/job.ts";
@@ -31,7 +32,6 @@ import { regionOf, type TargetProcess } from "../target/target.ts";
 import { kindOf } from "../workloads/probe-kinds.ts";
 import type { RunContext } from "./context.ts";
 import { jobsIn } from "./leftovers.ts";
-import { untestedDisks } from "./untested-disks.ts";
 
 type Hits = { -readonly [Key in "allocations" | "alsoHit" | "leaks" | "uncovered" | "hasHit"]?: FaultRecord[Key] };
 
