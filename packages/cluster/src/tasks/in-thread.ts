@@ -1,25 +1,34 @@
 // A test's clients share the event loop with its cluster. A scan of the process table there would silence the clients just
 // before a fault, and the service would be idle when hit. So blocking calls run in one thread, which all clusters share.
 import { Worker } from "node:worker_threads";
-import type { Calls, Reply, Request } from "./task-thread.ts";
+import { CALLS, type Calls } from "./blocking-calls.ts";
+import type { Reply, Request } from "./task-thread.ts";
 
-const waiting = new Map<number, (reply: Reply) => void>();
+const waiting = new Map<number, (reply: Reply | undefined) => void>();
 let thread: Worker | undefined;
+let hasFailed = false;
 let lastId = 0;
 
 export async function inThread<Name extends keyof Calls>(
   name: Name,
   ...args: Parameters<Calls[Name]>
 ): Promise<Awaited<ReturnType<Calls[Name]>>> {
+  const reply = hasFailed ? undefined : await send(name, args);
+  if (reply === undefined) return await Reflect.apply(CALLS[name], undefined, args);
+  if ("error" in reply) throw reply.error;
+  return reply.result as Awaited<ReturnType<Calls[Name]>>;
+}
+
+/** Resolves with undefined if the thread fails. */
+async function send(name: keyof Calls, args: readonly unknown[]): Promise<Reply | undefined> {
   const id = ++lastId;
   thread ??= startThread();
   thread.postMessage({ id, name, args, env: { ...process.env } } satisfies Request);
   thread.ref();
-  const reply = await new Promise<Reply>((resolve) => waiting.set(id, resolve));
+  const reply = await new Promise<Reply | undefined>((resolve) => waiting.set(id, resolve));
   waiting.delete(id);
-  if (waiting.size === 0) thread?.unref();
-  if ("error" in reply) throw reply.error;
-  return reply.result as Awaited<ReturnType<Calls[Name]>>;
+  if (waiting.size === 0) thread.unref();
+  return reply;
 }
 
 function startThread(): Worker {
@@ -29,7 +38,9 @@ function startThread(): Worker {
   return new Worker(new URL(`./task-thread.${extension}`, import.meta.url), options)
     .on("message", (reply: Reply) => waiting.get(reply.id)?.(reply))
     .on("error", (error) => {
-      thread = undefined;
-      for (const [id, settle] of waiting) settle({ id, error });
+      // No thread starts once the working directory or the installation is deleted, but tasks must still be killed.
+      hasFailed = true;
+      process.emitWarning(`faults will block the event loop, because their thread failed: ${error}`, "SteppeWarning");
+      for (const settle of waiting.values()) settle(undefined);
     });
 }

@@ -75,6 +75,19 @@ test("tasks are listed, frozen and killed without /proc, and their secrets are u
   expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
 });
 
+test("a process whose working directory was deleted still kills tasks", async () => {
+  const { dataDir, child } = await leader();
+  const cwd = mkdtempSync(join(dataDir, "cwd-"));
+  const program = `import { rmdirSync } from "node:fs";
+    import { NodeTasks } from ${JSON.stringify(join(import.meta.dirname, "node-tasks.ts"))};
+    rmdirSync(process.cwd());
+    await new NodeTasks(${JSON.stringify(dataDir)}).kill();`;
+
+  execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd, stdio: "pipe" });
+
+  expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
+});
+
 test("ps and lsof show a process's parent, group and mark", async () => {
   const { dataDir, child } = await leader();
   expect(readWithTools().find(({ pid }) => pid === child.pid)).toMatchObject({

@@ -1,38 +1,6 @@
 // The thread that makes the blocking calls of `in-thread.ts`.
 import { parentPort } from "node:worker_threads";
-import { isActive } from "../host/process-table.ts";
-import { clearKernelState } from "./kernel-state.ts";
-import { reclaimFiles } from "./reclaim-files.ts";
-import { isTaskAddress } from "./task-addresses.ts";
-import {
-  describeActive,
-  findTargets,
-  finishFreeze,
-  freezeProcesses,
-  killProcesses,
-  listTasks,
-  thawBeforeWatchdogs,
-  thawProcesses,
-  waitForExit,
-} from "./task-processes.ts";
-
-const CALLS = {
-  clearKernelState,
-  describeActive,
-  findTargets,
-  finishFreeze,
-  freezeProcesses,
-  isTaskAddress,
-  isActive,
-  killProcesses,
-  listTasks,
-  reclaimFiles,
-  thawBeforeWatchdogs,
-  thawProcesses,
-  waitForExit,
-};
-
-export type Calls = typeof CALLS;
+import { CALLS, type Calls } from "./blocking-calls.ts";
 
 export interface Request {
   readonly id: number;
