@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { JobSpec } from "@steppe/cluster";
 import { agentOf, callServer, onAnyServer, readRegion } from "@steppe/cluster/jobs";
 import { joinAddress } from "@steppe/model/address";
+import { orAborted } from "@steppe/model/waiting";
 import { namespacesOf } from "../schema/job.ts";
 import { composeInstances, composeServicesNamed, serviceNameIn } from "./compose.ts";
 import { type ChaosTarget, regionNames, type TargetProcess } from "./target.ts";
@@ -145,8 +146,12 @@ export class Services {
   /** Through the cluster's tunnel, whose far end is a container. */
   async #readAsContainer({ id }: TargetProcess, path: string, query: object): Promise<Registration[]> {
     const { token } = this.#target;
-    const socket = await this.#target.connect(id.replace("/", "-"), 4646);
-    addAbortSignal(AbortSignal.timeout(TIMEOUT_MS), socket).on("error", () => undefined);
+    // A server that has just lost power does not even refuse the connection.
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const connected = this.#target
+      .connect(id.replace("/", "-"), 4646)
+      .then((it) => addAbortSignal(signal, it).on("error", () => undefined));
+    const socket = await orAborted(connected, signal);
     const url = `http://server${path}?${new URLSearchParams(Object.entries(query))}`;
     const sent = get(url, { headers: token ? { "x-nomad-token": token } : {}, createConnection: () => socket });
     const [response] = await once(sent, "response");
