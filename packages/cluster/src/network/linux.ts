@@ -25,7 +25,6 @@ const CLONE_NEWNET = 0x4000_0000;
 export const AF_INET = 2;
 export const AF_INET6 = 10;
 const [AF_NETLINK, AF_PACKET] = [16, 17];
-const NETLINK_SOCK_DIAG = 4;
 const [SOCK_STREAM, SOCK_DGRAM, SOCK_RAW, SOCK_NONBLOCK, SOCK_CLOEXEC] = [1, 2, 3, 0x800, 0x8_0000];
 const [SOL_SOCKET, SO_REUSEADDR, SO_SNDBUF, SO_RCVBUF, SO_RCVBUFFORCE] = [1, 2, 7, 8, 33];
 const [SOL_PACKET, PACKET_VNET_HDR, PACKET_IGNORE_OUTGOING] = [263, 15, 23];
@@ -84,8 +83,15 @@ export function inetSocket(protocol: Protocol): number {
   return checked("socket", libc.socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-export function diagnosticSocket(): number {
-  return checked("socket", libc.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+/** Undefined if the kernel lacks the protocol. */
+export function withNetlinkSocket<T>(protocol: number, use: (socket: number) => T): T | undefined {
+  const socket = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
+  if (socket < 0) return undefined;
+  try {
+    return use(socket);
+  } finally {
+    closeSync(socket);
+  }
 }
 
 /** Binds the socket and returns it, or closes it and throws. */

@@ -11,9 +11,9 @@ import { DiskServer } from "../../../disks/disk-server.ts";
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { Emulator, type Member, testRules } from "../../../network/emulator.ts";
+import { forgetConnections } from "../../../network/forget-connections.ts";
 import { ipBytes } from "../../../network/forwarder.ts";
 import { andReturn, enterNewNamespace, inetSocket, inNamespace } from "../../../network/linux.ts";
-import { destroyOrphans } from "../../../network/orphans.ts";
 import { forwardDns, forwardTcp, type SocketSource } from "./port-forward.ts";
 import {
   AGENT_HTTP,
@@ -98,7 +98,7 @@ async function setSilence(machines: readonly string[], silence: Member["silence"
   for (const [id, member] of members) {
     if (!machines.includes(id) || member.silence === silence) continue;
     inNamespace(member.namespace, () => {
-      if (member.silence === "unplugged" && !destroyOrphans()) hasOrphans = true;
+      if (member.silence === "unplugged" && !forgetConnections()) hasOrphans = true;
       if (member.silence === undefined) ip(...divertOwnAddress(member.address));
       if (silence === undefined) ip(...UNDO_DIVERSION);
     });
