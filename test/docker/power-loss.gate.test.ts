@@ -3,8 +3,10 @@ import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ContainerCluster } from "@steppe/cluster";
-import { eventually } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { PROGRAM, runPeer } from "../support/network-peers.ts";
+import { ECHO_PORT, expectDeadMachine, QUIET_MS, spawnPeer } from "../support/outage.ts";
 import { everything, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
 import { docker } from "./sleepers.ts";
 
@@ -13,6 +15,9 @@ const redis = (appendfsync: string) => ({
   command: `redis-server --dir /data --appendonly yes --appendfsync ${appendfsync}`,
   labels: { "steppe.region": "us" },
 });
+const IMAGE = "steppe:dev";
+const PEER_ENV = [`NOMAD_PORT_echo=${ECHO_PORT}`, "NOMAD_PORT_control=0"];
+const onNode = (...entrypoint: string[]) => ({ image: IMAGE, entrypoint, healthcheck: { disable: true } });
 const folder = mkdtempSync(join(tmpdir(), "steppe-compose-"));
 const PROJECT = {
   services: {
@@ -20,7 +25,15 @@ const PROJECT = {
     unsafe: { ...redis("no"), volumes: ["/data"] },
     disguised: { ...redis("no"), volumes: ["disguised:/data"] },
     shared: { ...redis("no"), volumes: ["./shared:/data"] },
+    echo: {
+      ...onNode("node", "-e", PROGRAM.split("$").join("$$")),
+      environment: PEER_ENV,
+      networks: ["second"],
+      labels: { "steppe.region": "us" },
+    },
+    observer: { ...onNode("sleep", "10000"), networks: ["default", "second"] },
   },
+  networks: { second: {} },
   volumes: { named: {}, disguised: { driver_opts: { type: "none", o: "bind", device: join(folder, "own") } } },
 };
 let cluster: ContainerCluster;
@@ -102,4 +115,58 @@ test("corrupt truncates a file in the volume of a service that is down", async (
 
   expect(damage).toMatchObject([{ path: expect.stringMatching(/incr\.aof$/), effect: "truncated" }]);
   await eventually(() => expect(cli("safe", "get", "order")).toBe(""));
+});
+
+describe("a machine without power is silent", () => {
+  const observe = () => spawnPeer(["docker", "exec", "-i", `${cluster.networkName}-compose-observer-1`], "node");
+
+  async function joinRegion(name: string, ...flags: string[]): Promise<void> {
+    const labels = [`--label=steppe.cluster=${cluster.networkName}`, "--label=steppe.region=us"];
+    const env = PEER_ENV.map((it) => `--env=${it}`);
+    await cluster.runContainer(name, ...labels, ...env, ...flags, "--entrypoint=node", IMAGE, "-e", PROGRAM);
+  }
+
+  test("as a node, a docker task, a server, a Compose service and a joined container", async () => {
+    const observer = observe();
+    const { call } = observer;
+    // Otherwise a container could return with another address.
+    const joined = { host: cluster.process("us/client-1").address.replace(/\d+$/, "100"), port: ECHO_PORT };
+    const [task] = await Promise.all([
+      runPeer(cluster, "us", { image: IMAGE }),
+      joinRegion("joined", `--ip=${joined.host}`),
+      joinRegion("removable", "--rm"),
+    ]);
+    const { host, port } = await task.call("self");
+    const [linkHost, linkPort] = cluster.process("us/server-1").rpc.split(":");
+    await call("watch", { host, port }, "direct");
+
+    await expectDeadMachine(
+      {
+        node: [observer, task.address],
+        service: [observer, { host: "echo", port: ECHO_PORT }],
+        joined: [observer, joined],
+      },
+      {
+        async begin() {
+          await cluster.powerLoss("us");
+          expect(await call("heard", { host, port }, "direct", QUIET_MS, ".")).toBe("nothing");
+          expect(await call("connect", { host: linkHost, port: Number(linkPort) }, QUIET_MS)).toBe("timeout");
+        },
+        end: () => cluster.restart("us"),
+      },
+    );
+    // Before version 23, Docker resumes this container in its old network namespace.
+    await eventually(async () =>
+      expect(await call("tcp", { host: "removable", port: ECHO_PORT }, QUIET_MS)).toBe("ok"),
+    );
+  });
+
+  test("but a crashed one closes its connections", async () => {
+    const [{ call }, echo] = [observe(), { host: "echo", port: ECHO_PORT }];
+    await call("watch", echo, "idle");
+
+    await cluster.crash("echo");
+
+    expect(await call("heard", echo, "idle", DEADLINE_MS)).toBe("FIN");
+  });
 });

@@ -1,10 +1,13 @@
 // Lossy disks for an ordinary user, who mounts them in a user namespace.
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
 import { expect, onTestFinished, test } from "vitest";
-import { home, processes, SMALL, steppe, useHome } from "./ordinary-user.ts";
+import { call } from "../support/api.ts";
+import { PROGRAM } from "../support/network-peers.ts";
+import { ECHO_PORT, expectDeadMachine, spawnPeer } from "../support/outage.ts";
+import { AS_USER, home, node, processes, SMALL, steppe, useHome } from "./ordinary-user.ts";
 
 useHome();
 
@@ -40,7 +43,10 @@ function withFuse(mode: string): void {
   const device = `/run/fuse-${mode}`;
   execFileSync("mknod", ["-m", mode, device, "c", "10", "229"]);
   execFileSync("mount", ["--bind", device, "/dev/fuse"]);
-  onTestFinished(() => void execFileSync("umount", ["-l", "/dev/fuse"]));
+  onTestFinished(() => {
+    execFileSync("umount", ["-l", "/dev/fuse"]);
+    rmSync(device);
+  });
   writeFileSync(join(home, "store.hcl"), JOB);
 }
 
@@ -61,4 +67,26 @@ test("where /dev/fuse is closed to the user, the run is refused with the remedy 
   expect(code, output).toBe(1);
   expect(output).toMatch(/sudo chmod 666 \/dev\/fuse.*-docker/);
   expect(output).not.toContain("Starting us");
+});
+
+test("a machine without power is silent", async () => {
+  withFuse("666");
+  const Env = { NOMAD_PORT_echo: `${ECHO_PORT}`, NOMAD_PORT_control: "0" };
+  const Tasks = [{ Name: "peer", Driver: "raw_exec", Env, Config: { command: node, args: [join(home, "peer.cjs")] } }];
+  writeFileSync(join(home, "peer.cjs"), PROGRAM);
+  const cluster = async (line: string): Promise<string> => {
+    const { code, output } = await steppe(["cluster", ...line.split(" ")]);
+    expect(code, output).toBe(0);
+    return output;
+  };
+  const started = await cluster("up -lossy-disks -regions us -nats-nodes 0 -http-port 0");
+  const api = /\bus\b.*?(http:\/\/[\d.:]+)/.exec(started)?.[1];
+  const Job = { ID: "peer", TaskGroups: [{ Name: "peer", Tasks }] };
+  expect(await call("PUT", `${api}/v1/jobs`, { Job })).toMatchObject({ status: 200 });
+  const exec = [node, "dist/steppe.js", "cluster", "exec", "-dir", "cluster", "-in", "us/server-1"];
+
+  await expectDeadMachine(
+    { neighbour: [spawnPeer(exec, node, AS_USER), { host: "10.77.1.2", port: ECHO_PORT }] },
+    { begin: () => cluster("power-loss us/client-1"), end: () => cluster("restart us/client-1") },
+  );
 });

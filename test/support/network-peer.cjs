@@ -53,6 +53,10 @@ const commands = {
       .find((it) => !it.internal)?.address,
     port: echoPort,
   }),
+  connect(to, timeoutMs) {
+    const socket = net.connect(to);
+    return outcome(once(socket, "connect"), timeoutMs).finally(() => socket.destroy());
+  },
   tcp(to, timeoutMs) {
     const socket = net.connect(to);
     return outcome(roundTrip(socket), timeoutMs).finally(() => socket.destroy());
