@@ -63,8 +63,8 @@ test("under a rate limit, an offloaded frame becomes packets, and does not shut 
   forwarder.accept(large, 0);
   forwarder.accept(small, 1);
 
-  const frames = released(forwarder, 300);
-  expect(frames.map(({ length }) => length - 24)).toEqual([1500, 1500, 1500, 24]);
+  const frames = released(forwarder, 500);
+  expect(frames.map(({ length }) => length - 24)).toEqual([1500, 1500, 1500, 1500, 1500, 1500, 24]);
   const headers = frames.slice(0, 3).map((it) => [it.readUInt16BE(26), it.readUInt32BE(48), it.readUInt8(57)]);
   expect(headers).toEqual([1, 1461, 2921].map((sequence) => [1500, sequence, 0x10]));
 });
