@@ -2,9 +2,9 @@
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ContainerCluster } from "@steppe/cluster";
+import { ContainerCluster, startClientContainer } from "@steppe/cluster";
 import { DEADLINE_MS, eventually } from "@steppe/runtime/internal";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { PROGRAM, runPeer } from "../support/network-peers.ts";
 import { ECHO_PORT, expectDeadMachine, QUIET_MS, spawnPeer } from "../support/outage.ts";
 import { everything, prepareCompose, REDIS_IMAGE } from "./compose-projects.ts";
@@ -129,6 +129,14 @@ describe("a machine without power is silent", () => {
   test("as a node, a docker task, a server, a Compose service and a joined container", async () => {
     const observer = observe();
     const { call } = observer;
+    const container = startClientContainer({
+      network: cluster.networkName,
+      from: "us/client-1",
+      image: IMAGE,
+      dir: undefined,
+    });
+    onTestFinished(() => container.remove());
+    const client = spawnPeer(["docker", "exec", "-i", await container.started], "node");
     // Otherwise a container could return with another address.
     const joined = { host: cluster.process("us/client-1").address.replace(/\d+$/, "100"), port: ECHO_PORT };
     const [task] = await Promise.all([
@@ -143,6 +151,7 @@ describe("a machine without power is silent", () => {
     await expectDeadMachine(
       {
         node: [observer, task.address],
+        ownNode: [client, task.address],
         service: [observer, { host: "echo", port: ECHO_PORT }],
         joined: [observer, joined],
       },
@@ -150,7 +159,8 @@ describe("a machine without power is silent", () => {
         async begin() {
           await cluster.powerLoss("us");
           expect(await call("heard", { host, port }, "direct", QUIET_MS, ".")).toBe("nothing");
-          expect(await call("connect", { host: linkHost, port: Number(linkPort) }, QUIET_MS)).toBe("timeout");
+          expect(await client.call("connect", { host: linkHost, port: Number(linkPort) }, QUIET_MS)).toBe("timeout");
+          expect(await client.call("tcp", { host: "observer", port: ECHO_PORT }, DEADLINE_MS)).toBe("ok");
         },
         end: () => cluster.restart("us"),
       },
