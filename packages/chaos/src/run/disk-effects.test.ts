@@ -1,10 +1,10 @@
 import type { FileDamage, LastWrite } from "@steppe/cluster";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { untestedDisks } from "../expectations/untested-disks.ts";
 import type { FaultRecord } from "../schema/result.ts";
 import type { RunContext } from "./context.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import { notesOnPowerLoss } from "./notes.ts";
-import { untestedDisks } from "./untested-disks.ts";
 
 /** A power loss of one second. Each job has a machine of its name, and `wroteMs` is when its task last wrote there. */
 type Loss = readonly [machine: string, atMs: number, wroteMs?: number];
