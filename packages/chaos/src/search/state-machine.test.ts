@@ -58,6 +58,8 @@ class World {
     for (; this.#open.length > 0; this.#nowMs++) {
       assert(this.#nowMs < EVENTS_MAX, "the search does not end");
       const it = this.#choose(this.#open);
+      // A run with an alarm waits for recovery, so that later runs overtake it.
+      if (it.alarm && !it.isStopped && this.#open.length > 1 && !this.#oneIn(10)) continue;
       if (this.#oneIn(150)) this.#interrupt();
       else if (it.startMs === undefined && !it.isStopped) this.#admit(it);
       else if (it.startMs !== undefined && this.#oneIn(this.#odds)) this.#raise(it);
