@@ -99,7 +99,8 @@ export class EdnReader {
     if (CLOSERS.get(opener) !== closer)
       throw new InvalidLine(`has a ${closer} that closes ${opener ? `a ${opener}` : "nothing"}`);
     if (opener === "{") this.#openMaps--;
-    this.#add(opener === "{" ? mapOf(items, line) : items);
+    // A copy has no spare capacity, which would be most of a short list.
+    this.#add(opener === "{" ? mapOf(items, line) : items.slice());
   }
 
   #add(value: unknown): void {

@@ -82,11 +82,12 @@ function unwrap(fields: Fields, line: number): EdnMap[] {
 
 function problemOf(fields: Fields): string | undefined {
   for (const [name, value] of fields) {
+    if (FIELDS.includes(name)) continue;
     if (/^(err(or)?|exception)$/i.test(name) && value)
       return `has the field ${quote(name)}, but not the type fail or info: correct the type, or pass -ignore-field ${name}`;
     if (/^(client|thread|worker)/i.test(name) && !fields.has("process"))
       return `has the field ${quote(name)}; did you mean "process"?`;
-    if (!FIELDS.includes(name) && !isDescriptive(name)) return unknownField(name);
+    if (!isDescriptive(name)) return unknownField(name);
   }
   return undefined;
 }

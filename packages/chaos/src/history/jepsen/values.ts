@@ -33,7 +33,11 @@ export class Values {
 
   /** The name of a list, or of an independent set or register. */
   key(written: unknown): unknown {
-    const name = distinct(this.#keys, nameOf(written), Symbol.for(textOf(written)));
+    const name = distinct(
+      this.#keys,
+      nameOf(written),
+      typeof written === "object" ? Symbol.for(textOf(written)) : written,
+    );
     return written === null || typeof written === "number" || typeof written === "bigint" ? written : name;
   }
 }
