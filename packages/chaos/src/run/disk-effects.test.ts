@@ -19,15 +19,17 @@ function gapsAfter(losses: readonly Loss[], { isOldDaemon = false } = {}): strin
     start: it * 1000,
     end: it * 1000 + 100,
   }));
+  const runner = { workload: { model: "set" }, history };
   const context: unknown = {
     plan: { jobs: [{ ID: "db" }, { ID: "web" }] },
-    workloads: [{ workload: { model: "set" }, history }],
+    workloads: [runner],
     now: () => Date.now(),
     note() {},
   };
   const effects = new DiskEffects(context as RunContext);
   const records = losses.map(([machine, startMs, wroteMs]): FaultRecord => {
     vi.setSystemTime(startMs);
+    runner.history = history.filter(({ end }) => end < startMs);
     const allocation = { id: machine, name: machine, job: machine, namespace: "default", node: machine, tasks: [] };
     const allocations = machine === "server" ? [] : [allocation];
     const record = { text: machine, startMs, undoMs: startMs + 1000, allocations, hasHit: true };
