@@ -60,10 +60,7 @@ test("a register that comes back empty after errors is read before it is overwri
 });
 
 test("behind a partition, a client whose reads fail goes on writing", async () => {
-  const [cluster, register] = [
-    Object.assign(await ShopCluster.start(["eu/client-1"]), { network: {} }),
-    new Register(),
-  ];
+  const [cluster, register] = [Object.assign(await ShopCluster.start("eu/client-1"), { network: {} }), new Register()];
   const run = async () => {
     register.refuses = (op) => op === "read";
     await once(register, "refused");

@@ -7,7 +7,7 @@ import { type Expectation, type ExpectationResult, expectationOf } from "../sche
 import type { Check } from "../schema/scenario.ts";
 import { countRunning } from "../target/observe.ts";
 import { type AttemptResult, attemptWithin, callFunction } from "../workloads/attempt.ts";
-import { COMMAND_TIMEOUT_MS, cannotStart, runCommand } from "../workloads/command.ts";
+import { COMMAND_TIMEOUT_MS, runCommand } from "../workloads/command.ts";
 import type { RunContext } from "./context.ts";
 
 const POLL_MS = 200;
@@ -63,9 +63,9 @@ async function attempt(context: RunContext, check: Check): Promise<AttemptResult
       ? await prober?.attempt()
       : await attemptWithin(timeoutMs, context.signal, (signal) => runCommand(context, command, check, signal));
   if (attempted === undefined) return await count(context, check).catch((it) => ({ ok: false, detail: messageOf(it) }));
-  const { ok, detail = "" } = attempted;
+  const { ok, detail = "", isPermanent } = attempted;
   // A mistyped command must not satisfy a check that expects a failure.
-  if (command !== undefined && cannotStart(detail)) throw new Error(`could not check "${nameOf(check)}": ${detail}`);
+  if (command !== undefined && isPermanent) throw new Error(`could not check "${nameOf(check)}": ${detail}`);
   return { ok: ok === passes, detail: ok ? "passed" : `failed: ${detail}` };
 }
 

@@ -2,7 +2,6 @@
 // The run also waits for a task that keeps crashing, and until a singleton is registered in all its reachable regions.
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatDuration, isSingleton, type JobSpec, liveCopyHints, OPERATIONS, regionsOf } from "@steppe/cluster";
-import { kindOf } from "../workloads/probe-kinds.ts";
 import type { Prober } from "../workloads/prober.ts";
 import { ComposeServices } from "./compose-services.ts";
 import type { Problem, RunContext } from "./context.ts";
@@ -128,8 +127,8 @@ function isUp(problems: readonly Problem[]): boolean {
 
 async function probeProblem(prober: Prober): Promise<Problem | undefined> {
   const { probe } = prober;
-  const { ok, detail = "" } = await prober.attempt();
-  const severity = kindOf(probe).isPermanent?.(detail) ? "fatal" : "pending";
+  const { ok, detail = "", isPermanent } = await prober.attempt();
+  const severity = isPermanent ? "fatal" : "pending";
   if (!ok) return { severity, text: `probe ${probe.name}: ${detail}` };
   const all = await prober.attemptAll();
   return all.ok ? undefined : { severity: "minor", text: `an instance of ${probe.name}: ${all.detail}` };

@@ -2,9 +2,11 @@
 // and the reply to every form of request can be read.
 import type { ModelName } from "@steppe/checkers";
 import { instanceOf } from "../expectations/workloads.ts";
+import { UnreadableReply } from "../target/output.ts";
+import { cannotStart } from "../target/program.ts";
 import { instanceVariables } from "../target/services.ts";
-import { attemptWithin } from "../workloads/attempt.ts";
-import { COMMAND_TIMEOUT_MS, cannotStart } from "../workloads/command.ts";
+import { type AttemptResult, attemptWithin, Timeout } from "../workloads/attempt.ts";
+import { COMMAND_TIMEOUT_MS } from "../workloads/command.ts";
 import { type Caller, instanceName } from "../workloads/placement.ts";
 import { valuesOf, WrongResult, writtenBy } from "../workloads/values.ts";
 import type { Recorded, WorkloadRunner } from "../workloads/workload-runner.ts";
@@ -64,7 +66,6 @@ export class WarmUp {
       if (model === "register" || present.has(value)) runner.record(write);
       else runner.values.ignore(value);
     }
-    runner.unreadable.clear();
     const answered = this.#reads.filter(({ outcome }) => outcome === "ok");
     const haveAllServed = this.#reads.every((it) => this.#confirmed.has(instanceOf(it)));
     runner.minInstances = minInstances ?? Math.max(1, (haveAllServed ? this.#reads : answered).length);
@@ -75,18 +76,17 @@ export class WarmUp {
     const { signal, programs } = this.#context;
     const { setup = "", service } = this.#runner.workload;
     if (this.#isSetUp) return undefined;
-    const errors: string[] = [];
+    let failure: AttemptResult | undefined;
     for (const { place, instance } of await this.#runner.placement.readers()) {
-      const { ok, detail = "" } = await attemptWithin(COMMAND_TIMEOUT_MS, signal, (it) =>
+      const result = await attemptWithin(COMMAND_TIMEOUT_MS, signal, (it) =>
         programs.run(setup, place, instanceVariables(instance), it),
       );
-      this.#isSetUp = ok;
-      if (ok) return undefined;
-      errors.push(detail);
+      this.#isSetUp = result.ok;
+      if (result.ok) return undefined;
+      failure ??= result;
     }
-    const [error] = errors;
-    if (error === undefined) return { severity: "pending", text: `no instance of ${service} is registered` };
-    return { severity: cannotStart(error) ? "fatal" : "pending", text: `setup failed: ${error}` };
+    if (failure === undefined) return { severity: "pending", text: `no instance of ${service} is registered` };
+    return { severity: failure.isPermanent ? "fatal" : "pending", text: `setup failed: ${failure.detail}` };
   }
 
   async #inspect(isFormed: boolean): Promise<Problem | undefined> {
@@ -94,8 +94,9 @@ export class WarmUp {
     if (!isFormed) this.#confirmed.clear();
     else if (model !== "exclusive") await this.#write();
     this.#reads = await this.#runner.readAll();
+    const { causes } = this.#runner;
     const mistaken = [...this.#reads, ...this.#writes.slice(-1), ...this.#others].find(
-      (it) => cannotStart(it.error ?? "") || this.#runner.unreadable.get(it) instanceof WrongResult,
+      (it) => cannotStart(causes.get(it)) || causes.get(it) instanceof WrongResult,
     );
     if (mistaken !== undefined) return { severity: "fatal", text: describeFailure(mistaken) };
     if (model === "exclusive") return this.#roleProblem();
@@ -134,7 +135,7 @@ export class WarmUp {
   /** A service may reject one form, such as a read after a write, but a test without any would prove little. */
   #failedForm(): Recorded | undefined {
     if (this.#others.every(({ outcome }) => outcome !== "ok")) return this.#others[0];
-    return this.#others.find((it) => this.#runner.unreadable.has(it));
+    return this.#others.find((it) => this.#runner.causes.get(it) instanceof UnreadableReply);
   }
 
   get #acknowledged(): Recorded[] {
@@ -179,9 +180,9 @@ export class WarmUp {
   /** Whether the read failed at once, on an instance that accepts connections. */
   async #isRefusal(read: Recorded): Promise<boolean> {
     const { programs, signal } = this.#context;
-    const { placement, workload } = this.#runner;
+    const { placement, workload, causes } = this.#runner;
     const { place, instance } = (await placement.readers()).find((it) => instanceName(it) === instanceOf(read)) ?? {};
-    if (read.outcome === "ok" || read.error?.startsWith("timed out") || instance === undefined) return false;
+    if (read.outcome === "ok" || causes.get(read) instanceof Timeout || instance === undefined) return false;
     const connect = async (): Promise<undefined> =>
       void (await programs.connect(place?.from, instance.host, instance.port)).on("error", () => undefined).destroy();
     return (await attemptWithin(workload.timeoutMs, signal, connect)).ok;

@@ -24,7 +24,7 @@ export function historyOf(runner: WorkloadRunner, durationMs: number | undefined
 
 /** The operations before and after the test must not pass for one in which nothing could be observed. */
 function whyIncomplete(
-  { workload, history, hasRunOutOfMemory, unreadable }: WorkloadRunner,
+  { workload, history, hasRunOutOfMemory, causes: unreadable }: WorkloadRunner,
   durationMs: number,
 ): string | undefined {
   if (hasRunOutOfMemory) return `out of memory after ${history.length} operations: lower the rate or the duration`;

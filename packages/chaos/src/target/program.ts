@@ -16,6 +16,14 @@ export class ExitError extends Error {
   }
 }
 
+/** The container that a program was to run in does not start. */
+export class NoContainer extends Error {}
+
+/** 126 and 127 are the shell's exit codes for a command that it cannot execute or find. */
+export function cannotStart(error: unknown): boolean {
+  return error instanceof NoContainer || (error instanceof ExitError && (error.code === 126 || error.code === 127));
+}
+
 /** It has a process group of its own, which is killed when it exits or the signal aborts. */
 export function spawnGroup(
   [file = "", ...args]: readonly string[],

@@ -6,7 +6,7 @@ import { type ClientContainer, mountArguments, startClientContainer } from "@ste
 import { runningServers } from "@steppe/cluster/jobs";
 import { ContainerShell } from "./container-shell.ts";
 import type { Excerpt } from "./output.ts";
-import { exitOf, outputOf, type Program, spawnGroup } from "./program.ts";
+import { exitOf, NoContainer, outputOf, type Program, spawnGroup } from "./program.ts";
 import { openProxy } from "./proxy.ts";
 import { RELAY_SCRIPT, Relay } from "./relay.ts";
 import { type ChaosTarget, regionNames, regionOf } from "./target.ts";
@@ -165,12 +165,12 @@ export class Programs {
     this.#closed.signal.throwIfAborted();
     const { networkName: network, parts } = this.#target;
     if (network === undefined)
-      throw new Error("cannot start a container: this cluster was started by an older Steppe release");
+      throw new NoContainer("cannot start a container: this cluster was started by an older Steppe release");
     const from = parts.find((it) => it.region === name && it.role === "client")?.id ?? name;
     const key = JSON.stringify([from, image, dir]);
     const container = this.#containers.get(key) ?? startClientContainer({ network, from, image, dir });
     this.#containers.set(key, container);
-    return container.started;
+    return container.started.catch((cause: Error) => Promise.reject(new NoContainer(cause.message)));
   }
 
   async #environment(place: Place): Promise<NodeJS.ProcessEnv> {

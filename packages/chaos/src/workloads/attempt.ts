@@ -3,11 +3,16 @@ import { formatDuration } from "@steppe/cluster";
 import { orAborted } from "@steppe/model/waiting";
 import { messageOf } from "../errors.ts";
 import { abridge } from "../target/output.ts";
+import { cannotStart } from "../target/program.ts";
 
 export interface AttemptResult {
   readonly ok: boolean;
   readonly detail?: string | undefined;
+  /** A program could not be started, so trying again will not help. */
+  readonly isPermanent?: true;
 }
+
+export class Timeout extends Error {}
 
 /** Passes by resolving, perhaps with a detail for the report. It releases what it holds when the signal aborts. */
 export type Attempt = (signal: AbortSignal) => Promise<string | undefined>;
@@ -20,7 +25,7 @@ export async function attemptWithin(timeoutMs: number, stop: AbortSignal, attemp
   try {
     return { ok: true, detail: await within(timeoutMs, stop, attempt) };
   } catch (error) {
-    return { ok: false, detail: abridge(messageOf(error)) };
+    return { ok: false, detail: abridge(messageOf(error)), ...(cannotStart(error) && { isPermanent: true }) };
   }
 }
 
@@ -32,7 +37,7 @@ export async function within<T>(
 ): Promise<T> {
   const ended = new AbortController();
   setMaxListeners(Infinity, ended.signal);
-  const timer = setTimeout(() => ended.abort(new Error(`timed out after ${formatDuration(timeoutMs)}`)), timeoutMs);
+  const timer = setTimeout(() => ended.abort(new Timeout(`timed out after ${formatDuration(timeoutMs)}`)), timeoutMs);
   try {
     return await unlessAborted(stop, () => unlessAborted(ended.signal, () => action(ended.signal)));
   } finally {

@@ -30,7 +30,6 @@ export const COMMAND_PROBE: ProbeKind<{ readonly command: string }> = {
   parse: (text) => ({ command: text.replace(/^(cmd|command):/, "") }),
   defaultName: ({ command }) => command,
   plan: planCommand,
-  isPermanent: cannotStart,
   createClient: (probe, context) => ({ attempt: (signal) => runCommand(context, probe.command, probe, signal) }),
 };
 
@@ -42,11 +41,6 @@ export function planCommand<Options extends CommandOptions>(options: Options): O
   if (service !== undefined && !/^[\w.-]+(\|passing)?$/.test(service))
     throw new Error(`service must be NAME or NAME|passing, got ${JSON.stringify(service)}`);
   return { ...options, dir: resolve(dir) };
-}
-
-/** 126 and 127 are the shell's exit codes for a command that it cannot execute or find. */
-export function cannotStart(message: string): boolean {
-  return /^(exit code 12[67]\b|cannot start a container)/.test(message);
 }
 
 type Context = Pick<ClientContext, "programs" | "services">;

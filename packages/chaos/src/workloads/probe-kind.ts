@@ -23,8 +23,6 @@ export interface ProbeKind<Own = unknown> {
   defaultName(probe: Own): string;
   /** Throws if the probe is invalid, and otherwise returns it with the defaults of its own options. */
   plan?(probe: Probe & Own): Probe;
-  /** Whether a failure with this message will not go away, so that the run need not wait for the probe. */
-  isPermanent?(message: string): boolean;
   createClient(probe: PlannedProbe & Own, context: ClientContext, jobs: readonly JobSpec[]): ProbeClient;
 }
 

@@ -67,8 +67,9 @@ export class Prober {
     const { now, signal, log } = this.#context;
     const { name, timeoutMs } = this.probe;
     const start = now();
-    const { ok, detail } = await attemptWithin(timeoutMs, signal, this.#client.attempt);
-    if (this.#timer === undefined || signal.aborted) return { ok, detail };
+    const result = await attemptWithin(timeoutMs, signal, this.#client.attempt);
+    const { ok, detail } = result;
+    if (this.#timer === undefined || signal.aborted) return result;
     const call = { client: `${name}#${client}`, key: name, call: { op: "probe" }, start, end: now() };
     // A probe changes nothing under its key, so even a timeout is `failed` rather than `unknown`.
     this.history.push(
@@ -78,6 +79,6 @@ export class Prober {
       if (ok !== this.isPassing) log(`${name} ${ok ? "passes again" : `fails: ${detail}`}`);
       this.#latest = { start, ok };
     }
-    return { ok, detail };
+    return result;
   }
 }

@@ -48,8 +48,8 @@ export class WorkloadRunner {
   readonly values = new Values();
   readonly placement: Placement;
   readonly pacer: Pacer;
-  /** The operations that are `unknown` only because their reply could not be read. */
-  readonly unreadable = new Map<Recorded, UnreadableReply>();
+  /** What each failed operation threw. From `start` on, only the replies that could not be read. */
+  readonly causes = new Map<Recorded, unknown>();
   /** How many instances must answer a final read. Set before the test, and lowered after it if fewer remain. */
   minInstances = 1;
   hasRunOutOfMemory = false;
@@ -93,6 +93,7 @@ export class WorkloadRunner {
   }
 
   start(): void {
+    this.causes.clear();
     const isExclusive = this.workload.model === "exclusive";
     this.#loops = isExclusive ? [this.#askInRounds()] : this.placement.workers.map((it) => this.#work(it));
   }
@@ -144,7 +145,7 @@ export class WorkloadRunner {
       const outcome = error instanceof NotDone ? "failed" : "unknown";
       const message = abridge(messageOf(error)).replace(/\s+/g, " ").trim();
       const operation: Recorded = { ...head, end: exactNow(), outcome, error: message };
-      if (error instanceof UnreadableReply) this.unreadable.set(operation, error);
+      if (this.#loops.length === 0 || error instanceof UnreadableReply) this.causes.set(operation, error);
       return operation;
     } finally {
       this.pending.delete(unfinished);
