@@ -89,7 +89,9 @@ export class WorkloadRecovery {
     /** The last answer of each instance, or for want of one its last failure. These are recorded last. */
     const latest = new Map<string, Recorded>();
     let finals: readonly Recorded[] = [];
+    let needsConfirmation = false;
     const attempt = async (): Promise<string | undefined> => {
+      const knownBefore = known.size;
       const reads = await runner.readAll();
       for (const read of reads) {
         learn(read);
@@ -104,6 +106,7 @@ export class WorkloadRecovery {
       const [lack] = reads.flatMap((it) => (it.outcome === "ok" && lackOf(it)) || []);
       const isAgreed = lack === undefined && complete.length >= runner.minInstances;
       finals = isAgreed ? complete : reads.map((it) => latest.get(instanceOf(it)) as Recorded);
+      needsConfirmation = !isAgreed && known.size > knownBefore;
       if (isAgreed) return undefined;
       const failed = finals.find((it) => !complete.includes(it));
       if (lack !== undefined || failed === undefined)
@@ -111,6 +114,8 @@ export class WorkloadRecovery {
       return failed.outcome === "ok" ? lackOf(failed) : describeFailure(failed);
     };
     await this.#repeat(attempt, runner.workload.model === "register" ? 0 : known.size * PAUSE_PER_VALUE_MS);
+    // A value that appears in the last round may have been written between two of its reads.
+    if (needsConfirmation) await attempt();
     for (const read of latest.values()) runner.record(finals.includes(read) ? asFinal(read) : read);
   }
 
