@@ -101,3 +101,16 @@ test("the lists of before an outage are still in use after it", async () => {
   });
   expect(keys.size).toBe(4);
 });
+
+test("at the default rate, a fault lands while a client makes one operation after another", async () => {
+  const register = new Register();
+  const { rate, ...workload } = register.workload("r");
+  // At five operations a second, 100 writes would take 40 s.
+  const run = async () => {
+    const signal = AbortSignal.timeout(20_000);
+    for (let n = 0; n < 100; n++) await once(register, "write", { signal });
+  };
+  expect(await new FakeCluster().run({ workloads: [workload], steps: [{ atMs: 0, run }] })).toMatchObject({
+    verdict: "passed",
+  });
+});

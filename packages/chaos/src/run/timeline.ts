@@ -1,15 +1,15 @@
 // The timed phase of a run. Its schedule pauses while a step or check is in progress, so that a slow machine changes
 // neither the order of steps nor how long a fault lasts.
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatDuration } from "@steppe/cluster";
+import { formatDuration, isFault } from "@steppe/cluster";
 import { isUndecided, judgeProbe, probeResult, selectProbe, undecidedMaxMs } from "../expectations/probes.ts";
 import { endingAt, type Plan } from "../scenario/plan.ts";
-import { nameOf, type TimelineEvent, timelineOf } from "../scenario/steps.ts";
+import { nameOf, type PlannedStep, type TimelineEvent, timelineOf } from "../scenario/steps.ts";
 import { type ChaosResult, type ExpectationResult, type RegionTimeline, unchecked } from "../schema/result.ts";
 import type { Check } from "../schema/scenario.ts";
 import { watchRegion } from "../target/observe.ts";
+import type { Pacer } from "../workloads/pacer.ts";
 import type { Prober } from "../workloads/prober.ts";
-import { applyAmidWork, undoAmidWork } from "./amid-work.ts";
 import { describeCheck, runCheck } from "./checks.ts";
 import type { RunContext } from "./context.ts";
 import { Injector } from "./injector.ts";
@@ -19,6 +19,8 @@ import { WorkloadRecovery } from "./workload-recovery.ts";
 
 const REFRESH_MS = 1_000;
 const LOG_EVERY_MS = 10_000;
+/** Lets the clients finish slow operations and get up to speed before a fault. */
+const SURGE_LEAD_MS = 300;
 const OVERTIME_POLL_MS = 200;
 
 export class Timeline {
@@ -68,11 +70,7 @@ export class Timeline {
     this.#regions = regions.map((name) => watchRegion(target, name, signal, now, pace.regionPollMs));
     for (const it of [...probers, ...workloads]) it.start();
     try {
-      for (const event of timelineOf(plan.steps, plan.checks)) {
-        await this.#advanceTo(event.atMs);
-        signal.throwIfAborted();
-        if (event.kind === "check" || this.plan.steps.includes(event.step)) await this.#perform(event);
-      }
+      for (const event of timelineOf(plan.steps, plan.checks)) await this.#perform(event);
       await this.#advanceTo(plan.durationMs);
     } finally {
       for (const it of workloads) it.stopWriting();
@@ -130,12 +128,39 @@ export class Timeline {
   }
 
   async #perform(event: TimelineEvent): Promise<void> {
-    if (event.kind === "check") return await this.#check(event.check, this.#context.signal);
-    if (event.kind === "undo") return await undoAmidWork(this.#context, () => this.injector.undo(event.step));
-    if (event.step.settle) await this.steadyState.regain();
-    // The step may take down the servers, which alone know the job of each allocation.
-    await this.#context.inventory.refresh();
-    await applyAmidWork(this.#context, event.step, () => this.injector.apply(event.step));
+    const { signal, workloads } = this.#context;
+    const pacers = event.kind === "apply" ? this.#surgingAt(event.step) : [];
+    await this.#advanceTo(event.atMs - (pacers.length > 0 ? SURGE_LEAD_MS : 0));
+    signal.throwIfAborted();
+    if (event.kind === "check") return await this.#check(event.check, signal);
+    if (!this.plan.steps.includes(event.step)) return;
+    await (event.kind === "undo" ? this.#undo(event.step) : this.#apply(event.step, pacers));
+    for (const it of workloads) it.noticeStep();
+  }
+
+  /** A command or function may be a fault, too. */
+  #surgingAt({ do: operation }: PlannedStep): Pacer[] {
+    if (operation !== undefined && !isFault(operation.kind)) return [];
+    return this.#context.workloads.map(({ pacer }) => pacer).filter(({ canSurge }) => canSurge);
+  }
+
+  async #apply(step: PlannedStep, pacers: readonly Pacer[]): Promise<void> {
+    if (step.settle) await this.steadyState.regain();
+    for (const it of pacers) it.startSurge();
+    try {
+      await this.#advanceTo(step.atMs);
+      // The step may take down the servers, which alone know the job of each allocation.
+      await this.#context.inventory.refresh();
+      if (this.plan.steps.includes(step)) await this.injector.apply(step);
+    } finally {
+      for (const it of pacers) it.endSurge();
+    }
+  }
+
+  async #undo(step: PlannedStep): Promise<void> {
+    // The service may come back before the undo returns.
+    for (const it of this.#context.workloads) it.noticeStep();
+    await this.injector.undo(step);
   }
 
   async #check(check: Check, signal: AbortSignal): Promise<void> {

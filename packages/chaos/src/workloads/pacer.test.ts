@@ -14,7 +14,7 @@ test("a client surges at the default rate, for a bounded number of operations, a
   expect(operationsWithin(1_000)).toBe(5);
   pacer.startSurge();
   expect(operationsWithin(200)).toBeGreaterThan(100);
-  expect(operationsWithin(10_000)).toBeLessThan(400);
+  expect(operationsWithin(10_000)).toBeLessThan(1_100);
   pacer.endSurge();
   operationsWithin(200);
   expect(operationsWithin(900)).toBe(5);

@@ -9,8 +9,8 @@ import type { Workload } from "../schema/scenario.ts";
 const DEFAULT_RATE = 5;
 const STAGGER_MAX_MS = 200;
 const SURGE_INTERVAL_MS = 1;
-/** The interval grows by this share of a surge's age, so that even a slow step adds only some hundred operations. */
-const SURGE_DECAY = 0.01;
+/** The interval grows by this share of a surge's age, so that even a slow step adds only about a thousand operations. */
+const SURGE_DECAY = 0.003;
 
 export class Pacer {
   /** Between the operations of one client, outside a surge. */
