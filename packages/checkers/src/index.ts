@@ -20,4 +20,4 @@ export { checkLiveness } from "./models/liveness.ts";
 export * from "./models/models.ts";
 export * from "./recovery.ts";
 export * from "./shrink.ts";
-export { escapeInvisible, quote } from "./wording.ts";
+export { count as counted, escapeInvisible, quote } from "./wording.ts";

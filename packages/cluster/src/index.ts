@@ -40,7 +40,6 @@ export { defaultFolder } from "./host/files.ts";
 export { sendSignal } from "./host/process-table.ts";
 export { NO_TASK, openTunnel, serveTunnel } from "./http/tunnel.ts";
 export { driversOf, isSingleton, type JobSpec, NEEDS_DOCKER_JOBS, namespaceOf, regionsOf } from "./jobs/spec.ts";
-export { counted } from "./ledger/summary.ts";
 export { processLogs } from "./logs/kept-logs.ts";
 export { parseLatency } from "./network/latency.ts";
 export { onEach } from "./process.ts";

@@ -1,4 +1,5 @@
-import { counted, formatDuration } from "@steppe/cluster";
+import { counted } from "@steppe/checkers";
+import { formatDuration } from "@steppe/cluster";
 import { lastEventMs, type Plan, TAIL_MS } from "../scenario/plan.ts";
 import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";

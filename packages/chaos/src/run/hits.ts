@@ -6,15 +6,8 @@
 // 2. A singleton's tasks depend on their lease, so a fault on their node agent or their region's servers hits them too.
 // 3. A fault that spares tasks hits the control plane of the jobs' regions. Any fault on servers does so if their
 //    region has a singleton or a batch job, or if the run tests only Steppe's API.
-import {
-  counted,
-  isFault,
-  isSingleton,
-  type JobSpec,
-  OPERATIONS,
-  type Operation,
-  processesTargeted,
-} from "@steppe/cluster";
+import { counted } from "@steppe/checkers";
+import { isFault, isSingleton, type JobSpec, OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
 import { untestedDisks } from "../expectations/untested-disks.ts";
 import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
