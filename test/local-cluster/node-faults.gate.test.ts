@@ -2,6 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { Worker } from "node:worker_threads";
 import { Cluster } from "@steppe/cluster/testing";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { patientServers } from "../support/patient-servers.ts";
@@ -41,8 +42,14 @@ describe("servers that fork and daemonize", () => {
 
   test("make a freeze fail if its signals do not reach them", async () => {
     // The agent is a child of this process, and gets its signal another way.
-    const lost = vi.spyOn(process, "kill").mockReturnValue(true);
-    const frozen = cluster.freeze(NODE).finally(() => lost.mockRestore());
+    vi.spyOn(process, "kill").mockReturnValue(true);
+    // The tasks' thread has its own `process`, so it is told only to find what it would have stopped.
+    const { postMessage } = Worker.prototype;
+    vi.spyOn(Worker.prototype, "postMessage").mockImplementation(function (this: Worker, call) {
+      const stops = ["freezeProcesses", "finishFreeze"].includes(call.name);
+      postMessage.call(this, stops ? { ...call, name: "findTargets", args: call.args.slice(0, 1) } : call);
+    });
+    const frozen = cluster.freeze(NODE).finally(() => vi.restoreAllMocks());
 
     await expect(frozen).rejects.toThrow(
       /^freeze us\/client-1 did not take effect: still running: .*the task \S+ \(PID/,

@@ -14,14 +14,14 @@ const REGIONS = ["us", "eu"];
 /** The instant passes through two clocks, which count whole milliseconds. */
 const ROUNDING_MS = 20;
 
-const observations = fs.mkdtempSync(join(tmpdir(), "steppe-instant-"));
+const shared = fs.mkdtempSync(join(tmpdir(), "steppe-instant-"));
 const cluster = await Cluster.start({ regions: REGIONS, natsNodes: 0, logFolder: false });
 const server = await openControls();
 server.serve(new Controls(cluster), () => undefined);
 afterAll(async () => {
   server.close();
   await cluster.close();
-  fs.rmSync(observations, { recursive: true });
+  fs.rmSync(shared, { recursive: true });
 });
 
 test("through the control API, a crash stops a job in all regions at the reported instant, amid writes", async () => {
@@ -32,10 +32,8 @@ test("through the control API, a crash stops a job in all regions at the reporte
     await until("both are busy", () => [...client.acknowledged.values()].filter((it) => it.length > 50).length === 2);
   };
   const scenario = {
-    jobs: REGIONS.map((region) => ({ file: JOB_FILE, region, vars: { observations } })),
-    workloads: [
-      { ...client.workload, clients: 2, rate: Infinity, timeoutMs: 60_000, converges: false, recoveryTimeoutMs: 500 },
-    ],
+    jobs: REGIONS.map((region) => ({ file: JOB_FILE, region, vars: { shared } })),
+    workloads: [{ ...client.workload, clients: 2, rate: Infinity, timeoutMs: 60_000, recoveryTimeoutMs: 500 }],
     steps: [{ atMs: 0, run: watchEachOther }, "crash job:store -at 100ms -for 100ms"],
     durationMs: 300,
   };
@@ -44,7 +42,7 @@ test("through the control API, a crash stops a job in all regions at the reporte
 
   const { operations, startMs = 0, stoppedMs = Number.NaN, undoMs = 0 } = faults[1] ?? {};
   expect(operations).toEqual(["crash us/client-1", "crash eu/client-1"]);
-  expect(fs.readdirSync(observations)).toEqual([]);
+  expect(fs.readdirSync(shared)).toEqual(["values"]);
   const lines = fs
     .readFileSync(join(report, "history.jsonl"), "utf8")
     .trim()

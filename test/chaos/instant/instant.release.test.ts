@@ -10,7 +10,7 @@ import { JOB_FILE, StoreClient } from "./client.ts";
 const KINDS = ["kill -9", "crash", "power-loss"] as const;
 const FAULTS_PER_KIND = 30;
 /** Clients read the whole set, and would do little else in one long run. */
-const RUNS = 6;
+const RUNS = 10;
 /** At most this often does the test fail for a fault that is exactly as good as `kill -9`. */
 const FALSE_ALARM_RATE = 0.001;
 
@@ -35,14 +35,15 @@ async function catchesInOneRun(): Promise<string[]> {
     },
   ]);
 
-  const workloads = [{ ...client.workload, timeoutMs: 500, recoveryTimeoutMs: 10_000 }];
-  const scenario = { jobs: [JOB_FILE], workloads, steps, durationMs: kinds.length * 400 };
+  steps.push({ atMs: kinds.length * 400, name: "wait for writes", run: untilBusy });
+  const workloads = [{ ...client.workload, timeoutMs: 500, recoveryTimeoutMs: 5_000 }];
+  const scenario = { jobs: [JOB_FILE], workloads, steps, durationMs: kinds.length * 400 + 100 };
   const result = await runChaos(cluster, scenario, { report: newFolder() });
 
   expect([result.error, result.faults.filter(({ error }) => error), victims.length]).toEqual([
     undefined,
     [],
-    kinds.length,
+    kinds.length + 1,
   ]);
   const kept = new Set(client.lastRead);
   const written = victims.map((pid) => client.acknowledged.get(pid) ?? []);
@@ -62,10 +63,13 @@ function chanceOfSoFew(catches: number, ofOracle: number): number {
   return ways / choose(2 * FAULTS_PER_KIND, total);
 }
 
-test("crash and power-loss catch a window of 10 ms as often as kill -9 does", { timeout: 1_800_000 }, async () => {
-  const catches: string[] = [];
-  for (let run = 0; run < RUNS; run++) catches.push(...(await catchesInOneRun()));
+const catches: string[] = [];
 
+test.each(Array.from({ length: RUNS }, (_, n) => n + 1))("the store survives the faults of run %i", async () => {
+  catches.push(...(await catchesInOneRun()));
+});
+
+test("in those runs, crash and power-loss catch a window of 10 ms as often as kill -9 does", () => {
   const [kill = 0, crash = 0, powerLoss = 0] = KINDS.map((kind) => catches.filter((it) => it === kind).length);
   console.log(`Of ${FAULTS_PER_KIND} faults each, these lost a value:`, { kill, crash, powerLoss });
   expect(chanceOfSoFew(0, kill), "kill -9 catches enough for a comparison").toBeLessThan(FALSE_ALARM_RATE);

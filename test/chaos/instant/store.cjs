@@ -3,10 +3,11 @@ const fs = require("node:fs");
 const net = require("node:net");
 const { createInterface } = require("node:readline");
 
-const { NOMAD_ALLOC_DIR, NOMAD_IP_store, NOMAD_PORT_store, NOMAD_REGION, OBSERVATIONS } = process.env;
-const path = `${NOMAD_ALLOC_DIR}/data/values`;
+const { NOMAD_ALLOC_DIR, NOMAD_IP_store, NOMAD_PORT_store, NOMAD_REGION, SHARED } = process.env;
+const folder = SHARED || `${NOMAD_ALLOC_DIR}/data`;
+const path = `${folder}/values`;
 const file = fs.openSync(path, "a");
-fs.fsyncSync(fs.openSync(`${NOMAD_ALLOC_DIR}/data`));
+fs.fsyncSync(fs.openSync(folder));
 let buffer = "";
 
 setInterval(() => {
@@ -27,7 +28,7 @@ const COMMANDS = {
     net
       .connect(Number(port), host, () => reply("watching"))
       .on("error", () => {})
-      .on("close", () => fs.writeFileSync(`${OBSERVATIONS}/${NOMAD_REGION} saw ${address} die`, ""));
+      .on("close", () => fs.writeFileSync(`${SHARED}/${NOMAD_REGION} saw ${address} die`, ""));
   },
 };
 

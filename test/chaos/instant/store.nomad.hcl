@@ -1,5 +1,5 @@
-variable "observations" {
-  description = "The directory in which a member records the death of another."
+variable "shared" {
+  description = "A directory in which several members keep their values, and record each death that they see."
   default     = ""
 }
 
@@ -38,7 +38,7 @@ job "store" {
       }
 
       env {
-        OBSERVATIONS = var.observations
+        SHARED = var.shared
       }
     }
   }
