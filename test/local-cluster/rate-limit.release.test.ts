@@ -41,7 +41,7 @@ async function throughputUnder(cluster: Cluster, limit: (device: string) => unkn
   return (1000 * (last.bytes - first.bytes)) / (last.ms - first.ms);
 }
 
-test("a running download gets about the rate limit, as under the kernel's tbf", { timeout: 180_000 }, async () => {
+test("a running download gets about the rate limit, as under the kernel's tbf", async () => {
   const cluster = await Cluster.start({ regions: ["us", "eu"], natsNodes: 0, network: true });
   onTestFinished(() => cluster.close());
   const [command = "", ...args] = [...(await cluster.commandIn("us/client-1")), "tc"];

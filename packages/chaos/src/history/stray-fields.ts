@@ -32,7 +32,7 @@ export function unknownField(name: string, where = ""): string {
 
 /** The fields that are neither known nor descriptive. */
 export function unknownFields({ object, fields }: FieldPlace): string[] {
-  return Object.keys(object).filter((it) => object[it] !== null && !fields.includes(it) && !isDescriptive(it));
+  return Object.keys(object).filter((it) => own(object, it) !== null && !fields.includes(it) && !isDescriptive(it));
 }
 
 /** An object of a line, and the fields that belong there. */

@@ -148,7 +148,7 @@ test("the page lists every lost value, and keeps reads, writes and instances apa
   for (const kind of ["writes", "reads"])
     for (const lane of [": latency, 1ms to 10s", ": per second", " on 10.77.4.2:80 in eu"])
       expect(page).toContain(kind + lane);
-  expect(page).toContain("1300 errors of eu#0");
+  expect(page).toContain("1,300 errors of eu#0");
 });
 
 test("what concerns Steppe's own servers comes last", () => {

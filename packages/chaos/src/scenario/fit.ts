@@ -48,7 +48,9 @@ export function fitPlan(plan: Plan, layout: Layout): Plan {
 }
 
 function onExt4(step: PlannedStep): PlannedStep {
-  return step.do?.kind === "power-loss" ? { ...step, do: { ext4: true, ...step.do } } : step;
+  if (step.do === undefined || !OPERATIONS[step.do.kind].parameters.some(({ field }) => field === "ext4")) return step;
+  const operation = { ext4: true, ...step.do };
+  return { ...step, do: operation };
 }
 
 /** For a cluster that is yet to start, and so will have only the plan's own jobs and services. */
