@@ -7,11 +7,11 @@ import { checkModel, isRead, type Operation } from "@steppe/checkers";
 import { expect, test } from "vitest";
 import { newFolder } from "../databases/example.ts";
 import { historyFile } from "./steppe.ts";
-import { NAMES, VARIANTS, type VariantName } from "./variants.ts";
-import { surpriseOf } from "./verdicts.ts";
+import { VARIANTS, type VariantName } from "./variants.ts";
+import { JUDGED, surpriseOf } from "./verdicts.ts";
 
 test("each variant has a history, and each history a variant", () => {
-  const files = NAMES.map((name) => basename(historyFile(name)));
+  const files = JUDGED.map((name) => basename(historyFile(name)));
   expect(readdirSync(dirname(historyFile("plain"))).sort()).toEqual(files.sort());
 });
 
@@ -36,7 +36,7 @@ async function earlyKinds(name: VariantName): Promise<string[]> {
   return anomalies.map(({ kind }) => kind);
 }
 
-test.for(NAMES.filter((it) => VARIANTS[it].kind === undefined))(
+test.for(JUDGED.filter((it) => VARIANTS[it].kind === undefined))(
   "no prefix of the history of %s is a violation",
   async (name) => {
     expect(await earlyKinds(name)).toEqual([]);
@@ -48,7 +48,7 @@ test("two holders are certain before the end, and a lost value is not", async ()
   expect(await earlyKinds("never-catches-up")).not.toContain("lost");
 });
 
-test.for(NAMES)("the history of %s gets its verdict", async (name) => {
+test.for(JUDGED)("the history of %s gets its verdict", async (name) => {
   const result = checkSavedHistory(await historyOf(name), {});
   expect(surpriseOf(name, result)).toBeUndefined();
   expect(result.verdict).toBe(VARIANTS[name].kind === undefined ? "passed" : "violated");

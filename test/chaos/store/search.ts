@@ -9,8 +9,8 @@ import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { historyFile, run, search } from "./steppe.ts";
-import { NAMES, VARIANTS, type VariantName, variantNamed } from "./variants.ts";
-import { type Judged, surpriseOf } from "./verdicts.ts";
+import { VARIANTS, type VariantName, variantNamed } from "./variants.ts";
+import { JUDGED, type Judged, surpriseOf } from "./verdicts.ts";
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -23,7 +23,7 @@ const { values: options, positionals } = parseArgs({
     record: { type: "boolean" },
   },
 });
-const waiting = positionals.length > 0 ? positionals.map(variantNamed) : [...NAMES];
+const waiting = positionals.length > 0 ? positionals.map(variantNamed) : [...JUDGED];
 const parallel = Number(options.parallel);
 if (!Number.isInteger(parallel) || parallel < 1) throw new Error(`Invalid --parallel "${options.parallel}".`);
 const out = resolve(options.out ?? mkdtempSync(join(tmpdir(), "steppe-store-")));
@@ -32,9 +32,9 @@ async function judge(name: VariantName, folder: string): Promise<Judged & { read
   if (options.run || (options.record && VARIANTS[name].kind === undefined))
     return { ...(await run(name, folder)), where: "one run" };
   const flags = (["seed", "for"] as const).flatMap((it) => (options[it] === undefined ? [] : [`-${it}`, options[it]]));
-  const { verdict, result, trials, seed } = await search(name, folder, flags);
+  const { verdict, result, trials, finding, seed } = await search(name, folder, flags);
   const inconclusive = trials.filter((it) => it.verdict === "error").length;
-  const where = `trial ${trials.at(-1)?.number}, seed ${seed}${inconclusive > 0 ? `, ${inconclusive} inconclusive` : ""}`;
+  const where = `trial ${finding?.trial ?? trials.length}, seed ${seed}${inconclusive > 0 ? `, ${inconclusive} inconclusive` : ""}`;
   return { verdict, expectations: result?.expectations ?? [], where };
 }
 

@@ -5,7 +5,13 @@ import { run } from "./steppe.ts";
 import type { VariantName } from "./variants.ts";
 import { surpriseOf } from "./verdicts.ts";
 
-const IN_THE_GATE: VariantName[] = ["read-only-after-failover", "no-rollback", "split-brain-timeouts", "timing-out"];
+const IN_THE_GATE: VariantName[] = [
+  "read-only-after-failover",
+  "no-rollback",
+  "split-brain-timeouts",
+  "timing-out",
+  "no-keepalive",
+];
 
 test.for(IN_THE_GATE)("a run of %s gets its verdict", async (name) => {
   expect(surpriseOf(name, await run(name, newFolder()))).toBeUndefined();

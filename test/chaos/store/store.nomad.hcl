@@ -4,7 +4,14 @@ variable "variant" {
   default     = "plain"
 }
 
+variable "name" {
+  description = "Of the job and its service."
+  default     = "store"
+}
+
 job "store" {
+  id = var.name
+
   multiregion {
     region "us" {}
     region "eu" {}
@@ -21,7 +28,7 @@ job "store" {
     }
 
     service {
-      name     = "store"
+      name     = var.name
       port     = "store"
       provider = "nomad"
     }
@@ -57,7 +64,7 @@ job "store" {
 
       template {
         destination = "local/members"
-        data        = "{{ range nomadService \"store|all\" }}{{ .Region }} {{ .Address }} {{ .Port }}\n{{ end }}"
+        data        = "{{ range nomadService \"${var.name}|all\" }}{{ .Region }} {{ .Address }} {{ .Port }}\n{{ end }}"
         change_mode = "noop"
 
         wait {

@@ -3,11 +3,11 @@ import { SEED } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { newFolder } from "../databases/example.ts";
 import { search } from "./steppe.ts";
-import { NAMES, VARIANTS, type VariantName } from "./variants.ts";
-import { surpriseOf } from "./verdicts.ts";
+import { VARIANTS, type VariantName } from "./variants.ts";
+import { JUDGED, surpriseOf } from "./verdicts.ts";
 
-const BUGS = NAMES.filter((name) => VARIANTS[name].kind !== undefined);
-const CORRECT = NAMES.filter((name) => !BUGS.includes(name));
+const BUGS = JUDGED.filter((name) => VARIANTS[name].kind !== undefined);
+const CORRECT = JUDGED.filter((name) => !BUGS.includes(name));
 
 /** Evenly spaced, because neighbours in the table are alike. */
 function choose(names: readonly VariantName[], count: number): VariantName[] {
@@ -16,7 +16,7 @@ function choose(names: readonly VariantName[], count: number): VariantName[] {
 }
 
 /** Another seed than the default chooses one of all variants, so that a step of the search stays short. */
-const CHOSEN = SEED === 1 ? [...choose(BUGS, 2), ...choose(CORRECT, 1)] : choose(NAMES, 1);
+const CHOSEN = SEED === 1 ? [...choose(BUGS, 2), ...choose(CORRECT, 1)] : choose(JUDGED, 1);
 
 test.for(CHOSEN)("a default search of %s gets its verdict", async (name) => {
   const { verdict, result } = await search(name, newFolder(), ["-seed", `${SEED}`]);

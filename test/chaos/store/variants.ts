@@ -12,12 +12,21 @@ export type Kind =
   | "two holders"
   | "no write"
   | "no read"
-  | "no holder";
+  | "no holder"
+  | "vanished commit"
+  | "partial commit"
+  | "not isolated"
+  | Refusal;
+
+/** The run cannot see the bug, and must say so in place of a pass. */
+export type Refusal = "uncovered data" | "unreadable reply";
 
 interface Variant {
+  /** Relative to this directory. */
+  readonly scenario: string;
   readonly description: string;
   /** A bug must cause this kind of violation, and may cause others too. A correct variant has none. */
-  readonly kind?: Kind;
+  readonly kind?: Kind | undefined;
   /** Faults that show the bug, for `steppe chaos run`. The first leader is in eu. */
   readonly faults: readonly string[];
 }
@@ -29,9 +38,29 @@ const CRASH = ["crash eu -at 2s -for 10s"];
 const CRASH_AP = ["crash ap -at 2s -for 5s"];
 const CRASH_EACH = ["crash eu -at 2s -for 3s", "crash us -at 10s -for 3s", "crash ap -at 18s -for 3s"];
 const ONE_OF_EACH = ["partition eu -at 2s -for 8s", "freeze us -at 14s -for 6s", "crash ap -at 24s -for 5s"];
+const CRASH_PRIMARY = ["crash eu/client-1 -at 2s -for 2s"];
+const POWER_LOSS = ["power-loss eu/client-1 -at 2s -for 2s"];
+/** Each outage is one chance to hit a window of milliseconds. */
+const sixTimes = (kind: string): string[] =>
+  [2, 7, 12, 17, 22, 27].map((at) => `${kind} eu/client-1 -at ${at}s -for 1s`);
+const SIX_CRASHES = sixTimes("crash");
+const SIX_POWER_LOSSES = sixTimes("power-loss");
+const BOTH_OUTAGES = [...CRASH_PRIMARY, "power-loss eu/client-1 -at 10s -for 2s"];
 
-const correct = (description: string): Variant => ({ description, faults: ONE_OF_EACH });
-const bug = (kind: Kind, faults: readonly string[], description: string): Variant => ({ description, kind, faults });
+const scenario = "scenario.hcl";
+const primary = (kind: Kind | undefined, faults: readonly string[], description: string): Variant => ({
+  scenario: "primary/scenario.hcl",
+  description,
+  kind,
+  faults,
+});
+const correct = (description: string): Variant => ({ scenario, description, faults: ONE_OF_EACH });
+const bug = (kind: Kind, faults: readonly string[], description: string): Variant => ({
+  scenario,
+  description,
+  kind,
+  faults,
+});
 
 // biome-ignore format: a table
 export const VARIANTS = {
@@ -69,6 +98,18 @@ export const VARIANTS = {
   "member-never-serves": bug("no read", CRASH_AP, "After a restart, the member in ap refuses all clients for ever."),
   "reads-fail-for-ever": bug("no read", PARTITION, "No leader but the first confirms a read."),
   "role-never-claimed": bug("no holder", PARTITION, "No leader but the first claims the role."),
+
+  "plain-primary": primary(undefined, BOTH_OUTAGES, "A primary that syncs each write, and a follower."),
+  "buffered-ack": primary("lost", SIX_CRASHES, "Acknowledges at once, and writes its buffer out every 10 ms."),
+  "late-sync": primary("lost", SIX_POWER_LOSSES, "Acknowledges once it has written, and syncs every 10 ms."),
+  "late-loss": primary("lost", CRASH_PRIMARY, "Drops a value 15 s after a restart."),
+  "no-keepalive": primary("lost", POWER_LOSS, "The follower waits for ever on a connection that is silent."),
+  "forgetful-register": primary("stale read", CRASH_PRIMARY, "The register is only in memory."),
+  "visible-before-logged": primary("vanished commit", SIX_CRASHES, "Readers see a transaction up to 0.3 s before it is logged."),
+  "torn-transaction": primary("partial commit", SIX_CRASHES, "The appends of a transaction are logged 20 ms apart."),
+  "unchecked-append": primary("not isolated", CRASH_PRIMARY, "A transaction reads, pauses for 0.1 s, and appends unchecked."),
+  "chatty-append": primary("unreadable reply", CRASH_PRIMARY, "The same, and each append adds a line to the reply."),
+  "data-elsewhere": primary("uncovered data", POWER_LOSS, "Never syncs, and keeps its data outside the allocation."),
 } as const;
 
 export type VariantName = keyof typeof VARIANTS;

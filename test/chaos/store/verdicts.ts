@@ -1,9 +1,9 @@
 // Compares what Steppe said of a variant with what the table expects.
 import type { ExpectationResult } from "@steppe/chaos";
-import { type Kind, VARIANTS, type VariantName } from "./variants.ts";
+import { type Kind, NAMES, type Refusal, VARIANTS, type VariantName } from "./variants.ts";
 
-/** Each matches `WORKLOAD: TEXT` of a violation. */
-const KINDS: Readonly<Record<Kind, RegExp>> = {
+/** Each matches `WORKLOAD: TEXT [KIND]` of a violation. */
+const KINDS: Readonly<Record<Exclude<Kind, Refusal>, RegExp>> = {
   lost: /^set: .*acknowledged values? (is|are) missing/,
   vanished: /^set: A read returned .*, which is missing from /,
   diverged: /^set: The instances ended with different data/,
@@ -15,22 +15,51 @@ const KINDS: Readonly<Record<Kind, RegExp>> = {
   "no write": /^(set|register): .* but none of the last .* was acknowledged/,
   "no read": /^(set|register): .* but only .* answered a final read/,
   "no holder": /^leader: .* but no instance claimed the role/,
+  "vanished commit": /^lists: .*\[vanished\]$/,
+  "partial commit": /^lists: .*\[partial commit\]$/,
+  "not isolated": /^lists: .*\[(incompatible order|lost update|G-single|G2)\]$/,
 };
+
+/** Each matches the error of a run. */
+const REFUSALS: Readonly<Record<Refusal, RegExp>> = {
+  "uncovered data": /wrote nothing/,
+  "unreadable reply": /INSERT 0 1/,
+};
+
+export function isRefusal(kind: Kind | undefined): kind is Refusal {
+  return kind !== undefined && kind in REFUSALS;
+}
+
+/** The variants whose verdict follows from their history. */
+export const JUDGED: readonly VariantName[] = NAMES.filter((it) => !isRefusal(VARIANTS[it].kind));
+
+/** The workload that shows a kind of violation. */
+export function workloadOf(kind: Exclude<Kind, Refusal>): string {
+  return /\w+/.exec(KINDS[kind].source)?.[0] ?? "";
+}
 
 export interface Judged {
   readonly verdict: string;
+  readonly error?: string | undefined;
   readonly expectations: readonly ExpectationResult[];
 }
 
-/** Each as `WORKLOAD: TEXT`. */
+/** Each as `WORKLOAD: TEXT [KIND]`. */
 export function violationsOf({ expectations }: Judged): string[] {
-  return expectations.flatMap(({ name, violations }) => violations.map(({ text }) => `${name.split(":")[0]}: ${text}`));
+  return expectations.flatMap(({ id, violations }) =>
+    violations.map(({ text, kind }) => `${id.split("/")[1]}: ${text} [${kind}]`),
+  );
 }
 
 /** How the result differs from the table, if it does. */
 export function surpriseOf(name: VariantName, result: Judged): string | undefined {
   const { kind } = VARIANTS[name];
   const violations = violationsOf(result);
-  if (kind === undefined ? result.verdict === "passed" : violations.some((it) => KINDS[kind].test(it))) return;
-  return `expected ${kind === undefined ? "a pass" : `"${kind}"`}, but got ${violations.join(" | ") || result.verdict}`;
+  if (kind === undefined && result.verdict === "passed") return;
+  if (
+    kind !== undefined &&
+    (isRefusal(kind) ? REFUSALS[kind].test(result.error ?? "") : violations.some((it) => KINDS[kind].test(it)))
+  )
+    return;
+  return `expected ${kind === undefined ? "a pass" : `"${kind}"`}, but got ${violations.join(" | ") || result.error || result.verdict}`;
 }
