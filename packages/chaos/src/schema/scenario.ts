@@ -132,7 +132,7 @@ export interface Workload extends CommandOptions, Located {
   readonly regions?: readonly string[];
   /** The number of clients in each region. Default: one on each node. */
   readonly clients?: number;
-  /** Operations per second of each client, at most; `Infinity` for no limit. Default: 5. */
+  /** Operations per second of each client, at most; `Infinity` for no limit. Default: 5, and more while a fault is injected. */
   readonly rate?: number;
   /** The timeout of each operation. Default: 2 s. */
   readonly timeoutMs?: number;
