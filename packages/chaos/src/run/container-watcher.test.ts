@@ -78,3 +78,18 @@ test("once the engine stops reporting, the states are unknown", async () => {
   const { containers } = await cluster.run({ steps: [{ run: () => cluster.report() }] });
   expect(containers?.[0]?.samples).toMatchObject([{ state: "up" }, { state: "unknown" }]);
 });
+
+test("a container that a crash pauses before the kill is shown as down, and a frozen one as paused", async () => {
+  const cluster = await ComposeCluster.start();
+  const report = cluster.report.bind(cluster);
+  cluster.report = async (event) => {
+    if (event?.action !== "die") return await report(event);
+    for (const action of ["pause", "unpause"] as const) await report({ ...event, action });
+    await report({ ...event, exitCode: "137" });
+  };
+  const { containers = [] } = await cluster.run({ steps: ["crash db -at 0s", "freeze app -at 1ms"] });
+  expect(containers.slice(0, 2).map(({ samples }) => samples)).toMatchObject([
+    [{ state: "up" }, { state: "paused" }],
+    [{ state: "up" }, { state: "down", exitCode: 137 }],
+  ]);
+});

@@ -16,9 +16,11 @@ interface Watched {
   readonly startsMs: number[];
   /** Its state unless it is paused. */
   awake: ContainerSample["state"];
+  /** When a crash paused it, until it has exited. */
+  stoppedMs?: number | undefined;
 }
 
-type Context = Pick<RunContext, "target" | "now" | "log">;
+type Context = Pick<RunContext, "target" | "now" | "log"> & { readonly injector: { readonly isCrashing: boolean } };
 
 export class ContainerWatcher {
   readonly #context: Context;
@@ -91,21 +93,30 @@ export class ContainerWatcher {
         watched.startsMs.push(atMs);
         void this.refresh();
         break;
+      case "pause":
+        // A crash pauses its containers before it kills them, and they are down from then on.
+        if (this.#context.injector.isCrashing) [watched.awake, watched.stoppedMs] = ["down", atMs];
+        break;
       case "die":
-        watched.changes.push({ kind: "exit", atMs, text: `exited: Exit Code: ${exitCode}` });
-        watched.awake = "down";
+        watched.changes.push({ kind: "exit", atMs: watched.stoppedMs ?? atMs, text: `exited: Exit Code: ${exitCode}` });
+        [watched.awake, watched.stoppedMs] = ["down", undefined];
         break;
       case "healthy":
       case "unhealthy":
         // A health check may end after its container.
         if (watched.awake !== "down") watched.awake = action === "healthy" ? "up" : "unhealthy";
     }
-    this.#add(watched, action === "pause" ? "paused" : watched.awake, exitCode);
+    this.#add(watched, action === "pause" && watched.awake !== "down" ? "paused" : watched.awake, exitCode);
   }
 
   #add({ timeline: { samples } }: Watched, state: ContainerSample["state"], exitCode?: string): void {
-    if (samples.at(-1)?.state === state) return;
-    samples.push({ atMs: this.#context.now(), state, ...(exitCode !== undefined && { exitCode: Number(exitCode) }) });
+    const same = samples.at(-1)?.state === state ? samples.pop() : undefined;
+    samples.push({
+      atMs: this.#context.now(),
+      state,
+      ...same,
+      ...(exitCode !== undefined && { exitCode: Number(exitCode) }),
+    });
   }
 
   #countRestarts(container: ComposeContainer): void {

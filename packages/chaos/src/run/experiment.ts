@@ -271,7 +271,7 @@ export class Experiment {
   }
 
   /** Resolves with the allocations that run when the test begins. */
-  async #prepare({ steadyState }: Timeline, since: string): Promise<Allocation[]> {
+  async #prepare({ steadyState, injector }: Timeline, since: string): Promise<Allocation[]> {
     const { plan, target, regions, pace, signal, log, note } = this.#context;
     for (const text of notesOnPlan(this.#context)) note(text);
     await submitJobs(this.#context);
@@ -285,7 +285,7 @@ export class Experiment {
     // An installation seldom syncs its files, and a real disk would have had them for long.
     if (target.lossyDisks) for (const region of regions) await target.apply({ kind: "sync", target: region });
     if (target.composeServices?.length && pace.logPollMs !== undefined)
-      this.#containers = await ContainerWatcher.start(this.#context, this.#closed.signal);
+      this.#containers = await ContainerWatcher.start({ ...this.#context, injector }, this.#closed.signal);
     log(`Ready. Testing for ${formatDuration(plan.durationMs)}`);
     this.#start = { time: new Date().toISOString(), clockMs: performance.now() };
     return running;

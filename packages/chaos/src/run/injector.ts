@@ -63,6 +63,12 @@ export class Injector {
     return [...this.#injections].filter(([, { undo }]) => undo !== undefined).map(([step]) => step);
   }
 
+  /** Whether the latest step that can pause a container is a crash or a power loss. A command can do anything. */
+  get isCrashing(): boolean {
+    const outages = [...this.#injections.keys()].map((it) => (it.do ? OPERATIONS[it.do.kind].outage : "unknown"));
+    return outages.findLast(Boolean) === "crashed";
+  }
+
   get undoOrder(): PlannedStep[] {
     const rank = ({ do: operation }: PlannedStep): number => {
       const [selector] = operation === undefined ? [] : selectorsOf(operation);
