@@ -1,7 +1,7 @@
 // Usage: node test/chaos/store/catch-rates.ts [VARIANT…] [--runs 10] [--together 1] [--parallel 1] [--out DIR]
 //
 // Prints how often one default run, with the faults from the table, gives each variant its expected verdict. A bug
-// gets only the workload that can show it.
+// gets only the workload that can show it. A variant that is named several times gets that many stores in each round.
 //   --together   lets this many stores with the same faults share a run, since a cluster costs far more than a store.
 //                Each has its own job and clients. They compete for the processors, which hides bugs with a short window.
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ function countOf(option: "runs" | "together" | "parallel"): number {
 
 /** One run of each variant. A refusal is the verdict of a whole run, so such a variant runs alone. */
 function round(): Batch[] {
-  const alike = Map.groupBy(names, (it) => (isRefusal(VARIANTS[it].kind) ? it : VARIANTS[it].faults));
+  const alike = Map.groupBy(names, (it, n) => (isRefusal(VARIANTS[it].kind) ? n : VARIANTS[it].faults));
   return [...alike.values()].flatMap((group) => {
     const count = Math.ceil(group.length / countOf("together"));
     return [...Map.groupBy(group, (_, n) => n % count).values()] as unknown as Batch[];
@@ -45,8 +45,8 @@ function round(): Batch[] {
 function sharedScenario(batch: Batch): string {
   const file = join(import.meta.dirname, VARIANTS[batch[0]].scenario);
   const [text, dir] = [readFileSync(file, "utf8"), dirname(file)];
-  const blocks = batch.flatMap((name) => {
-    const { kind } = VARIANTS[name];
+  const blocks = batch.flatMap((variant, n) => {
+    const [{ kind }, name] = [VARIANTS[variant], `${variant}-${n}`];
     const workloads = [...text.matchAll(/^workload "(\w+)" \{([^}]*)\}/gm)]
       .filter(([, label]) => kind === undefined || isRefusal(kind) || label === workloadOf(kind))
       .map(
@@ -54,7 +54,7 @@ function sharedScenario(batch: Batch): string {
           `workload "${label}.${name}" {${body.replace('"store"', `"${name}"`)}dir = "${dir}"\n}`,
       );
     return [
-      `job {\nfile = "${dir}/store.nomad.hcl"\nvars = { name = "${name}", variant = "${name}" }\n}`,
+      `job {\nfile = "${dir}/store.nomad.hcl"\nvars = { name = "${name}", variant = "${variant}" }\n}`,
       ...workloads,
     ];
   });
@@ -67,7 +67,8 @@ async function judge(batch: Batch, folder: string): Promise<Judged[]> {
   writeFileSync(join(folder, "shared.hcl"), sharedScenario(batch));
   const faults = VARIANTS[batch[0]].faults.flatMap((it) => ["-fault", it]);
   const result = await chaos<ChaosResult>(folder, ["run", ...faults], "shared.hcl");
-  return batch.map((name) => {
+  return batch.map((variant, n) => {
+    const name = `${variant}-${n}`;
     const own = result.expectations.filter(({ id }) => id.endsWith(`.${name}`));
     return { ...result, expectations: own.map((it) => ({ ...it, id: it.id.replace(`.${name}`, "") })) };
   });
@@ -91,5 +92,5 @@ async function work(): Promise<void> {
 
 console.error(`Reports: ${out}`);
 await Promise.all(Array.from({ length: countOf("parallel") }, work));
-for (const name of names)
-  console.log(`${name.padEnd(24)}  ${asExpected.filter((it) => it === name).length} of ${options.runs}`);
+for (const [name, { length: copies }] of Map.groupBy(names, (it) => it))
+  console.log(`${name.padEnd(24)}  ${asExpected.filter((it) => it === name).length} of ${copies * countOf("runs")}`);
