@@ -31,7 +31,7 @@ function dataOf(release: string) {
   return { fixtures, written, unpack };
 }
 
-describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
+describe.each(["cb24cca", "3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release) => {
   const { fixtures, written, unpack } = dataOf(release);
 
   test("a data folder on the embedded log, then an operator's snapshot of it", async () => {
@@ -59,7 +59,7 @@ describe.each(["cb24cca", "3dc1b24a", "5872c5fc"])("of %s", (release) => {
   });
 });
 
-describe.each(["3dc1b24a", "5872c5fc"])("of %s", (release) => {
+describe.each(["3dc1b24a", "5872c5fc", "1f96bdbc"])("of %s", (release) => {
   const { written, unpack } = dataOf(release);
 
   test("a node brings its dynamic host volume to a server that never knew it", async () => {

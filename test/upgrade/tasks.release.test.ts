@@ -11,7 +11,7 @@ import { importSmallImage } from "../docker/small-image.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { HostFolder } from "../support/host-folder.ts";
 import { mockTaskJob } from "../support/jobs.ts";
-import { CURRENT, RELEASES, releaseCommand } from "./releases.ts";
+import { CURRENT, LOG_VERSIONS, RELEASES, releaseCommand } from "./releases.ts";
 import { Site } from "./site.ts";
 
 const IMAGE = "steppe-test/upgrade:1";
@@ -118,7 +118,7 @@ test.each(RELEASES)(
     }
     // From 0.2.0 on, nothing is there to be moved.
     const former = lstatSync(join(early.root, ".supervisor"), { throwIfNoEntry: false });
-    expect(former?.isSymbolicLink()).toBe(release === "5872c5fc" ? undefined : true);
+    expect(former?.isSymbolicLink()).toBe(LOG_VERSIONS[release] >= LOG_VERSIONS["5872c5fc"] ? undefined : true);
 
     const allocDir = join(site.folder, "node/alloc");
     await until(async () => {

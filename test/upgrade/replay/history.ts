@@ -20,6 +20,7 @@ import { ACCESS_STEPS } from "./access-commands.ts";
 import { laterSteps } from "./later-commands.ts";
 import { Recorder } from "./recorder.ts";
 import { replicatedSteps } from "./replicated-commands.ts";
+import { rolloutSteps } from "./rollout-commands.ts";
 import { versionedSteps } from "./versioned-commands.ts";
 
 const NODES = 24;
@@ -98,6 +99,7 @@ const STEPS: readonly Act[] = [
   ...ACCESS_STEPS,
   ...versionedSteps(lease),
   ...replicatedSteps(lease),
+  ...rolloutSteps(lease),
 ];
 
 function repeat(times: number, act: Act): Act[] {
