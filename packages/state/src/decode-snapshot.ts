@@ -219,7 +219,7 @@ class Restore {
     if (oldest === undefined || record.Summary === undefined)
       throw new Error("snapshot has a job without versions or summary");
     const job = new JobState(oldest, record.Summary);
-    for (const version of tracked.slice(1)) job.push(version);
+    job.versions.push(...tracked.slice(1));
     job.allocationsIndex = record.AllocationsIndex;
     job.lastLaunch = record.LastLaunch;
     for (const submission of record.OlderSubmissions) job.submit(submission);

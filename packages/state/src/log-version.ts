@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only where `logSupports` allows it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 15;
+export const LOG_VERSION = 16;
 
 /** The first log version that has each feature. */
 export const LOG_FEATURES = {
@@ -70,6 +70,8 @@ export const LOG_FEATURES = {
   missedCountMove: 15,
   /** Added `SingletonLease.AdmittedLaunches`. */
   admittedLaunches: 15,
+  /** A job keeps its newest stable version, and forgets the groups that none of its versions or allocations has. */
+  jobHistory: 16,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

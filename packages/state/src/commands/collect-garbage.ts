@@ -1,3 +1,4 @@
+import { recordOf } from "@steppe/model";
 import type { CollectGarbage, DeleteEvaluations, Evaluation, Outcome, ReconcileSummaries } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
 import { logSupports } from "../log-version.ts";
@@ -7,6 +8,7 @@ import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import type { AllocationView, StateView } from "../view.ts";
 import { termPassed } from "./lease.ts";
+import { pruneJob } from "./prune-job.ts";
 
 /**
  * Deletes the objects that garbage collection selected. The selection may come from a stale replica, so each object is
@@ -19,7 +21,7 @@ export function collectGarbage(state: State, step: Step, command: CollectGarbage
   const removed =
     collectEach(command.Jobs, (it) => collectJob(state, step, state.jobs.get(it.Namespace, it.JobID))) +
     collectEach(command.EvalIDs, (id) => collectEvaluation(state, step, state.evaluations.get(id))) +
-    collectEach(command.AllocIDs, (id) => collectAllocation(state, step, id)) +
+    collectAllocations(state, step, command.AllocIDs) +
     collectEach(command.DeploymentIDs, (id) => collectDeployment(state, step, id)) +
     collectEach(command.NodeIDs, (id) => collectNode(state, step, id));
   return done(step, { Removed: removed });
@@ -59,6 +61,13 @@ function collectEvaluation(state: State, step: Step, evaluation: Evaluation | un
   if (evaluation === undefined || isOpen(evaluation)) return false;
   state.removeEvaluation(step, evaluation);
   return true;
+}
+
+function collectAllocations(state: State, step: Step, ids: readonly string[]): number {
+  const versions = new Set(ids.flatMap((id) => state.allocations.get(id)?.Job ?? []));
+  const removed = collectEach(ids, (id) => collectAllocation(state, step, id));
+  for (const job of new Set([...versions].flatMap((it) => state.jobs.of(it) ?? []))) pruneJob(state, step, job);
+  return removed;
 }
 
 function collectAllocation(state: State, step: Step, id: string): boolean {
@@ -110,6 +119,10 @@ const COUNTS = ["Complete", "Failed", "Running", "Starting", "Lost", "Unknown"] 
 export function reconcileSummaries(state: State, step: Step, _command: ReconcileSummaries): Outcome {
   for (const job of state.jobs.byKey.values()) {
     const summary = state.changeSummary(step, job);
+    if (logSupports(state.logVersion, "jobHistory")) {
+      // `recount` adds the other groups that have allocations.
+      summary.Summary = recordOf(job.job.TaskGroups.map(({ Name }) => [Name, groupSummary(summary, Name)]));
+    }
     for (const group of Object.values(summary.Summary)) for (const count of COUNTS) group[count] = 0;
     for (const group of job.job.TaskGroups) groupSummary(summary, group.Name);
     state.recount(step, job);

@@ -7,6 +7,7 @@ import type { JobState } from "../tables/jobs.ts";
 import { cancelWaiting } from "./blocked-evaluations.ts";
 import { cancelActive, markGivenUp } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
+import { pruneJob } from "./prune-job.ts";
 import { carrySource } from "./register-job.ts";
 
 /** Stops a job, or with `Purge` deletes it with its allocations and deployments. An unknown job is no error. */
@@ -44,7 +45,7 @@ function purge(state: State, step: Step, job: JobState): void {
 function stop(state: State, step: Step, job: JobState): void {
   cancelActive(state, step, job, DEPLOYMENT_DESCRIPTIONS.stoppedJob);
   const { Version } = job.job;
-  job.push({
+  job.versions.push({
     ...job.job,
     Stop: true,
     Version: Version + 1,
@@ -54,6 +55,7 @@ function stop(state: State, step: Step, job: JobState): void {
     VersionTag: undefined,
     Stable: false,
   });
+  pruneJob(state, step, job);
   carrySource(state, job, job.sourceOf(Version));
   state.jobs.classify(job);
   state.touchJob(step, job);

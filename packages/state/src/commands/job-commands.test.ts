@@ -1,5 +1,7 @@
-import { mockBatchJob, mockJob } from "@steppe/model/internal";
+import { mockBatchJob, mockJob, mockNode } from "@steppe/model/internal";
 import {
+  AllocationUpdate,
+  CollectGarbage,
   DeregisterJob,
   DispatchJob,
   type Job,
@@ -7,11 +9,15 @@ import {
   RegisterJob,
   ScaleJob,
   TagJobVersion,
+  TaskGroupSummary,
 } from "@steppe/proto";
 import { describe, expect, test } from "vitest";
 import { decodeSnapshot } from "../decode-snapshot.ts";
 import { encodeSnapshot } from "../encode-snapshot.ts";
-import { Ledger } from "../testing/ledger.ts";
+import type { State } from "../state.ts";
+import type { JobState } from "../tables/jobs.ts";
+import { Ledger, planFor } from "../testing/ledger.ts";
+import { rollbackVersion } from "./deployment-lifecycle.ts";
 
 const register = (job: Job, fields: Partial<RegisterJob> = {}) =>
   ({ $case: "RegisterJob", value: { ...RegisterJob.create(), Job: job, ...fields } }) as const;
@@ -30,6 +36,8 @@ const tag = (fields: Partial<TagJobVersion>) =>
     $case: "TagJobVersion",
     value: { ...TagJobVersion.create(), Namespace: "default", JobID: "web", ...fields },
   }) as const;
+
+const WEB = { Namespace: "default", JobID: "web" };
 
 function restored(ledger: Ledger) {
   return decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
@@ -231,6 +239,32 @@ describe("job versions", () => {
     expect(ledger.replay().digest.value).toBe(ledger.state.digest.value);
   });
 
+  test.each([
+    [15, [3, 4, 5, 6, 7, 8]],
+    [16, [0, 4, 5, 6, 7, 8]],
+  ])("log version %i: a stable version and eight later ones leave %j", (Version, kept) => {
+    const ledger = world(1);
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    ledger.run({ $case: "SetJobStability", value: { ...WEB, JobVersion: 0, Stable: true } });
+    for (let n = 1; n < 8; n++) ledger.run(register(mockJob({ ID: "web", Meta: { n: String(n) } })));
+    ledger.run({ $case: "DeregisterJob", value: DeregisterJob.create(WEB) });
+    expect(versionsOf(ledger)).toEqual(kept);
+    const state = restored(ledger);
+    const job = state.jobs.get("default", "web") as JobState;
+    const isKept = kept.includes(0);
+    expect(rollbackVersion(state, job)?.Version).toBe(isKept ? 0 : undefined);
+    expect(job.sourceOf(0)?.Source).toBe(isKept ? "v0" : undefined);
+  });
+
+  test("the newest stable version and a later proved one: both are among the six", () => {
+    const ledger = world(2);
+    ledger.run({ $case: "RaiseLogVersion", value: { Version: 16 } });
+    ledger.run({ $case: "SetJobStability", value: { ...WEB, JobVersion: 0, Stable: true } });
+    ledger.state.jobs.get("default", "web")?.amend({ Proved: true });
+    for (let n = 2; n < 9; n++) ledger.run(register(mockJob({ ID: "web", Meta: { n: String(n) } })));
+    expect(versionsOf(ledger)).toEqual([0, 1, 5, 6, 7, 8]);
+  });
+
   test.each<[Partial<TagJobVersion>, string, string]>([
     [{ Name: "x", Version: 9 }, "not-found", 'job "web" version 9 not found'],
     [{ Name: "x", JobID: "nobody" }, "not-found", 'job "nobody" version 0 not found'],
@@ -252,5 +286,60 @@ describe("job versions", () => {
       [7, "again"],
     ]);
     expect(sources?.[5]).toMatchObject({ Namespace: "default", JobID: "web" });
+  });
+});
+
+describe("a group that is renamed in every version", () => {
+  /** `g0` has one allocation, which has completed. Each group has a scaling event. */
+  function world(Version: number) {
+    const ledger = new Ledger();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    const Node = mockNode();
+    ledger.run({ $case: "RegisterNode", value: { Node } });
+    for (let n = 0; n < 9; n++) {
+      const job = mockJob({ ID: "web" });
+      for (const group of job.TaskGroups) group.Name = `g${n}`;
+      const { EvalID } = ledger.run(register(job));
+      if (n === 0) ledger.run({ $case: "ApplyPlan", value: planFor(ledger, EvalID, "web", "g0", [[0, Node.ID]]) });
+      ledger.run(scale({ Group: `g${n}`, Message: "noted" }));
+    }
+    const AllocIDs = [...ledger.state.allocations.byId.keys()];
+    const Updates = AllocIDs.map((ID) => AllocationUpdate.create({ ID, ClientStatus: "complete" }));
+    ledger.run({ $case: "UpdateAllocations", value: { Updates } });
+    return { ledger, collect: { $case: "CollectGarbage", value: CollectGarbage.create({ AllocIDs }) } as const };
+  }
+
+  const jobIn = ({ jobs }: State) => jobs.get("default", "web") as JobState;
+  function groupsIn(state: State) {
+    const { summary, scalingEvents, names } = jobIn(state);
+    return [Object.keys(summary.Summary), [...scalingEvents.keys()], [...names.keys()]].map((it) => it.join(" "));
+  }
+  const TRACKED = "g3 g4 g5 g6 g7 g8";
+
+  test("is remembered while a version or an allocation has it", () => {
+    const { ledger, collect } = world(16);
+    expect(groupsIn(ledger.state)).toEqual([`g0 ${TRACKED}`, `g0 ${TRACKED}`, "g0"]);
+    expect(jobIn(ledger.state).summary.Summary.g0).toMatchObject({ Complete: 1 });
+    const replica = restored(ledger);
+    const { Index } = ledger.run(collect);
+    expect(groupsIn(ledger.state)).toEqual([TRACKED, TRACKED, ""]);
+    expect(jobIn(ledger.state).summary.ModifyIndex).toBe(Index);
+    expect(jobIn(ledger.replay(replica)).summary).toEqual(jobIn(ledger.state).summary);
+  });
+
+  test("stays in a reconciled summary only if it is current or has allocations", () => {
+    const { ledger } = world(16);
+    ledger.run({ $case: "ReconcileSummaries", value: {} });
+    expect(jobIn(ledger.state).summary.Summary).toEqual({
+      g0: TaskGroupSummary.create({ Complete: 1 }),
+      g8: TaskGroupSummary.create(),
+    });
+  });
+
+  test("is never forgotten at log version 15", () => {
+    const { ledger, collect } = world(15);
+    ledger.run(collect);
+    ledger.run({ $case: "ReconcileSummaries", value: {} });
+    expect(groupsIn(ledger.state)).toEqual([`g0 g1 g2 ${TRACKED}`, `g0 g1 g2 ${TRACKED}`, "g0"]);
   });
 });

@@ -5,6 +5,7 @@ import { done, refuse, type Step } from "../step.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { markStable } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
+import { pruneJob } from "./prune-job.ts";
 import { carrySource, putJob, singletonConflict, singletonElsewhere } from "./register-job.ts";
 
 /** Registers an older version again. Its specification becomes the newest version. */
@@ -74,6 +75,6 @@ export function tagJobVersion(state: State, step: Step, command: TagJobVersion):
 
 function setTag(state: State, step: Step, job: JobState, version: number, VersionTag: Outcome["VersionTag"]): void {
   job.amendVersion(version, { VersionTag, ModifyIndex: step.index });
-  job.prune();
+  pruneJob(state, step, job);
   state.touchJob(step, job);
 }

@@ -11,6 +11,7 @@ import type { StateView } from "../view.ts";
 import { cancelActive } from "./deployment-lifecycle.ts";
 import { createEvaluation, isDispatchable } from "./evaluations.ts";
 import { carryExtras } from "./failover.ts";
+import { pruneJob } from "./prune-job.ts";
 
 /**
  * Creates or updates a job and creates its evaluation, atomically. An unchanged specification makes no new version.
@@ -69,7 +70,8 @@ export function putJob(state: State, step: Step, job: Job, existing: JobState | 
   if (existing === undefined) return createJob(state, step, next);
   cancelActive(state, step, existing, DEPLOYMENT_DESCRIPTIONS.newerJob);
   carryExtras(state, step, existing, next);
-  existing.push(next);
+  existing.versions.push(next);
+  pruneJob(state, step, existing);
   if (job.Periodic !== undefined) existing.lastLaunch = step.time;
   const summary = state.changeSummary(step, existing);
   for (const group of job.TaskGroups) groupSummary(summary, group.Name);

@@ -1,5 +1,6 @@
 import type { Job, JobSubmission, JobSummary, ScalingEvent } from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
+import { logSupports } from "../log-version.ts";
 import type { AllocationState } from "./allocations.ts";
 import { NameCounts } from "./name-counts.ts";
 
@@ -108,23 +109,35 @@ export class JobState {
     return this.versions.findLast((job) => job.Version === version);
   }
 
-  /** Adds a version; the oldest beyond the limit is dropped (allocations keep their own reference). */
-  push(job: Job): void {
-    this.versions.push(job);
-    this.prune();
+  /**
+   * Drops the oldest untagged versions beyond the limit, except those that a rollback or a failover would return to: the
+   * newest proved one, and the newest stable one. Allocations keep their own reference.
+   */
+  pruneVersions(logVersion: number): void {
+    const untagged = this.versions.filter(({ VersionTag }) => VersionTag === undefined);
+    if (untagged.length <= TRACKED_VERSIONS) return;
+    const proved = this.versions.findLast(({ Proved }) => Proved);
+    // As in Nomad, a tagged stable version does not displace an older untagged one.
+    const stable = logSupports(logVersion, "jobHistory") ? untagged.findLast(({ Stable }) => Stable) : undefined;
+    const droppable = untagged.filter((it) => it !== proved && it !== stable);
+    for (const dropped of droppable.slice(0, untagged.length - TRACKED_VERSIONS)) {
+      this.versions.splice(this.versions.indexOf(dropped), 1);
+      this.submissions = this.submissions.filter(({ Version }) => Version !== dropped.Version);
+    }
   }
 
-  /** Drops the oldest versions beyond the limit, but never a tagged version or the newest proved one. */
-  prune(): void {
-    let surplus = this.versions.reduce((count, { VersionTag }) => count + (VersionTag === undefined ? 1 : 0), 0);
-    surplus -= TRACKED_VERSIONS;
-    while (surplus > 0) {
-      const proved = this.versions.findLast(({ Proved }) => Proved);
-      const at = this.versions.findIndex((it) => it.VersionTag === undefined && it !== proved);
-      const [dropped] = this.versions.splice(at, 1);
-      this.submissions = this.submissions.filter(({ Version }) => Version !== dropped?.Version);
-      surplus -= 1;
-    }
+  /** The groups that have left something behind, and that no tracked version and no allocation has any more. */
+  formerGroups(): Set<string> {
+    const former = new Set([...Object.keys(this.summary.Summary), ...this.scalingEvents.keys(), ...this.names.keys()]);
+    for (const { TaskGroups } of this.versions) for (const { Name } of TaskGroups) former.delete(Name);
+    if (former.size > 0) for (const { TaskGroup } of this.allocations) former.delete(TaskGroup);
+    return former;
+  }
+
+  /** Drops a group's name counts and scaling events. */
+  forgetGroup(group: string): void {
+    this.#names?.delete(group);
+    this.#scalingEvents?.delete(group);
   }
 
   sourceOf(version: number): JobSubmission | undefined {
