@@ -1,7 +1,7 @@
 // The read-replica process starts only when it is needed.
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, limitDescriptors } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { call, type Json } from "../support/api.ts";
 import { mockTaskJob } from "../support/jobs.ts";
@@ -37,6 +37,18 @@ test("a small region dies before anybody has read its replica: the first stale r
   expect(headers["steppe-copied-regions"]).toBe("eu");
   expect(Number(headers["x-nomad-lastcontact"])).toBeGreaterThan(askedMs - crashedMs);
   expect(hasProcess(us)).toBe(true);
+});
+
+test("the server lacks the descriptors for the process: the read is forwarded, and a later one is served by the replica", async () => {
+  await using machines = new Machines();
+  const [us] = await startRegions(machines);
+  const readReplica = () => call("GET", `${us.http}/v1/jobs?region=eu&max_stale=1h`);
+  {
+    using _ = limitDescriptors(us.process.pid, 2);
+    expect((await readReplica()).headers["steppe-copied-regions"]).toBeUndefined();
+    await us.process.line(({ end }) => String(end).includes("EMFILE"));
+  }
+  await eventually(async () => expect((await readReplica()).headers["steppe-copied-regions"]).toBe("eu"));
 });
 
 test("a region outgrows its recording: the process takes over without a read, and has all writes", async () => {

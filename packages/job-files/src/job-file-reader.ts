@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { createMutex, SteppeError } from "@steppe/model";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import type { FileAnswer, FileCall } from "./job-file-process.ts";
 
 export interface JobFile {
@@ -91,11 +92,13 @@ export class JobFileReader {
     const node = [process.execPath, "--disable-warning=ExperimentalWarning"];
     const heap = `--max-old-space-size=${this.#limits.heapMb}`;
     // Without the limit, each abort could leave a core dump of the size of the heap.
-    const child = spawn("/bin/sh", ["-c", 'ulimit -c 0; exec "$@"', "steppe-job-files", ...node, heap, program], {
-      // V8's report of a full heap would break up the agent's log.
-      stdio: ["ignore", "ignore", "ignore", "ipc"],
-      serialization: "advanced",
-    });
+    const child = checkSpawn(
+      spawn("/bin/sh", ["-c", 'ulimit -c 0; exec "$@"', "steppe-job-files", ...node, heap, program], {
+        // V8's report of a full heap would break up the agent's log.
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+        serialization: "advanced",
+      }),
+    );
     child.once("exit", () => {
       if (this.#child === child) this.#child = undefined;
     });

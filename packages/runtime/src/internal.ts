@@ -2,6 +2,7 @@
 // fail, and waits.
 
 export { watchChildProcesses } from "./testing/child-processes.ts";
+export { exhaustDescriptors, limitDescriptors } from "./testing/descriptor-limit.ts";
 export { DEADLINE_MS, eventually, until } from "./testing/eventually.ts";
 export { countReachable } from "./testing/reachable.ts";
 export { type LoggedLine, type RecordingLogger, recordingLogger } from "./testing/recording-logger.ts";

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import type { Logger } from "@steppe/model";
+import { checkSpawn } from "@steppe/runtime/spawn";
 
 /**
  * nats-server takes the shell's place, and a subshell ends it when the pipe on descriptor 3 closes without a word, which
@@ -15,6 +16,8 @@ const ABOUT_ROUTES = /\broute|rid:\d/i;
 
 /** How nats-server ends when it cannot make sense of its store. */
 const STORE_FAILURE = /^(Can't start JetStream|panic: )/;
+/** A lack of descriptors, threads or memory, for which a good store must not be discarded. */
+const EXHAUSTION = /too many open files|resource temporarily unavailable|cannot allocate memory/i;
 
 export class NatsProcess {
   /** Resolves with the client port. Rejects, with its last words, when it ends before it takes connections. */
@@ -29,10 +32,12 @@ export class NatsProcess {
 
   constructor(binary: string, configFile: string, logger: Logger) {
     // In a group of its own: Ctrl-C must not stop it before the agent has handed its leadership over.
-    const child = spawn("/bin/sh", ["-c", TIED_TO_PARENT, "sh", binary, "-c", configFile], {
-      detached: true,
-      stdio: ["ignore", "ignore", "pipe", "pipe"],
-    });
+    const child = checkSpawn(
+      spawn("/bin/sh", ["-c", TIED_TO_PARENT, "sh", binary, "-c", configFile], {
+        detached: true,
+        stdio: ["ignore", "ignore", "pipe", "pipe"],
+      }),
+    );
     this.#child = child;
     const ready = Promise.withResolvers<number>();
     this.ready = ready.promise;
@@ -40,7 +45,7 @@ export class NatsProcess {
     createInterface({ input: child.stderr as Readable }).on("line", (line) => {
       const [, level = "ERR", text = line] = /^\[\d+\] \[(\w+)\] (.*)/.exec(line) ?? [];
       last = text;
-      if (STORE_FAILURE.test(text)) this.#storeFailure ??= text;
+      if (STORE_FAILURE.test(text) && !EXHAUSTION.test(text)) this.#storeFailure ??= text;
       logger[levelOf(level, text)]({ nats: true }, text);
       if (text.startsWith("Listening for client connections")) port = Number(text.split(":").at(-1));
       else if (text === "Server is ready") ready.resolve(port);

@@ -3,9 +3,10 @@
 // The agent therefore scrubs before each start of nats-server, and periodically while it runs (`watchdog.ts`).
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { isExhaustion } from "@steppe/runtime/spawn";
 import { BLOCK, orIfGone, readBlock } from "./blocks.ts";
 
-/** Resolves with where the first damage is, or with undefined. */
+/** Resolves with where the first damage is, or with undefined. Rejects if descriptors or memory do not suffice. */
 export async function findDamage(folder: string): Promise<string | undefined> {
   let damage: string | undefined;
   let isKnownFormat = false;
@@ -19,7 +20,10 @@ export async function findDamage(folder: string): Promise<string | undefined> {
       }
       return undefined;
     };
-    const unreadable = (error: Error) => `${path} cannot be read: ${error.message}`;
+    const unreadable = (error: Error) => {
+      if (isExhaustion(error)) throw error;
+      return `${path} cannot be read: ${error.message}`;
+    };
     const found = await verify().catch(unreadable);
     // NATS also rewrites blocks in place, so damage counts only if a second read finds it too.
     if (found !== undefined && found === (await verify().catch(unreadable))) damage ??= found;

@@ -154,7 +154,7 @@ class ReadReplicaProcess implements ReadReplicas {
     let pauseMs = RESTART_MS;
     while (!signal.aborted) {
       const beganMs = clock.monotonicMs();
-      const end = await this.#runProcess();
+      const end = await this.#runProcess().catch((error: Error) => error.message);
       if (signal.aborted) return;
       pauseMs = clock.monotonicMs() - beganMs > STEADY_MS ? RESTART_MS : Math.min(2 * pauseMs, RESTART_MAX_MS);
       const memory = config.federation.memoryBytes;
@@ -164,7 +164,7 @@ class ReadReplicaProcess implements ReadReplicas {
     }
   }
 
-  /** Resolves with the exit code, the signal or the error. */
+  /** Resolves with the exit code, the signal or the error. Rejects for failures that `fork` throws, such as ENOMEM. */
   async #runProcess(): Promise<string> {
     const { config, clock } = this.#deps;
     const heap = `--max-old-space-size=${Math.floor(config.federation.memoryBytes / 2 ** 20)}`;
@@ -176,7 +176,7 @@ class ReadReplicaProcess implements ReadReplicas {
     });
     this.#child = child;
     const ended = new Promise<string>((resolve) => {
-      child.once("error", (error) => resolve(error.message));
+      child.on("error", (error) => resolve(error.message));
       child.once("exit", (code, signal) => resolve(String(signal ?? code)));
     });
     child.on("message", (message: FromReplicaProcess) => this.#take(message));
@@ -217,8 +217,9 @@ class ReadReplicaProcess implements ReadReplicas {
   }
 
   #send(message: ToReplicaProcess): void {
-    // A failure to send is ignored: the process has exited, which `#runProcess` handles.
-    this.#child?.send(message, () => undefined);
+    // A failure to send is ignored: the process has exited, which `#runProcess` handles. One that could not be started
+    // for lack of descriptors has no `send`.
+    if (this.#child?.connected) this.#child.send(message, () => undefined);
   }
 
   #take(message: FromReplicaProcess): void {

@@ -5,6 +5,7 @@ import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import type { LogIdentity } from "@steppe/log";
 import type { NatsOptions } from "@steppe/log/nats";
+import { checkSpawn } from "@steppe/runtime/spawn";
 
 interface TaskOptions {
   /** Of the snapshots. */
@@ -60,10 +61,12 @@ export async function runInChild(
   // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
   // A list of processes tells by the folder whose it is.
-  const child = fork(fileURLToPath(new URL(`./snapshot-process.${extension}`, import.meta.url)), [task.folder], {
-    execArgv: ["--disable-warning=ExperimentalWarning", ...HEAP],
-    stdio: ["pipe", "ignore", "inherit", "ipc"],
-  });
+  const child = checkSpawn(
+    fork(fileURLToPath(new URL(`./snapshot-process.${extension}`, import.meta.url)), [task.folder], {
+      execArgv: ["--disable-warning=ExperimentalWarning", ...HEAP],
+      stdio: ["pipe", "ignore", "inherit", "ipc"],
+    }),
+  );
   const stop = () => child.kill("SIGKILL");
   signal.addEventListener("abort", stop, { once: true });
   try {

@@ -127,10 +127,12 @@ class Keeper implements SnapshotKeeper {
   async #make(urgent: boolean): Promise<number> {
     const { clock, logger } = this.#deps;
     const startedMs = clock.monotonicMs();
-    this.#bytes = 0;
+    const covered = this.#bytes;
+    this.#last = await this.#making.make(urgent, this.#stop.signal);
+    // Only now, so that a snapshot that has failed stays due.
+    this.#bytes -= covered;
     this.#bytesBefore = 0;
     this.#atMs = startedMs;
-    this.#last = await this.#making.make(urgent, this.#stop.signal);
     const { index, bytes } = this.#last;
     logger.info({ index, bytes, ms: Math.round(clock.monotonicMs() - startedMs) }, "saved snapshot");
     return index;
