@@ -7,6 +7,7 @@ import { basename } from "node:path";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { SECRETS_MOUNT } from "@steppe/runtime/remove-tree";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import type { Pinned } from "./inside-dir.ts";
 
 const ENGINES = ["dockerd", "containerd", "podman"];
@@ -18,7 +19,7 @@ export async function mountTool(tool: "mount" | "umount", args: readonly string[
   // Busybox has no such options, and resolves nothing.
   const isBusybox = existsSync("/bin/mount") && basename(realpathSync("/bin/mount")) === "busybox";
   const options = isBusybox ? [] : ["--no-canonicalize", "--no-mtab"];
-  const child = spawn(tool, [...options, ...args], { stdio: ["ignore", "ignore", "pipe", fd ?? "ignore"] });
+  const child = checkSpawn(spawn(tool, [...options, ...args], { stdio: ["ignore", "ignore", "pipe", fd ?? "ignore"] }));
   const [[code], message] = await Promise.all([once(child, "close"), text(child.stderr as Readable)]);
   if (code !== 0) throw new Error(message.trim() || `${tool} exited with code ${code}`);
 }

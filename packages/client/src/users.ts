@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { isExhaustion } from "@steppe/runtime/spawn";
 
 export interface User {
   readonly uid: number;
@@ -12,7 +13,9 @@ export interface Account extends User {
   readonly env: { readonly USER: string; readonly LOGNAME: string; readonly HOME: string };
 }
 
-/** Looks up a host user by name or UID. Throws if there is no such user. */
+export class UnknownUser extends Error {}
+
+/** Looks up a host user by name or UID. Throws `UnknownUser` if there is no such user. */
 export function userNamed(name: string): User {
   return { uid: Number(ask("id", "-u", name)), gid: Number(ask("id", "-g", name)) };
 }
@@ -29,6 +32,10 @@ function ask(program: string, what: string, name: string): string {
     if (name.startsWith("-")) throw new Error("an option");
     return execFileSync(program, [what, name], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
   } catch (error) {
-    throw new Error(`unknown user ${JSON.stringify(name)}`, { cause: error });
+    // A lookup that could not start, or was killed, says nothing about the user.
+    if (isExhaustion(error) || (error as { readonly signal?: string | null }).signal) {
+      throw new Error(`cannot look up user ${JSON.stringify(name)}: ${(error as Error).message}`, { cause: error });
+    }
+    throw new UnknownUser(`unknown user ${JSON.stringify(name)}`, { cause: error });
   }
 }

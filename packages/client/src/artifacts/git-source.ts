@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import type { GitSource } from "./source.ts";
 
 /** How many characters of git's stdout and stderr are kept. */
@@ -50,7 +51,7 @@ async function commitOf(ref: string, git: (...args: readonly string[]) => Promis
 /** Runs git and resolves with the start of its stdout. */
 function run(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn("git", args, { env, stdio: ["ignore", "pipe", "pipe"] });
+    const child = checkSpawn(spawn("git", args, { env, stdio: ["ignore", "pipe", "pipe"] }));
     const printed = { out: "", error: "" };
     child.stdout.on("data", (data: Buffer) => {
       printed.out = (printed.out + data).slice(0, OUTPUT_CHARS_MAX);

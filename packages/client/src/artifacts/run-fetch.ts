@@ -2,6 +2,7 @@ import { fork } from "node:child_process";
 import { homedir } from "node:os";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "@steppe/model";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import type { ArtifactRequest } from "./fetch-artifact.ts";
 import type { ArtifactResponse } from "./fetch-process.ts";
 
@@ -14,19 +15,21 @@ export async function fetchInChildProcess(
 ): Promise<void> {
   signal.throwIfAborted();
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  const child = fork(fileURLToPath(new URL(`./fetch-process.${extension}`, import.meta.url)), [], {
-    env: {
-      PATH: "/usr/local/bin:/usr/bin:/bin",
-      // git and ssh find their keys and configuration here.
-      HOME: homedir(),
-      TMPDIR: request.scratch,
-      ...environment,
-    },
-    execArgv: ["--disable-warning=ExperimentalWarning", "--use-system-ca"],
-    // A separate process group, so that git and other subprocesses are killed with the child.
-    detached: true,
-    stdio: ["ignore", "ignore", "ignore", "ipc"],
-  });
+  const child = checkSpawn(
+    fork(fileURLToPath(new URL(`./fetch-process.${extension}`, import.meta.url)), [], {
+      env: {
+        PATH: "/usr/local/bin:/usr/bin:/bin",
+        // git and ssh find their keys and configuration here.
+        HOME: homedir(),
+        TMPDIR: request.scratch,
+        ...environment,
+      },
+      execArgv: ["--disable-warning=ExperimentalWarning", "--use-system-ca"],
+      // A separate process group, so that git and other subprocesses are killed with the child.
+      detached: true,
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+    }),
+  );
   const done = new AbortController();
   try {
     const responded = new Promise<ArtifactResponse>((resolve, reject) => {

@@ -6,6 +6,7 @@ import { PassThrough, type Readable, Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createZstdDecompress } from "node:zlib";
 import { readBody } from "@steppe/runtime/http-reply";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import { Unpack } from "tar";
 import { type Entry, openPromise } from "yauzl";
 import type { Limits } from "./limits.ts";
@@ -119,7 +120,7 @@ function decompressed(input: Readable, compressed: ArchiveKind["compressed"]): R
 
 /** Decompresses with an external program, for the formats that Node does not support. */
 function throughTool(input: Readable, tool: "bzip2" | "xz"): Readable {
-  const child = spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "ignore"] });
+  const child = checkSpawn(spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "ignore"] }));
   // The output ends only once the exit code is known, because nothing else reveals a truncated file.
   const output = child.stdout.pipe(new PassThrough(), { end: false });
   const fail = (error: NodeJS.ErrnoException) =>

@@ -2,8 +2,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import type { Clock } from "@steppe/model";
+import { isExhaustion } from "@steppe/runtime/spawn";
 import { readIfThere } from "../read-if-there.ts";
-import { DriverError, type TaskContext, type TaskHandle, type TaskResources } from "./driver.ts";
+import { DriverError, type ExitResult, type TaskContext, type TaskHandle, type TaskResources } from "./driver.ts";
 import { groupUsage } from "./group-usage.ts";
 import { signalProcess } from "./process-table.ts";
 
@@ -12,6 +13,8 @@ export const CGROUP_PARENT = "steppe";
 const MIB = 2 ** 20;
 /** Killing is repeated because a process may fork meanwhile, and bounded because one stuck in I/O may never exit. */
 const KILL_ROUNDS = 100;
+/** How long to wait for a descriptor with which to read the cgroup. */
+const EXHAUSTED_PAUSE_MS = 1000;
 const KILL_PAUSE_MS = 10;
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
 
@@ -73,12 +76,22 @@ export function inCgroups(cgroups: TaskCgroups | undefined, line: readonly strin
 /** Wraps a handle so that all processes left in the cgroups, daemons included, are killed before `exited` resolves. */
 export function withCgroups(cgroups: TaskCgroups | undefined, handle: TaskHandle, clock: Clock): TaskHandle {
   if (cgroups === undefined) return handle;
-  const exited = handle.exited.then(async (result) => {
+  const sweep = async (result: ExitResult): Promise<ExitResult> => {
     for (let round = 0; round < KILL_ROUNDS; round++) {
       if (cgroups.processes().filter((pid) => signalProcess(pid, "SIGKILL")).length === 0) break;
       await clock.after(KILL_PAUSE_MS);
     }
     return cgroups.ranOutOfMemory() ? { ...result, message: "OOM Killed", oomKilled: true } : result;
+  };
+  const exited = handle.exited.then(async (result) => {
+    for (;;) {
+      try {
+        return await sweep(result);
+      } catch (error) {
+        if (!isExhaustion(error)) throw error;
+        await clock.after(EXHAUSTED_PAUSE_MS);
+      }
+    }
   });
   return {
     ...handle,

@@ -1,5 +1,6 @@
 // Runs an additional command in a task's directory and with its environment.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import { pinInside } from "../inside-dir.ts";
 import type { ExecProcess, TaskContext } from "./driver.ts";
 import { startOnTerminal } from "./terminal.ts";
@@ -7,7 +8,7 @@ import { startOnTerminal } from "./terminal.ts";
 export function execProcess(context: TaskContext, command: string, args: readonly string[], tty: boolean): ExecProcess {
   using taskDir = pinInside(context.taskDir, context.taskDir);
   const options = { cwd: taskDir.handle, env: context.env, detached: true } as const;
-  if (!tty) return { ...asExecProcess(spawn(command, args, options)), resize: () => undefined };
+  if (!tty) return { ...asExecProcess(checkSpawn(spawn(command, args, options))), resize: () => undefined };
   const terminal = startOnTerminal(command, args, options);
   return { ...asExecProcess(terminal.child), resize: terminal.resize };
 }

@@ -5,15 +5,20 @@ import { readProcessStat } from "@steppe/runtime/process-stat";
 import type { HandleState } from "./driver.ts";
 import { hasLeaderExited } from "./group-record.ts";
 
+/** The start time of a process that exists, if there is no /proc or no descriptor to read it with. */
+const UNKNOWN = "unknown";
+const BOOT_ID = readBootId();
+
 /** The identity that `isRunning` and `isOurs` check. Unlike a bare PID, it is not reused. */
 export function identityOf(pid: number): HandleState {
   return { pid, startTicks: processStart(pid) ?? "", bootId: bootId() };
 }
 
 export function isRunning(state: HandleState): boolean {
-  if (state.bootId !== bootId() || processStart(Number(state.pid)) !== state.startTicks) return false;
-  // Without /proc there is no start time to compare.
-  return state.bootId !== "" || state.record === undefined || !hasLeaderExited(String(state.record));
+  const start = processStart(Number(state.pid));
+  if (state.bootId !== bootId() || start === undefined) return false;
+  if (start !== UNKNOWN && state.startTicks !== UNKNOWN) return start === state.startTicks;
+  return state.record === undefined || !hasLeaderExited(String(state.record));
 }
 
 /** Whether the PID's group is safe to signal: the machine has not rebooted, and no other process has reused the PID. */
@@ -24,23 +29,26 @@ export function isOurs(state: HandleState): boolean {
 /** The start time of a process, in clock ticks since boot. Undefined if it does not exist or is a zombie. */
 export function processStart(pid: number): string | undefined {
   const stat = readProcessStat(pid);
-  if (stat === undefined) return processStartWithoutProc(pid);
+  if (stat === undefined) return exists(pid) ? UNKNOWN : undefined;
   return stat.state === "Z" || stat.state === "X" ? undefined : String(stat.startTicks);
 }
 
-/** Without /proc, only the existence of a process can be checked. */
-function processStartWithoutProc(pid: number): string | undefined {
-  if (existsSync("/proc/self/stat")) return undefined;
+function exists(pid: number): boolean {
+  if (existsSync("/proc/self/stat")) return existsSync(`/proc/${pid}/stat`);
   try {
     process.kill(pid, 0);
-    return "unknown";
+    return true;
   } catch {
-    return undefined;
+    return false;
   }
 }
 
 /** Changes at every reboot. Empty on systems without /proc. */
 export function bootId(): string {
+  return BOOT_ID;
+}
+
+function readBootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
   } catch {

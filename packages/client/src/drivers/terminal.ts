@@ -7,6 +7,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import type { Readable } from "node:stream";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import { DriverError } from "./driver.ts";
 import { shellQuote } from "./shell.ts";
 
@@ -38,18 +39,21 @@ export function startOnTerminal(
   const line = [command, ...args].map(shellQuote).join(" ");
   const env = { TERM: "xterm", ...options.env, SHELL: "/bin/sh" };
   const [program, ...words] = scriptCommand(`${PRELUDE}; exec ${line}`, script);
-  const child = spawn(program, words, {
-    cwd: options.cwd,
-    env,
-    detached: options.detached,
-    stdio: ["pipe", "pipe", "pipe", "pipe"],
-  }) as ChildProcessWithoutNullStreams;
+  const child = checkSpawn(
+    spawn(program, words, {
+      cwd: options.cwd,
+      env,
+      detached: options.detached,
+      stdio: ["pipe", "pipe", "pipe", "pipe"],
+    }),
+  ) as ChildProcessWithoutNullStreams;
   const name = nameOf(child.stdio[3] as Readable);
   return {
     child,
     resize: (rows, columns) => {
       if (![rows, columns].every((it) => Number.isInteger(it) && it > 0 && it <= SIZE_MAX)) return;
-      void name.then((path) => setSize(path, rows, columns));
+      // A resize fails if the command has already exited or stty cannot be started, which is harmless.
+      name.then((path) => setSize(path, rows, columns)).catch(() => undefined);
     },
   };
 }
@@ -78,7 +82,6 @@ function nameOf(stream: Readable): Promise<string | undefined> {
 
 function setSize(path: string | undefined, rows: number, columns: number): void {
   if (path === undefined) return;
-  // A resize fails if the command has already exited, which is harmless.
   const args = [IS_BSD ? "-f" : "-F", path, "rows", String(rows), "cols", String(columns)];
-  spawn("stty", args, { stdio: "ignore" }).on("error", () => {});
+  checkSpawn(spawn("stty", args, { stdio: "ignore" }));
 }

@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { checkSpawn, isExhaustion } from "@steppe/runtime/spawn";
 import { type TaskCgroups, trackingCgroup } from "../drivers/cgroups.ts";
 import type { FenceTarget } from "../drivers/driver.ts";
 import { hasLeaderExited, recordGroupScript, removeGroupRecord } from "../drivers/group-record.ts";
@@ -102,12 +103,14 @@ export class Watchdog {
     const program = fileURLToPath(new URL(`./watchdog-process.${extension}`, import.meta.url));
     // The allocation's ID is only for `ps`.
     const line = [this.#dir, this.#cgroup?.joinFiles[0] ?? "", process.execPath, program, this.#allocId];
-    const child = spawn("/bin/sh", ["-c", LAUNCH, "steppe-watchdog", ...line], {
-      cwd: "/",
-      env: { ...TOOL_ENV, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
-      detached: true,
-      stdio: ["ignore", "ignore", "ignore", "ipc"],
-    });
+    const child = checkSpawn(
+      spawn("/bin/sh", ["-c", LAUNCH, "steppe-watchdog", ...line], {
+        cwd: "/",
+        env: { ...TOOL_ENV, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
+        detached: true,
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+      }),
+    );
     let hasResponded = false;
     child.on("message", (serial) => {
       if (!hasResponded) this.#endOthers();
@@ -135,9 +138,14 @@ export class Watchdog {
   }
 
   #endOthers(): void {
-    for (const pid of this.#others()) {
-      if (!hasLeaderExited(this.#record(pid))) signalProcess(pid, "SIGKILL");
-      removeGroupRecord(this.#record(pid));
+    try {
+      for (const pid of this.#others()) {
+        if (!hasLeaderExited(this.#record(pid))) signalProcess(pid, "SIGKILL");
+        removeGroupRecord(this.#record(pid));
+      }
+    } catch (error) {
+      // A predecessor that is left running enforces its last orders, which is safe.
+      if (!isExhaustion(error)) throw error;
     }
   }
 

@@ -16,9 +16,11 @@ export async function fingerprintCni(node: Node, cni: CniNetworks): Promise<void
 
 /** Run without arguments, a plugin prints its version, as in `CNI bridge plugin v1.1.1`. */
 function versionOf(path: string): Promise<string> {
-  return new Promise((resolve) => {
-    execFile(path, { env: {}, timeout: VERSION_TIMEOUT_MS }, (_, stdout, stderr) => {
-      resolve(/\bv(\d+\.\d+\.\d+\S*)/.exec(stdout + stderr)?.[1] ?? "unknown");
-    });
-  });
+  return new Promise<string>((resolve) => {
+    execFile(path, { env: {}, timeout: VERSION_TIMEOUT_MS }, (_, stdout, stderr) => resolve(stdout + stderr));
+  }).then(
+    (output) => /\bv(\d+\.\d+\.\d+\S*)/.exec(output)?.[1] ?? "unknown",
+    // Node throws some failures, such as ENOMEM, instead of calling back.
+    () => "unknown",
+  );
 }

@@ -10,6 +10,7 @@
 // 4. A task that was killed does not count as failed, unless the kill request says so.
 import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError, untilAborted } from "@steppe/model";
 import { type Task, TaskState } from "@steppe/proto";
+import { isExhaustion } from "@steppe/runtime/spawn";
 import {
   type Driver,
   DriverError,
@@ -409,12 +410,10 @@ export class TaskRunner {
       return handle;
     } catch (error) {
       if (this.#killed.signal.aborted) return "killed";
-      if (error instanceof PrestartError) {
-        this.#emit(error.event);
-        return { kind: "start-error", recoverable: error.recoverable };
-      }
-      this.#emit(taskEvents.driverFailure(error instanceof Error ? error.message : String(error)));
-      return { kind: "start-error", recoverable: error instanceof DriverError && error.recoverable };
+      const message = error instanceof Error ? error.message : String(error);
+      this.#emit(error instanceof PrestartError ? error.event : taskEvents.driverFailure(message));
+      const allowsRetry = (error instanceof PrestartError || error instanceof DriverError) && error.recoverable;
+      return { kind: "start-error", recoverable: allowsRetry || isExhaustion(error) };
     }
   }
 

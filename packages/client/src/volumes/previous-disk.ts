@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { RegionServices } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
+import { checkSpawn } from "@steppe/runtime/spawn";
 import { moveInto } from "../artifacts/place.ts";
 import { EscapeError, pinInside } from "../inside-dir.ts";
 
@@ -72,7 +73,9 @@ function moveDisk(from: string, to: DiskPlace): void {
 export async function* packDisk(place: DiskPlace): AsyncGenerator<Uint8Array, void> {
   const folders = keptFolders(place);
   if (folders.length === 0) return;
-  const tar = spawn("tar", ["-C", place.root, "-cf", "-", "--", ...folders], { stdio: ["ignore", "pipe", "ignore"] });
+  const tar = checkSpawn(
+    spawn("tar", ["-C", place.root, "-cf", "-", "--", ...folders], { stdio: ["ignore", "pipe", "ignore"] }),
+  );
   const ended = closeOf(tar);
   try {
     yield* tar.stdout;
@@ -96,7 +99,8 @@ async function fetchDisk(
     { signal, timeoutMs: CONNECT_MS },
   );
   const scratch = mkdtempSync(join(to.scratchDir, "disk-"));
-  const tar = spawn("tar", ["-C", scratch, "-xpf", "-"], { stdio: ["pipe", "ignore", "ignore"] });
+  using _ = { [Symbol.dispose]: () => rmSync(scratch, { recursive: true, force: true }) };
+  const tar = checkSpawn(spawn("tar", ["-C", scratch, "-xpf", "-"], { stdio: ["pipe", "ignore", "ignore"] }));
   const ended = closeOf(tar);
   try {
     // tar stops reading at the end-of-archive marker, so later writes may fail. Its exit code decides the outcome.
@@ -110,7 +114,6 @@ async function fetchDisk(
     moveDisk(scratch, to);
   } finally {
     tar.kill("SIGKILL");
-    rmSync(scratch, { recursive: true, force: true });
   }
 }
 

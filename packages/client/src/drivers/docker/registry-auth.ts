@@ -70,7 +70,8 @@ const hostOf = (address: string): string => address.replace(/^https?:\/\//, "").
 /** Runs `docker-credential-<name> get`, which reads the registry from stdin and prints JSON. */
 async function fromHelper(name: string, registry: string): Promise<Credentials | undefined> {
   const run = promisify(execFile)(`docker-credential-${name}`, ["get"], { timeout: 30_000 });
-  run.child.stdin?.end(registry);
+  // A helper may exit, or be killed, before it has read its input. `run` reports that.
+  run.child.stdin?.on("error", () => undefined).end(registry);
   const response = JSON.parse((await run).stdout) as { readonly Username?: string; readonly Secret?: string };
   if (response.Username === undefined && response.Secret === undefined) return undefined;
   if (response.Username === "<token>") return { username: "", password: "", identitytoken: response.Secret ?? "" };

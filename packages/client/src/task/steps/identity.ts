@@ -4,7 +4,7 @@ import type { NodeSignIdentityResponse, Task, WorkloadIdentity } from "@steppe/p
 import type { TaskContext } from "../../drivers/driver.ts";
 import { type FileRights, writeInside } from "../../inside-dir.ts";
 import { taskPath } from "../../task-path.ts";
-import { userNamed } from "../../users.ts";
+import { UnknownUser, userNamed } from "../../users.ts";
 import * as taskEvents from "../events.ts";
 import type { Additions, PrestartRequest, PrestartStep } from "../prestart.ts";
 
@@ -117,7 +117,8 @@ function rightsFor(user: string, driver: string): FileRights {
   if (user === "") return { mode: driver === "raw_exec" ? 0o600 : 0o644 };
   try {
     return { mode: 0o600, ...userNamed(user) };
-  } catch {
+  } catch (error) {
+    if (!(error instanceof UnknownUser)) throw error;
     return { mode: 0o644 };
   }
 }
