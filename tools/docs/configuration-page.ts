@@ -102,7 +102,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     `${server.maxHeartbeatsPerSecond}`,
   ],
   "server.failover_heartbeat_ttl": [
-    "Heartbeat TTL that all nodes get after a leader change.",
+    "Heartbeat TTL that a node gets at the first leader change after its last heartbeat.",
     time(server.failoverHeartbeatTtlMs),
   ],
   "server.eval_nack_timeout": [
@@ -136,7 +136,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     time(server.snapshotAgeMs),
   ],
   "server.job_gc_interval": [
-    "Interval between garbage collection runs, for jobs, evaluations, deployments and nodes.",
+    "Interval between garbage collection runs, for jobs, evaluations, deployments, nodes and expired tokens.",
     time(server.gc.intervalMs),
   ],
   "server.job_gc_threshold": [

@@ -6,13 +6,14 @@ import type { Bus } from "./bus.ts";
 import { DeploymentWatcher } from "./deployment/loop.ts";
 import { runDrains } from "./drain/loop.ts";
 import { GC_SETTINGS, type GcSettings } from "./gc/deps.ts";
-import { runGarbageCollection } from "./gc/loop.ts";
+import { GarbageCollector } from "./gc/loop.ts";
 import { HEARTBEAT_TIMING, type HeartbeatTiming } from "./heartbeat/decide.ts";
+import type { FailoverGrace } from "./heartbeat/liveness.ts";
 import { runHeartbeats } from "./heartbeat/loop.ts";
 import { cronTicks } from "./periodic/cron.ts";
 import { PeriodicLauncher } from "./periodic/loop.ts";
 import type { OnApplied, Propose } from "./region-log.ts";
-import { runVariableLocks } from "./variable-locks/loop.ts";
+import { LockExpiry } from "./variable-locks/loop.ts";
 
 /** Everything the leader's duties need together; each one takes only its own part. */
 export interface LeaderDeps {
@@ -23,6 +24,7 @@ export interface LeaderDeps {
   readonly view: StateView;
   readonly propose: Propose;
   readonly onApplied: OnApplied;
+  readonly nodes: FailoverGrace;
 }
 
 export interface LeaderOptions {
@@ -38,15 +40,22 @@ export interface LeaderOptions {
  *
  * The broker comes first, so that it follows from the first entry of the term what the other
  * duties write: nodes that went down and periodic children make evaluations.
+ *
+ * No election restarts a timer, or a duty would never be done while terms are shorter than its interval. A duty takes
+ * its times from the state, or every server keeps them from its start, whether it leads or not.
  */
 export class LeaderDuties {
   readonly #deps: LeaderDeps;
   readonly #options: LeaderOptions;
+  readonly #garbage: GarbageCollector;
+  readonly #locks: LockExpiry;
   #broker: Broker | undefined;
 
   constructor(deps: LeaderDeps, options: LeaderOptions = {}) {
     this.#deps = deps;
     this.#options = options;
+    this.#garbage = new GarbageCollector(deps, { ...GC_SETTINGS, ...options.gc });
+    this.#locks = new LockExpiry(deps);
   }
 
   /** Undefined while another server leads. */
@@ -65,8 +74,8 @@ export class LeaderDuties {
         runHeartbeats(term, deps, timing, signal),
         runDrains(term, deps, signal),
         new DeploymentWatcher(term, deps, signal).run(),
-        runVariableLocks(term, deps, signal),
-        runGarbageCollection(term, deps, { ...GC_SETTINGS, ...this.#options.gc }, signal),
+        this.#locks.run(term, signal),
+        this.#garbage.run(term, signal),
         new PeriodicLauncher(term, { ...deps, ticks: cronTicks }, signal).run(),
       ]);
     } finally {

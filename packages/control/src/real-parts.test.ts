@@ -39,7 +39,7 @@ async function startRegion(payloadMax = 1024 * 1024) {
   const onApplied = (listener: (applied: AppliedEntry) => void) => applier.onApplied(listener);
   const waitFor = (index: number, signal: AbortSignal) => applier.waitFor(index, signal);
   const needs = { clock, random, logger, bus, view: state, propose, onApplied, waitFor };
-  const duties = new LeaderDuties(needs);
+  const duties = new LeaderDuties({ ...needs, nodes: { graceLeftMs: () => undefined } });
   const lease = { holder: "a", address: "127.0.0.1:4647", httpAddress: "127.0.0.1:4646" };
   const leadership = new Leadership(lease, { ...needs, digest: () => state.digest.value }, duties.run);
   const underway = new Underway(state);

@@ -3,15 +3,18 @@
 import {
   type AppliedEntry,
   type Bus,
+  type FailoverGrace,
   type HeartbeatTiming,
   heartbeatTimingOf,
   LeaderDuties,
   Leadership,
   type Propose,
+  tokenGcOf,
 } from "@steppe/control";
 import { type Clock, joinAddress, type Logger, type Random } from "@steppe/model";
 import { admittingProposer } from "./admission/job-admission.ts";
 import { runAutopilot } from "./autopilot/autopilot.ts";
+import { Presence } from "./autopilot/presence.ts";
 import { finishUpgrade } from "./finish-upgrade.ts";
 import { keepKeys } from "./keyring/duties.ts";
 import type { RegionKeys } from "./keyring/keyring.ts";
@@ -29,6 +32,7 @@ export type FederationDuties = (term: number, signal: AbortSignal) => Promise<vo
 export interface LeadershipDeps {
   readonly federation: FederationDuties;
   readonly config: ServerSettings;
+  readonly nodes: FailoverGrace;
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -55,7 +59,12 @@ export function createLeader(
   const { config, clock, random, logger } = deps;
   const { replica, local, replace } = opened;
   const shared = { config, replica, clock, random, logger };
-  const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation: deps.federation, keys });
+  const { federation, nodes, logPeers } = deps;
+  const duties = leaderDuties({ ...shared, bus: opened.oldWorkers.brokerBus, federation, nodes, keys });
+  const presence = new Presence(clock);
+  replica.applier.onApplied(({ changes }) => {
+    if (changes.lease && logPeers !== undefined) presence.observe(logPeers.live());
+  });
   const { Name, Address, GrpcPort, HttpPort } = membership.self;
   const leadership: Leadership = new Leadership(
     {
@@ -80,7 +89,7 @@ export function createLeader(
       await Promise.all([
         duties.run(term, signal),
         finishUpgrade(upgrade, term, signal),
-        runAutopilot({ ...shared, membership, logPeers: deps.logPeers }, signal),
+        runAutopilot({ ...shared, membership, logPeers, presence }, signal),
       ]);
     },
   );
@@ -99,6 +108,7 @@ interface DutyDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly federation: FederationDuties;
+  readonly nodes: FailoverGrace;
   readonly keys: RegionKeys | undefined;
 }
 
@@ -110,7 +120,7 @@ export interface ServerDuties {
 }
 
 function leaderDuties(deps: DutyDeps): ServerDuties {
-  const { config, replica, bus, clock, random, logger, federation, keys } = deps;
+  const { config, replica, bus, clock, random, logger, federation, nodes, keys } = deps;
   const { server } = config;
   const timing = heartbeatTimingOf(server);
   const duties = new LeaderDuties(
@@ -119,6 +129,7 @@ function leaderDuties(deps: DutyDeps): ServerDuties {
       random,
       logger,
       bus,
+      nodes,
       view: replica.view,
       propose: admittingProposer(proposeTo(replica), { config, view: replica.view }, logger),
       onApplied: onAppliedOf(replica),
@@ -126,7 +137,7 @@ function leaderDuties(deps: DutyDeps): ServerDuties {
     {
       broker: { nackTimeoutMs: server.evalNackTimeoutMs, deliveries: server.evalDeliveryLimit },
       heartbeat: timing,
-      gc: server.gc,
+      gc: { ...server.gc, tokens: tokenGcOf(config) },
     },
   );
   return {

@@ -72,6 +72,10 @@ export const LOG_FEATURES = {
   admittedLaunches: 15,
   /** A job keeps its newest stable version, and forgets the groups that none of its versions or allocations has. */
   jobHistory: 16,
+  /** Added the `ReadIndex` of optimistic writes. */
+  readIndex: 16,
+  /** Garbage collection can delete expired one-time tokens. */
+  oneTimeTokenGc: 16,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

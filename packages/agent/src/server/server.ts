@@ -137,7 +137,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   );
   const singletons = createSingletons({ ...deps, nodes }, replica, membership.forward);
   const federation = federationDuties({ ...deps, keys, nodes, singletons }, replica, membership);
-  const leader = createLeader({ ...deps, federation }, membership, opened, keys);
+  const leader = createLeader({ ...deps, federation, nodes }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 
   // 4. What is answered to clients, other servers and node agents.

@@ -1,4 +1,4 @@
-import { collectEverything } from "@steppe/control";
+import { collectEverything, tokenGcOf } from "@steppe/control";
 import { SteppeError } from "@steppe/model";
 import { proposeTo } from "@steppe/server";
 import { management } from "../access/rules.ts";
@@ -16,11 +16,12 @@ export const system: Methods<"system"> = {
     queueable: false,
     authoritative: false,
     http: { route: "PUT /v1/system/gc", reply: noBody },
-    async handle(_request, _call, { replica, view, clock, logger }) {
+    async handle(_request, _call, { config, replica, view, clock, logger }) {
       // The client going away does not take it back.
       const signal = AbortSignal.timeout(COLLECT_TIMEOUT_MS);
       try {
-        const index = await collectEverything({ clock, logger, view, propose: proposeTo(replica) }, signal);
+        const deps = { clock, logger, view, propose: proposeTo(replica) };
+        const index = await collectEverything(deps, signal, tokenGcOf(config));
         return { Index: index || view.index };
       } catch (cause) {
         if (!signal.aborted) throw cause;

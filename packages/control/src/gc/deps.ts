@@ -1,12 +1,13 @@
 import type { Clock, Logger } from "@steppe/model";
+import type { StateView } from "@steppe/state";
 import type { Propose } from "../region-log.ts";
 import type { GcView } from "./decide.ts";
 
 export interface GcDeps {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly view: GcView;
-  /** Writes CollectGarbage, and nothing else. */
+  readonly view: GcView & Pick<StateView, "acl">;
+  /** Writes CollectGarbage and deletes expired tokens, and nothing else. */
   readonly propose: Propose;
 }
 
@@ -18,6 +19,23 @@ export interface GcSettings {
   readonly batchEvaluationMs: number;
   readonly deploymentMs: number;
   readonly nodeMs: number;
+  /** Absent where access control is off. */
+  readonly tokens?: TokenGcSettings | undefined;
+}
+
+export interface TokenGcSettings {
+  /** Counted from a token's expiry. */
+  readonly thresholdMs: number;
+  /** Only the authoritative region deletes global tokens. */
+  readonly includesGlobal: boolean;
+}
+
+export function tokenGcOf(config: {
+  readonly region: string;
+  readonly acl: { readonly enabled: boolean; readonly authoritativeRegion: string; readonly tokenGcMs: number };
+}): TokenGcSettings | undefined {
+  const { enabled, authoritativeRegion, tokenGcMs } = config.acl;
+  return enabled ? { thresholdMs: tokenGcMs, includesGlobal: authoritativeRegion === config.region } : undefined;
 }
 
 const HOUR_MS = 3_600_000;

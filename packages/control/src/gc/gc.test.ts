@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest";
 import { TestRegion } from "../testing/region.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
 import { GC_SETTINGS } from "./deps.ts";
-import { collectEverything, runGarbageCollection } from "./loop.ts";
+import { collectEverything, GarbageCollector } from "./loop.ts";
 
 const HOUR = 3600e9;
 
@@ -251,7 +251,7 @@ describe("as a duty", () => {
     const member = region.member("a");
     await lead(member);
     const stopping = new AbortController();
-    const duty = runGarbageCollection(1, member, GC_SETTINGS, stopping.signal);
+    const duty = new GarbageCollector(member, GC_SETTINGS).run(1, stopping.signal);
     const sizes: number[] = [];
     for (let hour = 0; hour < 48; hour++) {
       for (let n = 0; n < 20; n++) await comeAndGo(member, `job-${hour}-${n}`);

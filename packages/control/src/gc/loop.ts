@@ -1,22 +1,35 @@
+import { AclNames, ChangeAcl } from "@steppe/proto";
+import { logSupports } from "@steppe/state";
 import { Alarm } from "../alarm.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
-import type { GcDeps, GcSettings } from "./deps.ts";
+import type { GcDeps, GcSettings, TokenGcSettings } from "./deps.ts";
 
-/** Takes away, during one term, what nothing needs any more, until the signal aborts. */
-export async function runGarbageCollection(
-  term: number,
-  deps: GcDeps,
-  settings: GcSettings,
-  signal: AbortSignal,
-): Promise<void> {
-  const { clock, logger } = deps;
-  while (!signal.aborted) {
-    await new Alarm().wait(clock, settings.intervalMs, signal);
-    if (signal.aborted) return;
-    try {
-      await collect(term, deps, cutoffsAt(clock.wallNs(), settings), signal);
-    } catch (error) {
-      if (!signal.aborted) logger.warn({ err: error }, "garbage collection failed; trying again");
+/** Takes away what nothing needs any more. It lives as long as its server, so that no election restarts the interval. */
+export class GarbageCollector {
+  readonly #deps: GcDeps;
+  readonly #settings: GcSettings;
+  #dueMs: number;
+
+  constructor(deps: GcDeps, settings: GcSettings) {
+    this.#deps = deps;
+    this.#settings = settings;
+    this.#dueMs = deps.clock.monotonicMs() + settings.intervalMs;
+  }
+
+  /** For one term, until the signal aborts. A round that is cut short stays due. */
+  async run(term: number, signal: AbortSignal): Promise<void> {
+    const [deps, settings] = [this.#deps, this.#settings];
+    const { clock, logger } = deps;
+    while (!signal.aborted) {
+      await new Alarm().wait(clock, this.#dueMs - clock.monotonicMs(), signal);
+      if (signal.aborted || clock.monotonicMs() < this.#dueMs) continue;
+      try {
+        await collectTokens(deps, settings.tokens, signal);
+        await collect(term, deps, cutoffsAt(clock.wallNs(), settings), signal);
+      } catch (error) {
+        if (!signal.aborted) logger.warn({ err: error }, "garbage collection failed; trying again");
+      }
+      if (!signal.aborted) this.#dueMs = clock.monotonicMs() + settings.intervalMs;
     }
   }
 }
@@ -33,9 +46,35 @@ function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
 }
 
 /** Everything that has ended is old enough: what a user who asks for it wants gone. */
-export function collectEverything(deps: GcDeps, signal: AbortSignal): Promise<number> {
+export async function collectEverything(deps: GcDeps, signal: AbortSignal, tokens?: TokenGcSettings): Promise<number> {
   const now = Number.POSITIVE_INFINITY;
-  return collect(0, deps, { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now }, signal);
+  const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+  const index = await collectTokens(deps, tokens && { ...tokens, thresholdMs: 0 }, signal);
+  return (await collect(0, deps, cutoffs, signal)) || index;
+}
+
+/** Resolves with the log index at the end, 0 when there was nothing to do. */
+async function collectTokens(
+  { clock, view, propose }: GcDeps,
+  settings: TokenGcSettings | undefined,
+  signal: AbortSignal,
+): Promise<number> {
+  if (settings === undefined) return 0;
+  const now = clock.wallNs();
+  const cutoff = now - settings.thresholdMs * 1e6;
+  const tokens = [...view.acl.tokens.values()]
+    .filter((it) => (it.ExpirationTime ?? Infinity) <= cutoff && (settings.includesGlobal || !it.Global))
+    .map((it) => it.AccessorID);
+  const oneTime = [...view.acl.oneTimeTokens.values()]
+    .filter((it) => it.ExpiresAt <= now && logSupports(view.logVersion, "oneTimeTokenGc"))
+    .map((it) => it.OneTimeSecretID);
+  let index = 0;
+  while (tokens.length + oneTime.length > 0) {
+    const Remove = AclNames.create({ Tokens: tokens.splice(-BATCH_MAX), OneTimeTokens: oneTime.splice(-BATCH_MAX) });
+    const value = ChangeAcl.create({ Remove, Copied: true });
+    index = (await propose({ $case: "ChangeAcl", value }, { signal })).Index;
+  }
+  return index;
 }
 
 /**

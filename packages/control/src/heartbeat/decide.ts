@@ -8,7 +8,7 @@ export interface HeartbeatTiming {
   readonly perSecondMax: number;
   /** On top of the time a node was told. */
   readonly graceMs: number;
-  /** For every node when a term begins, when nobody knows what the last leader had heard. */
+  /** For a node from the first election after its last heartbeat: it may have to find another server. */
   readonly failoverMs: number;
 }
 

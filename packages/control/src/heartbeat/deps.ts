@@ -2,11 +2,13 @@ import type { Clock, Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
 import type { Bus } from "../bus.ts";
 import type { OnApplied, Propose } from "../region-log.ts";
+import type { FailoverGrace } from "./liveness.ts";
 
 export interface HeartbeatDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly bus: Pick<Bus, "subscribe">;
+  readonly nodes: FailoverGrace;
   readonly view: Pick<StateView, "nodes">;
   /** Writes UpdateNodeStatus, and nothing else. */
   readonly propose: Propose;

@@ -5,6 +5,8 @@
 // 2. A node is silent once servers have listened for that long in vain. Time in which this server was cut off or
 //    suspended does not count, so its own trouble never makes a node silent.
 // 3. A server that starts takes over what another one knows. If there is none, every node is neither heard nor silent.
+// 4. The first election after a node's last heartbeat gives it a grace period, which later ones do not restart. It too
+//    passes only while this server listens. After an outage, enough of it is left for the node to reconnect.
 
 import { type Clock, pause } from "@steppe/model";
 import { HeartbeatBatch, HeartbeatHistory, HeartbeatHistoryRequest } from "@steppe/proto";
@@ -26,10 +28,15 @@ export interface WatchedNodes extends NodeLiveness {
   readonly revision: number;
 }
 
+export interface FailoverGrace {
+  /** What is left of the node's grace period; undefined if there was no election since its last heartbeat. */
+  graceLeftMs(nodeId: string): number | undefined;
+}
+
 export interface LivenessDeps {
   readonly bus: Pick<Bus, "subscribe" | "request" | "serve">;
   readonly clock: Clock;
-  readonly view: Pick<StateView, "nodes">;
+  readonly view: Pick<StateView, "nodes" | "lease">;
   /** Whether heartbeats cannot reach this server now. */
   isCutOff(): boolean;
   onChange(): void;
@@ -49,7 +56,7 @@ export async function watchHeartbeats(
   deps: LivenessDeps,
   timing: HeartbeatTiming,
   signal: AbortSignal,
-): Promise<WatchedNodes> {
+): Promise<WatchedNodes & FailoverGrace> {
   const { bus, clock } = deps;
   const tracker = new LivenessTracker(deps, timing);
   bus.subscribe(SUBJECTS.heartbeat, (payload) => tracker.hear(HeartbeatBatch.decode(payload).NodeIDs), signal);
@@ -87,20 +94,26 @@ interface TrackedNode {
   readonly heardAtMs: number | undefined;
   /** For how long servers have listened in vain. */
   quietMs: number;
+  /** It ends with the node's status: a change to `ready` may be the only sign of a heartbeat that was missed here. */
+  grace?: { leftMs: number; readonly ofStatus: string | undefined } | undefined;
   status: "heard" | "unknown" | "silent";
 }
 
-class LivenessTracker implements WatchedNodes {
+class LivenessTracker implements WatchedNodes, FailoverGrace {
   revision = 0;
   readonly #deps: LivenessDeps;
   readonly #timing: HeartbeatTiming;
   readonly #nodes = new Map<string, TrackedNode>();
   #tickedAtMs: number;
+  #term: number | undefined;
+  /** For how long this server has not listened, up to now. */
+  #outageMs = 0;
 
   constructor(deps: LivenessDeps, timing: HeartbeatTiming) {
     this.#deps = deps;
     this.#timing = timing;
     this.#tickedAtMs = deps.clock.monotonicMs();
+    this.#term = deps.view.lease?.Term;
   }
 
   isHeard(id: string): boolean {
@@ -115,6 +128,23 @@ class LivenessTracker implements WatchedNodes {
     return this.#deps.clock.monotonicMs() - (this.#nodes.get(id)?.heardAtMs ?? -Infinity);
   }
 
+  graceLeftMs(id: string): number | undefined {
+    const grace = this.#nodes.get(id)?.grace;
+    if (grace === undefined || grace.ofStatus !== this.#statusOf(id)) return undefined;
+    // A term may begin before the first tick after a suspension.
+    const stalledMs = this.#deps.clock.monotonicMs() - this.#tickedAtMs - TICK_MAX_MS;
+    return Math.max(grace.leftMs, this.#reconnectMs(stalledMs));
+  }
+
+  #statusOf(id: string): string | undefined {
+    return this.#deps.view.nodes.get(id)?.Status;
+  }
+
+  /** A node backs off for about as long as it has failed, and never for longer than its shortest heartbeat time. */
+  #reconnectMs(outageMs: number): number {
+    return Math.min(outageMs, patienceMs(0, this.#timing));
+  }
+
   hear(ids: readonly string[]): void {
     const heardAtMs = this.#deps.clock.monotonicMs();
     const isNews = ids.some((id) => !this.isHeard(id));
@@ -127,9 +157,18 @@ class LivenessTracker implements WatchedNodes {
     const nowMs = clock.monotonicMs();
     const listenedMs = isCutOff() ? 0 : Math.min(nowMs - this.#tickedAtMs, TICK_MAX_MS);
     const limitMs = patienceMs(view.nodes.size, this.#timing);
+    const missedMs = nowMs - this.#tickedAtMs - listenedMs;
+    this.#outageMs = missedMs > 0 ? this.#outageMs + missedMs : 0;
+    const reconnectMs = this.#reconnectMs(this.#outageMs);
+    const isNewTerm = view.lease?.Term !== this.#term;
+    this.#term = view.lease?.Term;
     this.#tickedAtMs = nowMs;
     let isNews = false;
     for (const [id, node] of this.#nodes) {
+      if (node.grace !== undefined && node.grace.ofStatus !== this.#statusOf(id)) node.grace = undefined;
+      if (node.grace !== undefined) node.grace.leftMs = Math.max(node.grace.leftMs - listenedMs, reconnectMs);
+      else if (isNewTerm)
+        node.grace = { leftMs: Math.max(this.#timing.failoverMs, limitMs), ofStatus: this.#statusOf(id) };
       // A region that grows allows its nodes more time, which must not revive a silent one.
       if (node.status !== "silent") {
         node.quietMs += listenedMs;
@@ -150,11 +189,12 @@ class LivenessTracker implements WatchedNodes {
     const nowMs = this.#deps.clock.monotonicMs();
     const page = [...this.#nodes].filter(([id]) => id > after).sort(([a], [b]) => (a < b ? -1 : 1));
     return {
-      Nodes: page.slice(0, HISTORY_PAGE_SIZE).map(([ID, { heardAtMs, quietMs, status }]) => ({
+      Nodes: page.slice(0, HISTORY_PAGE_SIZE).map(([ID, { heardAtMs, quietMs, grace, status }]) => ({
         ID,
         HeardAgoMs: heardAtMs === undefined ? undefined : Math.ceil(nowMs - heardAtMs),
         QuietMs: Math.floor(quietMs),
         Silent: status === "silent",
+        GraceLeftMs: grace && Math.ceil(grace.leftMs),
       })),
     };
   }
@@ -162,10 +202,12 @@ class LivenessTracker implements WatchedNodes {
   /** Takes effect with the next tick. A heartbeat that was seen here meanwhile is newer. */
   adopt({ Nodes }: HeartbeatHistory): void {
     const nowMs = this.#deps.clock.monotonicMs();
-    for (const { ID, HeardAgoMs, QuietMs, Silent } of Nodes) {
+    for (const { ID, HeardAgoMs, QuietMs, Silent, GraceLeftMs } of Nodes) {
       if (this.#nodes.has(ID)) continue;
       const heardAtMs = HeardAgoMs === undefined ? undefined : nowMs - HeardAgoMs;
-      this.#nodes.set(ID, { heardAtMs, quietMs: QuietMs, status: Silent ? "silent" : "unknown" });
+      const grace = GraceLeftMs === undefined ? undefined : { leftMs: GraceLeftMs, ofStatus: this.#statusOf(ID) };
+      const status = Silent ? "silent" : "unknown";
+      this.#nodes.set(ID, { heardAtMs, quietMs: QuietMs, grace, status });
     }
   }
 

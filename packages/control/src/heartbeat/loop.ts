@@ -12,7 +12,7 @@ export async function runHeartbeats(
   timing: HeartbeatTiming,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock, view, bus, onApplied } = deps;
+  const { clock, view, bus, nodes, onApplied } = deps;
   const timers = new HeartbeatTimers();
   const alarm = new Alarm();
 
@@ -33,7 +33,10 @@ export async function runHeartbeats(
     if (changes.nodes.size > 0) alarm.ring();
   });
   for (const id of view.nodes.slotOf.keys()) {
-    if (isTimed(id)) timers.set(id, clock.monotonicMs() + timing.failoverMs, clock.monotonicMs());
+    if (!isTimed(id)) continue;
+    const [nowMs, leftMs] = [clock.monotonicMs(), nodes.graceLeftMs(id)];
+    if (leftMs === undefined) timers.set(id, nowMs + timing.failoverMs, nowMs);
+    else timers.set(id, nowMs + leftMs);
   }
   const take = (payload: Uint8Array): void => {
     const dueMs = timers.nextDueMs();

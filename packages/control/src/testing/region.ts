@@ -48,6 +48,8 @@ export class Member implements LeaderDeps {
   readonly bus: Bus;
   readonly state: State = new State();
   readonly view: StateView = this.state;
+  /** As on a server that has just started. */
+  readonly nodes: LeaderDeps["nodes"] = { graceLeftMs: () => undefined };
   /** Applies nothing while set, like a replica that lags. `catchUp` after unsetting it. */
   lagging = false;
   /** Neither log nor bus reach it, nor it them. */

@@ -10,7 +10,7 @@ test.each([
   { name: "over, is named", began: 0, now: 100, due: ["a"], next: 200 },
   { name: "over before this term began, gets its time again", began: 95, now: 100, due: [], next: 105 },
 ])("locks of variables: $name", ({ began, now, due, next }) => {
-  const found = dueLocks([held("a", 100, 10), held("b", 200, 10)], began, now);
+  const found = dueLocks([held("a", 100, 10), held("b", 200, 10)], ({ TTL }) => began + TTL, now);
   expect(found.due.map(({ Path, LockID }) => [Path, LockID])).toEqual(due.map((it) => [it, `id-${it}`]));
   expect(found.nextNs).toBe(next);
 });

@@ -1,7 +1,7 @@
-// The leader's access control duties: it deletes expired tokens, and replicates the objects that all regions share.
+// The leader's access control duties: it replicates the objects that all regions share.
 import type { Propose } from "@steppe/control";
 import { type Clock, type Logger, MINUTE, pause, type Random, RETRY_MS, SECOND } from "@steppe/model";
-import { AclNames, ChangeAcl } from "@steppe/proto";
+import { ChangeAcl } from "@steppe/proto";
 import { settled } from "@steppe/server";
 import { planReplication, type ReplicationDeps, replicate } from "./replication.ts";
 import { keepsRevisions, withRevision } from "./revisions.ts";
@@ -13,8 +13,6 @@ export interface AclDutyDeps extends ReplicationDeps {
   readonly propose: Propose;
 }
 
-const COLLECT_EVERY_MS = 300_000;
-const COLLECT_MAX = 4_096;
 /** How long the blocking query for changes waits. */
 const WATCH = 5 * MINUTE;
 /** Used until this region can store revisions, so that it fetches them soon afterwards. */
@@ -30,7 +28,6 @@ export async function runAclDuties(deps: AclDutyDeps, signal: AbortSignal): Prom
   // Also before access control is turned on here: its first server must not start without any rule.
   const replicates = config.authoritativeRegion !== region && (config.enabled || config.replicationToken !== "");
   await Promise.all([
-    config.enabled && collectExpired(deps, signal),
     config.enabled && !replicates && beginHistory(deps, signal),
     replicates && followAuthoritative(deps, signal),
   ]);
@@ -44,30 +41,6 @@ async function beginHistory(deps: AclDutyDeps, signal: AbortSignal): Promise<voi
     const value = withRevision(ChangeAcl.create(), { ID: random.id(), Region: region }, view);
     await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
       logger.debug({ err: error }, "the first ACL revision was not written; trying again");
-    });
-  }
-}
-
-async function collectExpired(deps: AclDutyDeps, signal: AbortSignal): Promise<void> {
-  const { config, region, view, clock, propose, logger } = deps;
-  while (await pause(clock, COLLECT_EVERY_MS, signal)) {
-    const now = clock.wallNs();
-    const isOwn = (isGlobal: boolean) => !isGlobal || config.authoritativeRegion === region;
-    const Tokens = [...view.acl.tokens.values()]
-      .filter((it) => (it.ExpirationTime ?? Number.POSITIVE_INFINITY) < now && isOwn(it.Global))
-      .filter((it) => it.CreateTime < now - config.tokenGcMs * 1e6)
-      .slice(0, COLLECT_MAX)
-      .map((it) => it.AccessorID);
-    if (Tokens.length === 0) continue;
-    const value = {
-      Put: undefined,
-      Remove: AclNames.create({ Tokens }),
-      Bootstrap: false,
-      ResetIndex: 0,
-      Copied: true,
-    };
-    await propose({ $case: "ChangeAcl", value }, { signal }).catch((error: unknown) => {
-      if (!signal.aborted) logger.warn({ err: error }, "cannot delete expired tokens; trying again later");
     });
   }
 }

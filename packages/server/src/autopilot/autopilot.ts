@@ -7,6 +7,7 @@ import type { LogPeers } from "../replica/log-peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ServerSettings } from "../settings.ts";
 import { DEAD_MS, decideAutopilot } from "./decide.ts";
+import type { Presence } from "./presence.ts";
 
 const ROUND_MS = 500;
 /** Two of Raft's heartbeats. */
@@ -17,6 +18,7 @@ export interface AutopilotDeps {
   readonly replica: Pick<Replica, "view" | "proposer">;
   readonly membership: Membership;
   readonly logPeers: LogPeers | undefined;
+  readonly presence: Presence;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -54,15 +56,21 @@ class Autopilot {
   }
 
   async round(): Promise<void> {
-    const { config, replica, membership, clock, logger } = this.#deps;
+    const { config, replica, membership, presence, clock, logger } = this.#deps;
     const groups = await this.#peers.groups();
     const members = groups[0]?.members ?? [];
     const live = this.#peers.live();
     const nowMs = clock.monotonicMs();
+    // The first round of a term continues the waits from before it.
+    const isFirst = this.#stable.members === "";
+    presence.observe(live);
+    const absentSinceMs = (server: string) => (isFirst ? presence.absentSinceMs(server) : nowMs);
     const down = members.filter((it) => !live.has(it.name) && isSilent(it)).map(({ name }) => name);
-    this.#downSince = since(down, this.#downSince, nowMs);
+    this.#downSince = since(down, this.#downSince, (node) => absentSinceMs(serverOfNode(node)));
     const key = members.map(({ name }) => `${name} ${live.has(name)}`).sort();
-    if (key.join() !== this.#stable.members) this.#stable = { members: key.join(), sinceMs: nowMs };
+    if (key.join() !== this.#stable.members) {
+      this.#stable = { members: key.join(), sinceMs: isFirst ? presence.stableSinceMs : nowMs };
+    }
 
     const settings = replica.view.autopilotConfiguration;
     const step = decideAutopilot({
@@ -87,7 +95,7 @@ class Autopilot {
     const known = new Set([...running, ...members.map(({ name }) => serverOfNode(name))]);
     const failed = membership.ownRegion().filter(({ Name, Status }) => Status === FAILED && !known.has(Name));
     const isCleaning = settings.CleanupDeadServers && down.length === 0;
-    this.#straySince = since(isCleaning ? failed.map(({ Name }) => Name) : [], this.#straySince, nowMs);
+    this.#straySince = since(isCleaning ? failed.map(({ Name }) => Name) : [], this.#straySince, absentSinceMs);
     for (const [name, sinceMs] of this.#straySince) {
       if (nowMs - sinceMs >= DEAD_MS) await membership.forceLeave(name, false);
     }
@@ -99,6 +107,10 @@ function isSilent({ leader, offline, silentMs }: LogReplica): boolean {
   return !leader && (offline || silentMs === 0 || silentMs > SILENT_MS);
 }
 
-function since(names: readonly string[], before: ReadonlyMap<string, number>, nowMs: number): Map<string, number> {
-  return new Map(names.map((name) => [name, before.get(name) ?? nowMs]));
+function since(
+  names: readonly string[],
+  before: ReadonlyMap<string, number>,
+  startMs: (name: string) => number,
+): Map<string, number> {
+  return new Map(names.map((name) => [name, before.get(name) ?? startMs(name)]));
 }

@@ -1,5 +1,6 @@
 import { quote } from "@steppe/model";
 import { AclNames, AclObjects, type ChangeAcl, type Outcome } from "@steppe/proto";
+import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 
@@ -10,7 +11,11 @@ export function changeAcl(state: State, step: Step, command: ChangeAcl): Outcome
   if (Bootstrap && acl.bootstrapIndex !== 0 && ResetIndex !== acl.bootstrapIndex) {
     return refuse(step, "invalid", `ACL bootstrap already done (reset index: ${acl.bootstrapIndex})`);
   }
-  if (Remove.OneTimeTokens.some((secret) => (acl.oneTimeTokens.get(secret)?.ExpiresAt ?? 0) <= step.time)) {
+  const isCollection = Copied && logSupports(state.logVersion, "oneTimeTokenGc");
+  if (
+    !isCollection &&
+    Remove.OneTimeTokens.some((secret) => (acl.oneTimeTokens.get(secret)?.ExpiresAt ?? 0) <= step.time)
+  ) {
     return refuse(step, "permission-denied", "Permission denied");
   }
   const reason = Copied ? undefined : (missing(state, Remove) ?? conflict(state, Put));
