@@ -63,7 +63,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("16: 94cbda91fa13");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("16: 0b423c879740");
 });
 
 test("snapshot records", () => {

@@ -333,7 +333,7 @@ function httpDeps(running: Running): HttpDeps {
     served: requestTimes(running.meter),
     waiting: running.waiting,
     learnMembers: async (call) => await told?.learn(call),
-    ...(config.acl.enabled && { access: (token, call) => accessOf(services.acl, token, call) }),
+    ...(config.acl.enabled && { access: (...asked) => accessOf(services.acl, ...asked) }),
     agent: agentInformation({
       config: running.replication?.config ?? config,
       clock,

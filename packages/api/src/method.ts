@@ -1,8 +1,9 @@
 // What is declared for each method of the contract. Routes, the OpenAPI document, access checks, paging and all that
-// happens between regions follow from these declarations. No field is optional: a policy that was not decided does not
-// compile.
+// happens between regions follow from these declarations. A field is optional only where leaving it out is always
+// safe: any other policy that was not decided does not compile.
 import type { MethodContract, RegionResponse, RegionsAsked } from "@steppe/federation";
 import type { Call, RegionServices } from "@steppe/model";
+import type { StateView } from "@steppe/state";
 import type { AccessRule } from "./access/rules.ts";
 import type { ListCall, ReadCall, WriteCall } from "./calls.ts";
 import type { Bindings } from "./http/binding.ts";
@@ -72,12 +73,19 @@ export interface WriteMethod<Request, Response> extends Declaration<Request, Res
   readonly queueable: { subject(request: Request): string } | false;
   /** Whether it is done in the authoritative region while access control is on. */
   readonly authoritative: Authoritative<Request> | false;
+  /**
+   * Whether this request may skip the catch-up that precedes a write. Its handler must have no effect before its one
+   * command, and read nothing but what `isStaleRead` in the `state` package checks for that command.
+   */
+  isOptimistic?(request: Request, view: StateView): boolean;
+  /** It does not write to the log, and runs on the replica as it is if that cannot catch up. */
+  readonly worksWithoutQuorum?: true;
   handle(request: Request, call: WriteCall, region: Region): Promise<Response>;
 }
 
 export interface Authoritative<Request> {
   /** Whether this request changes something that all regions share. */
-  when(request: Request, call: ReadCall, region: Region): boolean | Promise<boolean>;
+  when(request: Request, region: Region): boolean;
   /** A read of what was written. It blocks for a moment, so that the caller's next request here finds the change. */
   readBack?(request: Request, call: ReadCall): Promise<unknown>;
 }

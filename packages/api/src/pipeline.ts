@@ -5,11 +5,12 @@
 //   2. fan out        `region=*` becomes one call for each region                           `merged`
 //   3. read replica   a stale read of another region may be served by its read replica      `fromReplica`
 //   4. forward        a call for another region leaves by gRPC, and begins again there
-//   5. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
-//   6. authoritative  a write of what all regions share goes to the authoritative region    `authoritative`
-//   7. handle                                                                               `handle`
+//   5. catch up       a write sees every write that was acknowledged before it              `isOptimistic`
+//   6. authorize      the token is checked; with ACLs off, the `acl` service is refused     `access`
+//   7. authoritative  a write of what all regions share goes to the authoritative region    `authoritative`
+//   8. handle                                                                               `handle`
 //
-// Streams have steps 2, 4, 5 and 7.
+// Streams have steps 2, 4, 6 and 8.
 
 import type { Access } from "@steppe/access";
 import { type Queued, readFromRegionOrReplica, sendOrQueue } from "@steppe/federation";
@@ -21,6 +22,7 @@ import { authorized, whileAuthorized } from "./access/guard.ts";
 import { isForAllRegions, readAllRegions, refuseAllRegions } from "./all-regions.ts";
 import { type Api, servicesOf } from "./api.ts";
 import { ListCall, ReadCall, WriteCall } from "./calls.ts";
+import { onCurrentState } from "./current-state.ts";
 import { type ApiRequest, type ApiResponse, destinationOf, tokenOf } from "./messages.ts";
 import type { Streaming, Unary } from "./method.ts";
 import { METHODS } from "./methods.ts";
@@ -31,7 +33,7 @@ export function createPipeline(deps: ApiDeps): Api {
     call: (method, request, call) => queue(here, method, request, call),
     stream: (method, request, call) => stream(here, method, request, call),
   };
-  // A write that another region queued has arrived, so it begins at step 5.
+  // A write that another region queued arrives inside another write, so it begins at step 6.
   const here: Region = createRegion(deps, servicesOf(api), (name, bytes, Write, call) => {
     const method = METHODS.get(name);
     if (method?.kind !== "write" || !method.queueable) throw new SteppeError("invalid", `${name} cannot be queued`);
@@ -40,7 +42,7 @@ export function createPipeline(deps: ApiDeps): Api {
   return api;
 }
 
-/** `access` is known after step 5, where access control is on. */
+/** `access` is known after step 6, where access control is on. */
 type Step<OtherResult = never> = <Request extends ApiRequest, Response extends ApiResponse>(
   here: Region,
   method: Unary<Request, Response>,
@@ -87,10 +89,15 @@ const readReplica: Step = (here, method, request, call) => {
 
 const forward: Step = (here, method, request, call) => {
   const remote = remoteServices(here, request);
-  if (remote === undefined) return authorize(here, method, request, call);
+  if (remote === undefined) return catchUp(here, method, request, call);
   const send = (sent: Call) => method.callOn(remote, request, sent);
   const isShared = (method.kind === "read" || method.kind === "list") && request.Query?.MinQueryIndex === 0;
   return isShared ? here.sharedReads.read(method.name, request, call, send) : send(call);
+};
+
+const catchUp: Step = (here, method, request, call) => {
+  if (method.kind !== "write") return authorize(here, method, request, call);
+  return onCurrentState(here, method, request, call, (region, it) => authorize(region, method, it, call));
 };
 
 const authorize: Step = (here, method, request, call) => {
@@ -107,7 +114,7 @@ const authoritative: Step = async (here, method, request, call, access) => {
   const { config, reader, view } = here;
   const { authoritativeRegion } = config.acl;
   const policy = method.kind === "write" && authoritativeRegion !== config.region && method.authoritative;
-  if (!policy || !(await policy.when(request, new ReadCall(reader, request, call, access), here))) {
+  if (policy === false || !policy.when(request, here)) {
     return await handle(here, method, request, call, access);
   }
   const Query = QueryOptions.create({ MinQueryIndex: view.index, MaxQueryTime: SECOND, AllowStale: true });

@@ -25,7 +25,7 @@ import {
   type ServerSettings,
   type Writer,
 } from "@steppe/server";
-import { Callers } from "./access/callers.ts";
+import { Callers, TRY_CATCH_UP_MS } from "./access/callers.ts";
 import type { GuardDeps } from "./access/guard.ts";
 import { createEvents } from "./events/event-source.ts";
 import { type JobLimits, jobLimitsOf } from "./jobs/admit.ts";
@@ -77,6 +77,8 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly globalWrites: GlobalWrites;
   readonly jobLimits: JobLimits;
   readonly allRegions: RegionsAsked;
+  /** Whether the log is embedded and replayed: then this replica has applied every write before acknowledging it. */
+  hasAllWrites(): boolean;
   /** Whether another region is known not to answer, so that nobody need wait for it. */
   isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
@@ -87,7 +89,8 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
   const { config, replica, regions, clock, random } = deps;
   const { view } = replica;
   const upToDate = (timeoutMs: number) => catchUp(replica, false, timeoutMs, clock);
-  const admitting = admittingWriter(deps.writer, { config, view }, upToDate);
+  const ownLogEnd = replica.log.lastIndexHere ?? Number.POSITIVE_INFINITY;
+  const admitting = admittingWriter(deps.writer, { config, view });
   const isAuthoritative = config.acl.enabled && config.acl.authoritativeRegion === config.region;
   const writer = isAuthoritative ? recordingRevisions(admitting, view, config.region, random) : admitting;
   const asServer = (name: string) => deps.forward(name, config.acl.replicationToken);
@@ -108,7 +111,9 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     queuesFor: (name) => deps.keepsWrites() && regions.knows(name),
     isReachable,
     isUnreachable: (name) => name !== config.region && (!isReachable(name) || isCutOff(name)),
+    hasAllWrites: () => view.index >= ownLogEnd,
     catchUp: upToDate,
+    tryCatchUp: () => upToDate(TRY_CATCH_UP_MS).catch(() => undefined),
     asServer,
     runQueued,
   };

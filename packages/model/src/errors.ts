@@ -12,6 +12,7 @@
  * - `queued`: no failure: the region of a write cannot be reached, and it is kept for it. The text is its ID.
  * - `key-reused`: a request ID of the client that stands for another request.
  * - `stale-term`, `stale-plan`: answers of the state machine to leaders and workers only.
+ * - `stale-read`: its answer to an optimistic write, which the server then repeats.
  */
 export type ErrorCode =
   | "invalid"
@@ -31,6 +32,7 @@ export type ErrorCode =
   | "key-reused"
   | "stale-term"
   | "stale-plan"
+  | "stale-read"
   | "internal";
 
 export const HTTP_STATUS: Readonly<Record<ErrorCode, number>> = {
@@ -51,6 +53,7 @@ export const HTTP_STATUS: Readonly<Record<ErrorCode, number>> = {
   "key-reused": 422,
   "stale-term": 500,
   "stale-plan": 500,
+  "stale-read": 500,
   internal: 500,
 };
 
@@ -73,6 +76,7 @@ export const GRPC_STATUS: Readonly<Record<ErrorCode, number>> = {
   "key-reused": 6,
   "stale-term": 10,
   "stale-plan": 10,
+  "stale-read": 10,
   internal: 13,
 };
 

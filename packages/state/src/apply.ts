@@ -43,6 +43,7 @@ import { castVote } from "./commands/singleton-votes.ts";
 import { reportAllocations, stopAllocation, updateAllocations } from "./commands/update-allocations.ts";
 import { expireVariableLocks, lockVariable, mergeVariable, writeVariable } from "./commands/variables.ts";
 import { logSupports } from "./log-version.ts";
+import { isStaleRead } from "./stale-read.ts";
 import type { State } from "./state.ts";
 import { createStep, done, refuse, type Step } from "./step.ts";
 import { foldTableDigests } from "./table-digests.ts";
@@ -82,7 +83,11 @@ export function apply(state: State, index: number, entry: Entry): Applied {
 function applyOnce(state: State, command: Command, changes: Changes): Outcome {
   const known = state.outcomeOf(command.RequestID);
   if (known !== undefined) return known;
-  const outcome = dispatch(state, createStep(state.index, state.time, command.IDSeed, changes), command);
+  const step = createStep(state.index, state.time, command.IDSeed, changes);
+  // Not remembered, because the write is repeated under the same request ID.
+  if (isStaleRead(state, command.Kind))
+    return refuse(step, "stale-read", "the state changed while the write was checked");
+  const outcome = dispatch(state, step, command);
   outcome.Fingerprint = command.Fingerprint;
   const isChunk = command.Kind?.$case === "CommandPiece";
   const outcomes = command.RememberLong ? state.longOutcomes : state.outcomes;

@@ -18,6 +18,7 @@ export { withJob } from "./overlay.ts";
 export { deploysRegistration, provedVersions, provesVersion } from "./proof.ts";
 export { groupNameIn, renamed } from "./renamed-groups.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
+export { readIndexOf, withReadIndex } from "./stale-read.ts";
 export { State } from "./state.ts";
 export { tableDigests } from "./table-digests.ts";
 export { AllocationState, type Ask, askOf, groupOf } from "./tables/allocations.ts";

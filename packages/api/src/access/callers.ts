@@ -1,5 +1,13 @@
 import { Access, denied, parseRules, type Rule } from "@steppe/access";
-import { type BoundedCache, boundedCache, type Call, type Clock, heapBytes, type RegionServices } from "@steppe/model";
+import {
+  type BoundedCache,
+  boundedCache,
+  type Call,
+  type Clock,
+  heapBytes,
+  type RegionServices,
+  SteppeError,
+} from "@steppe/model";
 import { type AclToken, QueryOptions } from "@steppe/proto";
 import type { Identities, IdentityClaims } from "@steppe/server";
 import type { StateView } from "@steppe/state";
@@ -18,6 +26,9 @@ export interface Caller {
 
 /** Of each cache: more than ten thousand identities, or some thousand callers with ordinary policies. */
 const CACHE_BYTES_MAX = 32 * 2 ** 20;
+
+/** How long a call that must work without a quorum waits for the log. */
+export const TRY_CATCH_UP_MS = 1_000;
 
 /** A JSON Web Token, by its first letters. */
 function isIdentity(secret: string): boolean {
@@ -110,9 +121,27 @@ export class Callers {
   }
 }
 
-/** What the bearer of a token may do, asked of a region: node agents know no policies themselves. */
-export async function accessOf(acl: RegionServices["acl"], token: string, call: Call): Promise<Access> {
-  const Query = QueryOptions.create({ AuthToken: token, AllowStale: true });
+/**
+ * What the bearer of a token may do, asked of a region: node agents know no policies themselves. `isWrite`: the rules
+ * are current, unless the region has no quorum, which such a write may be meant to repair.
+ */
+export async function accessOf(
+  acl: RegionServices["acl"],
+  token: string,
+  call: Call,
+  isWrite = false,
+): Promise<Access> {
+  if (!isWrite) return await readAccess(acl, QueryOptions.create({ AuthToken: token, AllowStale: true }), call);
+  try {
+    const brief = { signal: call.signal, timeoutMs: TRY_CATCH_UP_MS };
+    return await readAccess(acl, QueryOptions.create({ AuthToken: token }), brief);
+  } catch (error) {
+    if (error instanceof SteppeError && error.code === "permission-denied") throw error;
+    return await accessOf(acl, token, call);
+  }
+}
+
+async function readAccess(acl: RegionServices["acl"], Query: QueryOptions, call: Call): Promise<Access> {
   const [{ Token }, { Policies }] = await Promise.all([
     acl.ownToken({ Query, GlobalOnly: false }, call),
     acl.ownPolicies({ Query, GlobalOnly: false }, call),

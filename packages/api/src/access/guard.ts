@@ -15,6 +15,8 @@ export interface GuardDeps {
   readonly clock: Clock;
   /** Resolves when this replica holds what the log held. */
   catchUp(timeoutMs: number): Promise<void>;
+  /** The same, but gives up soon, and never rejects. */
+  tryCatchUp(): Promise<void>;
 }
 
 /** Runs `handle` for a caller whose token passes the method's access rule. */
@@ -26,7 +28,7 @@ export async function authorized<Request extends ApiRequest, Response>(
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
   const rulesAt = deps.view.indexes.changedAt("acl");
-  const { access, isUnknown } = await checked(deps, rule, request, call);
+  const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
   const response = await handle(request, access);
   // While a read caught up or blocked, the thing may have come, or the token may have gone.
   if (kind === "write" || deps.view.indexes.changedAt("acl") === rulesAt) {
@@ -48,6 +50,8 @@ export async function* whileAuthorized<Request extends ApiRequest, Piece>(
   handle: (call: Call) => AsyncIterable<Piece>,
 ): AsyncGenerator<Piece, void> {
   const ended = new AbortController();
+  // Opening a stream may act at once: it restarts a task, or runs a command in it.
+  if (request.Query?.AllowStale !== true) await deps.tryCatchUp();
   let admitted = await checked(deps, rule, request, outer);
   const call: Call = {
     timeoutMs: outer.timeoutMs,

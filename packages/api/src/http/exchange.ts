@@ -14,7 +14,7 @@ export interface HttpAgent {
   /** Servers of all regions, those that failed or left included. */
   members(): readonly Member[];
   /** What the bearer of a token may do, empty for none. Absent where access control is off. */
-  readonly access?: ((token: string, call: Call) => Promise<CallerAccess>) | undefined;
+  readonly access?: ((token: string, call: Call, isWrite?: boolean) => Promise<CallerAccess>) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }

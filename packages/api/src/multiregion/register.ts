@@ -93,7 +93,6 @@ export async function receiveRegistration(
 ): Promise<JobRegisterResponse> {
   const { view, config, jobLimits } = here;
   const { EvalPriority, PreserveResources, Rollout, Promoted } = delivered;
-  if (delivered.Counts.length > 0) await call.catchUp();
   const { job, PreserveCounts, warnings } = await admitRegional(delivered, call, here);
   if (singletonPolicyOf(job) !== undefined) requireLogVersion(config.region, view.logVersion);
   const Submission = keptSource(delivered.Submission, jobLimits.sourceBytesMax, warnings);

@@ -59,7 +59,6 @@ export async function multiregionSubmission(
   if (!namesRegions(sent)) return undefined;
   const { view } = here;
   const given = { ...sent, Namespace: sent.Namespace || call.namespace };
-  await call.catchUp();
   const entry = view.jobs.get(given.Namespace, given.ID);
   // A launch inherits its parent's block.
   if (given.ParentID !== "" && entry?.job.ParentID) return undefined;

@@ -39,6 +39,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
   return {
     async register(request, call) {
       for (const node of request.Nodes) checkNode(node);
+      await caughtUp(call);
       const fresh = request.Nodes.filter(({ ID }) => view.nodes.get(ID) === undefined);
       if (deps.enforcement !== "none") for (const node of fresh) await checkIntroduced(node, request.Introduction);
       await bringPools(request.Nodes, call);
@@ -53,6 +54,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
 
     async heartbeat(request, call) {
       deps.cutOff.refuse();
+      if (lacks(request.Nodes)) await caughtUp(call);
       const known = request.Nodes.filter((identity) => view.nodes.get(identity.NodeID) !== undefined);
       const unknown = request.Nodes.filter((identity) => view.nodes.get(identity.NodeID) === undefined);
       for (const identity of known) checkSecret(identity);
@@ -97,8 +99,9 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       return { Gone: !(await deps.calls.answer(answer)) };
     },
 
-    async signIdentity({ Node, AllocID, TaskName, IdentityName }, _call) {
+    async signIdentity({ Node, AllocID, TaskName, IdentityName }, call) {
       if (Node === undefined) throw new SteppeError("invalid", "missing node identity");
+      if (lacks([Node], [AllocID])) await caughtUp(call);
       checkSecret(Node);
       if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
       const allocation = view.allocations.get(AllocID);
@@ -117,10 +120,9 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
 
     async updateAllocations(request, call) {
       if (request.Updates.length === 0) return { Index: replica.applier.durableIndex };
-      checkOwners(
-        request.Nodes,
-        request.Updates.map(({ ID }) => ID),
-      );
+      const ids = request.Updates.map(({ ID }) => ID);
+      if (lacks(request.Nodes, ids)) await caughtUp(call);
+      checkOwners(request.Nodes, ids);
       const outcome = await writer.write(writeOptions(request.RequestID), call, {
         $case: "UpdateAllocations",
         value: { Updates: request.Updates },
@@ -130,7 +132,9 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
 
     async reportAllocations({ Nodes, Reports, RequestID }, call) {
       if (idsOf(Reports).next().done) return { Index: replica.applier.durableIndex };
-      checkOwners(Nodes, idsOf(Reports));
+      const ids = [...idsOf(Reports)];
+      if (lacks(Nodes, ids)) await caughtUp(call);
+      checkOwners(Nodes, ids);
       const value = { Reports };
       const outcome = await writer.write(writeOptions(RequestID), call, { $case: "ReportAllocations", value });
       return { Index: outcome.Index };
@@ -146,6 +150,14 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     const signal = AbortSignal.any([call.signal, cutOff]);
     await replica.applier.waitFor(await replica.freshness.lastIndex(signal), signal);
     return { cutOff, signal };
+  }
+
+  /** Whether the call names something that may be newer than this replica. An allocation never changes its node. */
+  function lacks(nodes: readonly NodeIdentity[], allocIds: readonly string[] = []): boolean {
+    return (
+      nodes.some(({ NodeID, SecretID }) => view.nodes.get(NodeID)?.SecretID !== SecretID) ||
+      allocIds.some((id) => view.allocations.get(id) === undefined)
+    );
   }
 
   /** Once a node is known, its secret tells who it is. */
@@ -174,7 +186,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
     if (node.SecretID !== SecretID) throw new SteppeError("permission-denied", "node secret ID does not match");
   }
 
-  /** A node speaks of its own allocations only. Those that this replica does not know (yet) change nothing. */
+  /** A node speaks of its own allocations only. Those that no longer exist change nothing. */
   function checkOwners(nodes: readonly NodeIdentity[], allocIds: Iterable<string>): void {
     if (nodes.length === 0) throw new SteppeError("invalid", "missing node identity");
     for (const identity of nodes) checkSecret(identity);

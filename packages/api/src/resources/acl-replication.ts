@@ -58,7 +58,6 @@ export const aclReplication = {
           `region ${name} is authoritative; name the region whose replication is paused`,
         );
       }
-      await call.catchUp();
       const plan = await planReplication(partsOf(region), call);
       // The leader is replicating then, and may have something newer than this plan.
       if (!plan.losesWrites) return statusOf(region, "replicating");

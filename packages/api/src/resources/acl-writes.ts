@@ -15,7 +15,7 @@ import {
 import type { StateView } from "@steppe/state";
 import { completeObjects, VALID_ID } from "../access/complete.ts";
 import { anybody, management } from "../access/rules.ts";
-import type { ReadCall, WriteCall } from "../calls.ts";
+import type { WriteCall } from "../calls.ts";
 import type { Binding } from "../http/binding.ts";
 import { type Fields, stringField } from "../http/body.ts";
 import { type HttpRequest, textReply } from "../http/exchange.ts";
@@ -49,7 +49,6 @@ export const aclWrites = {
       const { config, view, random, clock } = region;
       if (secret !== "" && !VALID_ID.test(secret)) throw new SteppeError("invalid", "invalid acl token");
       const resetIndex = await region.resetIndex();
-      await call.catchUp();
       const others = region.regions.reachable().flatMap((it) => (it === config.region ? [] : region.forward(it)));
       await checkFirstBootstrap(view.acl, { ...config.acl, others }, { secret, resetIndex }, call);
       const ids = { AccessorID: random.id(), SecretID: secret || random.id() };
@@ -64,12 +63,7 @@ export const aclWrites = {
     summary: "Create, update or delete ACL objects",
     access: management,
     queueable: false,
-    authoritative: {
-      async when({ Put = AclObjects.create(), Remove = AclNames.create() }, call) {
-        await catchUpOnTokens(Remove, call);
-        return isShared({ Put, Remove }, call.view);
-      },
-    },
+    authoritative: { when: (request, { view }) => isShared(request, view) },
     http: [
       ...bindings("policy", "Policies", "AclPolicy", ["Name", "policy name"]),
       ...bindings("token", "Tokens", "AclToken", ["AccessorID", "token accessor"], "ExpirationTTL"),
@@ -78,7 +72,6 @@ export const aclWrites = {
       ...bindings("binding-rule", "BindingRules", "AclBindingRule", ["ID", "binding rule ID"]),
     ],
     async handle({ Put = AclObjects.create(), Remove = AclNames.create() }, call, region) {
-      await catchUpOnTokens(Remove, call);
       const changes = { Put: completed(Put, region), Remove: { ...Remove, Revisions: [] } };
       const { AclWritten, Index } = await change("write", call, changes);
       const Tokens = AclWritten?.Tokens.map((it) => withRoleNames(it, call.view)) ?? [];
@@ -119,8 +112,6 @@ export const aclWrites = {
       reply: ({ Token }) => `{"Token":${toJson("AclToken", Token ?? {})}}`,
     },
     async handle({ OneTimeSecretID }, call, { view }) {
-      // Another server may have made it a moment ago.
-      await call.catchUp();
       const found = view.acl.oneTimeTokens.get(OneTimeSecretID);
       const Remove = AclNames.create({ OneTimeTokens: [OneTimeSecretID] });
       const { Index } = await change("exchange", call, { Remove });
@@ -136,11 +127,6 @@ export async function issueToken(token: AclToken, call: WriteCall, region: Regio
   const Put = completed(AclObjects.create({ Tokens: [token] }), region);
   const { AclWritten, Index } = await change("login", call, { Put });
   return tokenResponse(AclWritten?.Tokens[0], Index, call.view);
-}
-
-/** Whether a token is global decides where it is deleted, and whether that makes a revision. */
-async function catchUpOnTokens({ Tokens }: AclNames, call: ReadCall): Promise<void> {
-  if (Tokens.some((it) => !call.view.acl.tokens.has(it))) await call.catchUp();
 }
 
 function completed(objects: AclObjects, { view: { acl }, config, clock, random }: Region): AclObjects {

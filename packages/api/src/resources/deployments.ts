@@ -96,7 +96,6 @@ export const deployments: Methods<"deployments"> = {
         call.write("PromoteDeployment", { Term: 0, DeploymentID: required(DeploymentID), All, Groups });
       if (!Global) return await promoteHere();
       if (!All) throw new SteppeError("invalid", "a global promotion is of all task groups, and requires All");
-      await call.catchUp();
       const deployment = view.deployments.get(DeploymentID)?.deployment;
       const job = deployment && view.jobs.get(deployment.Namespace, deployment.JobID)?.job;
       if (deployment === undefined || job === undefined || !isRegionalJob(job)) {

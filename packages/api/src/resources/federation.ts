@@ -122,7 +122,6 @@ export const federation: Methods<"federation"> = {
     authoritative: false,
     http: { route: "DELETE /v1/queued-write/{id}", id: "ID", reply: noBody },
     async handle(request, call, region) {
-      await region.catchUp(call.timeoutMs);
       const owed = call.view.queuedWrites.get(request.ID);
       if (!owed || !ownWrites(request, call, region)(owed))
         throw new SteppeError("not-found", "queued write not found");
@@ -143,7 +142,6 @@ export const federation: Methods<"federation"> = {
       const { RequestID, Fingerprint, WaitUntil = 0 } = Write;
       if (!region.keepsWrites())
         throw new SteppeError("no-quorum", "queued writes require all servers of the region to be upgraded");
-      await region.catchUp(call.timeoutMs);
       const known = region.replica.state.outcomeOf(RequestID);
       if (known !== undefined) return { Index: settled(known, Fingerprint).Index };
       try {

@@ -101,7 +101,6 @@ export const hostVolumes: Methods<"hostVolumes"> = {
       reply: fields("Index"),
     },
     async handle({ ID }, call, region) {
-      await call.catchUp();
       const volume = findVolume(call.view, call.namespace, ID);
       if (volume === undefined) throw new SteppeError("refused", `no such volume: ${ID}`);
       const users = usersOf(call.view, volume).map((it) => it.ID);
@@ -138,7 +137,6 @@ async function write(
   region: Region,
 ): Promise<HostVolumeWriteResponse> {
   if (given === undefined) throw new SteppeError("refused", "missing volume definition");
-  await call.catchUp();
   const { view } = call;
   if (!logSupports(view.logVersion, "hostVolumes")) {
     throw new SteppeError(

@@ -22,7 +22,6 @@ export const jobHandover = {
       const { view, config } = here;
       const { JobID, To, ToHolder } = request;
       const key = jobKey(call.namespace, JobID);
-      await call.catchUp();
       // A repeated request must not move the job on from the region that the first one moved it to.
       const remember = () => call.write("Barrier", Barrier.create());
       if (here.replica.state.outcomeOf(call.options?.RequestID ?? "") !== undefined) return await remember();

@@ -41,6 +41,8 @@ export const jobRegistration = {
     }),
     queueable: { subject: ({ Job: job }) => job?.ID ?? "" },
     authoritative: false,
+    // For a wide job, the copy of the request would cost more than the round trip.
+    isOptimistic: ({ Job: job }) => job !== undefined && !namesRegions(job) && !isWide(job),
     http: {
       route: ["PUT|POST /v1/jobs", "PUT|POST /v1/job/{id}"],
       body: "JobRegisterRequest",
@@ -129,6 +131,7 @@ export const jobRegistration = {
     access: (access, { Write, Job: job }) => requireIn(access, job?.Namespace || namespaceOf(Write), ["read-job"]),
     queueable: false,
     authoritative: false,
+    worksWithoutQuorum: true,
     http: {
       route: "PUT|POST /v1/validate/job",
       body: "JobValidateRequest",

@@ -178,7 +178,6 @@ async function revertGlobally(
   call: WriteCall,
   region: Region,
 ): Promise<JobRegisterResponse | undefined> {
-  await call.catchUp();
   const entry = call.view.jobs.get(call.namespace, JobID);
   const version = entry?.version(JobVersion);
   if (entry === undefined || version === undefined || !isRegionalJob(version)) return undefined;

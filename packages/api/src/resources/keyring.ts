@@ -75,7 +75,6 @@ export const keyring: Methods<"keyring"> = {
       if (Full && PublishTime > 0) {
         throw new SteppeError("refused", "keyring cannot be prepublished and full rotated at the same time");
       }
-      await call.catchUp();
       const { active } = view.rootKeys;
       if (active === undefined) {
         throw new SteppeError(
@@ -109,8 +108,6 @@ export const keyring: Methods<"keyring"> = {
     },
     async handle({ KeyID, Force }, call, region) {
       keysOf(region);
-      // What uses the key may have been written through another server a moment ago.
-      await call.catchUp();
       const key = call.view.rootKeys.get(KeyID);
       if (KeyID === "") throw new SteppeError("refused", "root key ID is required");
       if (key === undefined) throw new SteppeError("refused", "root key not found");

@@ -79,7 +79,7 @@ export const namespaces: Methods<"namespaces"> = {
     access: management,
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
-      when: ({ Names }, _, region) => !Names.every((name) => sharedTables(region).namespaces.isOwn(name)),
+      when: ({ Names }, region) => !Names.every((name) => sharedTables(region).namespaces.isOwn(name)),
       readBack: ({ Names }, call) => readNamespace(call, Names[0]),
     },
     http: { route: "DELETE /v1/namespace/{id}", missingId, request: ({ id }) => ({ Names: [id] }), reply: noBody },

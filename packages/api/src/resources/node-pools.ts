@@ -117,7 +117,7 @@ export const nodePools: Methods<"nodePools"> = {
     },
     queueable: { subject: ({ Names }) => Names.join(", ") },
     authoritative: {
-      when: ({ Names }, _, region) => !Names.every((name) => sharedTables(region).pools.isOwn(name)),
+      when: ({ Names }, region) => !Names.every((name) => sharedTables(region).pools.isOwn(name)),
       readBack: ({ Names }, call) => readPool(call, Names[0]),
     },
     http: { route: "DELETE /v1/node/pool/{id}", request: ({ id }) => ({ Names: [id] }), reply: noBody },

@@ -157,6 +157,7 @@ export const operator = {
     access: management,
     queueable: false,
     authoritative: false,
+    worksWithoutQuorum: true,
     http: {
       route: "DELETE /v1/operator/raft/peer",
       otherParams: {

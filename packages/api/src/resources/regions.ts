@@ -111,7 +111,6 @@ function drain(Draining: boolean): (http: HttpRequest) => DrainRegionRequest {
 }
 
 async function record(call: WriteCall, update: Partial<UpdateRegion>): Promise<IndexResponse> {
-  await call.catchUp();
   if (!logSupports(call.view.logVersion, "failover")) {
     const when = "a few seconds after its first start, or once all regions are upgraded";
     throw new SteppeError(

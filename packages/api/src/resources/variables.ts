@@ -19,7 +19,7 @@ import type { Methods } from "../method.ts";
 import { checkLock, checkNamespace, checkPath, checkSize, checkVariable } from "../variables/checks.ts";
 import { cipherOf, isKeyMissing } from "../variables/cipher.ts";
 import { variableJson, variableOf } from "../variables/json.ts";
-import { checkLockLeavesItems, prepareReplication, withRegions } from "../variables/regions.ts";
+import { checkLockLeavesItems, isLocal, prepareReplication, withRegions } from "../variables/regions.ts";
 
 /** Where a lock does not say, as documented by Nomad; nanoseconds. */
 const LOCK_TTL = 15e9;
@@ -86,6 +86,8 @@ export const variables: Methods<"variables"> = {
     access: (access, request) => mayChange(access, request, request.Delete ? "destroy" : "write"),
     queueable: false,
     authoritative: false,
+    isOptimistic: ({ Write, Variable: given }, view) =>
+      given !== undefined && isLocal({ ...given, Namespace: given.Namespace || namespaceOf(Write) }, view),
     http: [
       {
         route: "PUT|POST /v1/var/{id}",
@@ -203,15 +205,7 @@ async function logged(
   storesItems: boolean,
   call: ReadCall,
 ): Promise<Variable> {
-  if (!storesItems) return { ...variable, Items: {} };
-  try {
-    return await cipher.sealed(variable, call.signal);
-  } catch (error) {
-    if (!isKeyMissing(error)) throw error;
-    // The keyring may just have been reset through another server.
-    await call.catchUp();
-    return await cipher.sealed(variable, call.signal);
-  }
+  return storesItems ? await cipher.sealed(variable, call.signal) : { ...variable, Items: {} };
 }
 
 /** A lost key must not hide the outcome of a write: the caller needs its lock ID, or the index that it ran into. */

@@ -9,7 +9,7 @@ import { variableSender } from "@steppe/federation";
 import { own, quote, SteppeError } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
 import type { Variable, WriteVariable } from "@steppe/proto";
-import { LOG_FEATURES, logSupports } from "@steppe/state";
+import { LOG_FEATURES, logSupports, type StateView } from "@steppe/state";
 import type { WriteCall } from "../calls.ts";
 import type { Region } from "../region.ts";
 import { briefly, type InspectedOrError, inspect } from "./ask.ts";
@@ -31,6 +31,12 @@ export function withRegions(variable: Variable): Variable {
     throw new SteppeError("invalid", `Regions and the item ${REGIONS_ITEM} name different regions; leave one out`);
   const { [REGIONS_ITEM]: _item, ...Items } = variable.Items;
   return { ...variable, Items, Regions, RegionsItem: item };
+}
+
+/** Whether it names no regions, and has never been replicated. */
+export function isLocal({ Namespace, Path, Regions, Items }: Variable, { variables }: StateView): boolean {
+  const namesRegions = Regions.length > 0 || own(Items, REGIONS_ITEM) !== undefined;
+  return !namesRegions && variables.version(Namespace, Path) === undefined;
 }
 
 function namesOf(given: readonly string[]): string[] {
@@ -57,7 +63,6 @@ export async function prepareReplication(
 ): Promise<Replication> {
   const { view, config, clock } = here;
   const { Namespace, Path, Regions: named } = variable;
-  if (named.length > 0) await call.catchUp();
   const kept = view.variables.get(Namespace, Path)?.Regions ?? [];
   if (named.length > 0) checkNames(named, kept, here);
   const others = [...new Set([...named, ...kept])].filter((it) => it !== config.region);
@@ -76,7 +81,7 @@ export async function prepareReplication(
       throw new SteppeError("permission-denied", `region ${quote(it.region)}: ${it.error.message}`);
     if (!kept.includes(it.region)) checkAdded(it, CheckIndex);
   }
-  // A replica that lags may not know that the variable is replicated, so `apply` has the last word.
+  // A concurrent write may make the variable a replicated one, so `apply` has the last word.
   const mayReplicate = logSupports(view.logVersion, "replicatedVariables") && !call.access?.isLocal;
   const After = Math.max(0, ...regions.map(({ found }) => found?.Version?.Time ?? 0));
   return {

@@ -28,6 +28,8 @@ export interface QueueDeps {
   isReachable(region: string): boolean;
   /** Brings `view` up to what any server of this region has acknowledged. */
   catchUp(timeoutMs: number): Promise<void>;
+  /** The same, but gives up soon, and never rejects. */
+  tryCatchUp(): Promise<void>;
   /** Other regions, called with this server's own token. */
   readonly asServer: RouteTo;
 }
@@ -58,6 +60,8 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
     await deliverEarlierJobs(deps.view, target, deps.asServer);
     return await write.send(sent);
   };
+  // Another server may have queued a write before this one. A region without a quorum still forwards.
+  await (request.Write?.WaitUntil === undefined ? deps.tryCatchUp() : deps.catchUp(call.timeoutMs));
   if (request.Write?.WaitUntil === undefined) {
     await awaitTurn(target, deps, call);
     return await send(request);
@@ -77,8 +81,6 @@ export async function sendOrQueue<Request extends WriteRequest, Response>(
     const { QueuedWriteID } = await deps.writer.write(undefined, call, { $case: "QueueWrite", value: { Owed } });
     return new Queued(QueuedWriteID);
   };
-  // Another server may have queued the write before this one.
-  await deps.catchUp(call.timeoutMs);
   if (pendingWrites(deps.view, region).length > 0 && deps.queuesFor(region)) return await enqueue("waiting");
   try {
     return await send({ ...request, Write: { ...request.Write, RequestID, WaitUntil: Expires } });

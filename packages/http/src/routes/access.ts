@@ -11,12 +11,12 @@ export interface AgentRoute extends Route {
 type AccessCheck = (request: RouteRequest) => Promise<void>;
 
 export function requires(scope: "agent" | "node" | "operator", capability: string): AccessCheck {
-  return async (request) => (await callerAccess(request))?.require(scope, "", capability);
+  return async (request) => (await callerAccess(request, capability === "write"))?.require(scope, "", capability);
 }
 
 /** What the caller may do; undefined where access control is off. */
-export async function callerAccess(request: RouteRequest): Promise<CallerAccess | undefined> {
-  return await request.deps.access?.(authToken(request.headers), request);
+export async function callerAccess(request: RouteRequest, isWrite = false): Promise<CallerAccess | undefined> {
+  return await request.deps.access?.(authToken(request.headers), request, isWrite);
 }
 
 export function guarded({ access, ...route }: AgentRoute): Route {

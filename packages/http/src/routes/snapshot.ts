@@ -24,7 +24,7 @@ export const snapshotRoutes: readonly AgentRoute[] = [
     route: "PUT|POST /v1/operator/snapshot",
     summary: "Restore the region's state from a snapshot",
     access: async (request) => {
-      if (own(request) !== undefined && (await callerAccess(request))?.isManagement === false) {
+      if (own(request) !== undefined && (await callerAccess(request, true))?.isManagement === false) {
         throw new SteppeError("permission-denied", "Permission denied");
       }
     },

@@ -20,19 +20,12 @@ export interface AdmissionDeps {
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
 /** The writer of the services: it refuses what a registration by the same caller would refuse. */
-export function admittingWriter(
-  writer: Writer,
-  deps: AdmissionDeps,
-  catchUp: (timeoutMs: number) => Promise<void>,
-): Writer {
+export function admittingWriter(writer: Writer, deps: AdmissionDeps): Writer {
   const { view } = deps;
   return {
     wallNs: () => writer.wallNs(),
     async write(options, call, kind) {
-      const find = jobMadeBy(kind, view);
-      if (find === undefined) return await writer.write(options, call, kind);
-      await catchUp(call.timeoutMs);
-      const job = find();
+      const job = jobMadeBy(kind, view);
       if (job === undefined) return await writer.write(options, call, withoutTarget(kind));
       // As in Nomad, an autoscaler or a dispatcher needs no right on the volumes that the job mounts already.
       const granted = kind.$case === "RevertJob" ? undefined : view.jobs.get(job.Namespace, job.ID)?.job;
@@ -51,7 +44,7 @@ export function admittingWriter(
 export function admittingProposer(propose: Propose, deps: AdmissionDeps, logger: Logger): Propose {
   const warned = new WeakSet<Job>();
   return (kind, options) => {
-    const job = jobMadeBy(kind, deps.view)?.();
+    const job = jobMadeBy(kind, deps.view);
     const problem = job && problemOf(job, deps);
     if (job === undefined || problem === undefined) return propose(kind, options);
     if (kind.$case === "FailDeployment") {
@@ -79,37 +72,36 @@ function withoutTarget(kind: Kind): Kind {
   return kind.$case === "RevertJob" ? { ...kind, value: { ...kind.value, EnforcePriorVersion: NO_VERSION } } : kind;
 }
 
-/** How to find the job that the command would store. Undefined for commands that never make one from a stored job. */
-function jobMadeBy(kind: Kind, view: StateView): (() => Job | undefined) | undefined {
+/** The job that the command would store, if it makes one from a stored job. */
+function jobMadeBy(kind: Kind, view: StateView): Job | undefined {
   const stored = (it: { readonly Namespace: string; readonly JobID: string }) => view.jobs.get(it.Namespace, it.JobID);
   const version = (it: { readonly Namespace: string; readonly JobID: string; readonly JobVersion: number }) =>
     stored(it)?.versions.find(({ Version }) => Version === it.JobVersion);
   switch (kind.$case) {
     case "RevertJob":
-      return () => version(kind.value);
+      return version(kind.value);
     // Chooses what a later rollback, which has no caller, restores.
-    case "SetJobStability":
-      return () => {
-        if (kind.value.Stable) return version(kind.value);
-        const [newest, next] =
-          stored(kind.value)
-            ?.versions.filter(({ Stable }) => Stable)
-            .reverse() ?? [];
-        return newest?.Version === kind.value.JobVersion ? next : undefined;
-      };
+    case "SetJobStability": {
+      if (kind.value.Stable) return version(kind.value);
+      const [newest, next] =
+        stored(kind.value)
+          ?.versions.filter(({ Stable }) => Stable)
+          .reverse() ?? [];
+      return newest?.Version === kind.value.JobVersion ? next : undefined;
+    }
     case "ScaleJob":
-      return () => scaledUp(stored(kind.value)?.job, kind.value);
+      return scaledUp(stored(kind.value)?.job, kind.value);
     case "DispatchJob":
     case "LaunchPeriodic":
-      return () => stored(kind.value)?.job;
+      return stored(kind.value)?.job;
     case "FailDeployment": {
       const { DeploymentID, Term, Rollback } = kind.value;
-      return Term === 0 || Rollback ? () => rollbackTarget(view, DeploymentID) : undefined;
+      return Term === 0 || Rollback ? rollbackTarget(view, DeploymentID) : undefined;
     }
     case "SetAllocationHealth": {
       const { DeploymentID, UnhealthyAllocationIDs: ids } = kind.value;
       const groupOf = (id: string) => view.allocations.get(id)?.TaskGroup ?? "";
-      return () => rollbackTarget(view, DeploymentID, ids.map(groupOf));
+      return rollbackTarget(view, DeploymentID, ids.map(groupOf));
     }
     default:
       return undefined;

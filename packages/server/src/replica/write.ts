@@ -1,6 +1,6 @@
 import { type Call, type Clock, isErrorCode, SteppeError } from "@steppe/model";
 import type { Command, Outcome, WriteOptions } from "@steppe/proto";
-import { KEY_REUSED, type StateView } from "@steppe/state";
+import { KEY_REUSED, readIndexOf, type StateView } from "@steppe/state";
 import type { Replica } from "./replica.ts";
 
 /** Letter for letter the API's: tools match it. */
@@ -41,7 +41,12 @@ export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: (
       const { RequestID: requestId = "", Fingerprint: fingerprint = "", WaitUntil } = options ?? {};
       const rememberLong = (WaitUntil !== undefined && keepsWrites()) || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
-      return settled(await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs }), fingerprint);
+      for (;;) {
+        const outcome = await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs });
+        // The rejection of an optimistic attempt with the same request ID says nothing about this command.
+        if (outcome.Refusal?.Code !== "stale-read" || readIndexOf(kind) !== undefined)
+          return settled(outcome, fingerprint);
+      }
     },
   };
 }
