@@ -373,6 +373,13 @@ export const INTENDED: Readonly<Record<string, readonly IntendedDifference[]>> =
       evidence: [],
     },
     {
+      subject: "a renamed or removed group in a job's summary",
+      steppe: "is dropped, with its scaling events, once no version in the job's history and no allocation has it",
+      nomad: "stays until `system reconcile summaries`; its scaling events stay until the job is purged",
+      reason: "A job whose groups are named after its builds would grow without bound.",
+      evidence: [],
+    },
+    {
       subject: "reverting a dispatched job",
       steppe: "allowed",
       nomad: "refused, with a message about its payload",
