@@ -32,9 +32,7 @@ async function loseTheFirstResponse(cluster: Cluster): Promise<void> {
 test("a retry without an Idempotency-Key sends the invoice twice", async ({ cluster }) => {
   await loseTheFirstResponse(cluster);
   await sendInvoice(cluster.region("us").http, "1001");
-  await expect(cluster.ledger.assertIntact()).rejects.toThrow(
-    "Doubled: 1 of 3 acknowledged writes to Steppe's own state.",
-  );
+  await expect(cluster.ledger.assertIntact()).rejects.toMatchObject({ summary: { acknowledged: 3, doubled: 1 } });
 }, 600_000);
 
 test("a retry with the same key sends it once", async ({ cluster }) => {

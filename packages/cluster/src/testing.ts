@@ -22,7 +22,7 @@ export type { RunJobOptions, RunJobResult } from "./jobs/run-job.ts";
 export type { ServiceInstance, ServiceOptions } from "./jobs/services.ts";
 export type { AllocationChanges, Running } from "./ledger/allocations.ts";
 export { type FailedAttempt, FailoverClient, type FailoverOptions, type Sent } from "./ledger/failover-client.ts";
-export type { CheckOptions, Ledger } from "./ledger/ledger.ts";
+export { type CheckOptions, type Ledger, LedgerError } from "./ledger/ledger.ts";
 export { type Effect, observe } from "./ledger/observe.ts";
 export type { Unreachable } from "./ledger/reachability.ts";
 export { type FaultReport, reportOn } from "./ledger/report.ts";

@@ -5,7 +5,7 @@ import { checkQueue, checkRegion } from "./check.ts";
 import { RECOVERY_MS, viableServers } from "./direct.ts";
 import { Entries } from "./entries.ts";
 import { Recorder } from "./recorder.ts";
-import { describeLedger } from "./sentences.ts";
+import { describeFailure } from "./sentences.ts";
 import { type CheckedRegion, countWrites, type LedgerSummary, summarize } from "./summary.ts";
 import { TestWriter } from "./test-writer.ts";
 import type { ClusterView, RegionView } from "./views.ts";
@@ -14,6 +14,18 @@ import type { ClusterView, RegionView } from "./views.ts";
 export interface CheckOptions {
   /** Count only the writes from this ISO 8601 time on. */
   readonly since?: string | undefined;
+}
+
+/** The rejection of `assertIntact`. Its message is for people: assert on `summary`. */
+export class LedgerError extends Error {
+  /** The counts and findings of the check that failed. */
+  readonly summary: LedgerSummary;
+
+  /** @internal */
+  constructor(summary: LedgerSummary) {
+    super(describeFailure(summary));
+    this.summary = summary;
+  }
 }
 
 /** Records the cluster's acknowledged writes, and verifies that they still exist. Get it from `cluster.ledger`. */
@@ -43,8 +55,8 @@ export class Ledger {
   }
 
   /**
-   * Like `check`, but rejects with the findings if a write is lost or doubled, or unchecked without `allowUnchecked`.
-   * Waits up to 20 s for regions that are recovering.
+   * Like `check`, but rejects with a `LedgerError` if a write is lost or doubled, or unchecked without
+   * `allowUnchecked`. Waits up to 20 s for regions that are recovering.
    */
   async assertIntact(options: CheckOptions & { readonly allowUnchecked?: boolean } = {}): Promise<LedgerSummary> {
     const attempt = async (): Promise<LedgerSummary | false> => {
@@ -56,8 +68,7 @@ export class Ledger {
       this.check(options),
     );
     const { lost, doubled, unchecked } = summary;
-    if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked))
-      throw new Error(describeLedger(summary).join("\n"));
+    if (lost + doubled > 0 || (unchecked > 0 && !options.allowUnchecked)) throw new LedgerError(summary);
     return summary;
   }
 

@@ -3,7 +3,7 @@ import { compareTasks, type ObservedTask } from "./allocations.ts";
 import type { Entry } from "./entries.ts";
 import type { Effect } from "./observe.ts";
 import { NO_RESPONSE } from "./reachability.ts";
-import { type Facts, SENTENCES, sentencesOf } from "./sentences.ts";
+import { describeFailure, type Facts, SENTENCES, sentencesOf } from "./sentences.ts";
 import { summarize } from "./summary.ts";
 
 type Case = Partial<Facts>;
@@ -208,4 +208,14 @@ test.each<[string[], Case]>([
   [['Queued for eu, and not yet confirmed as applied: 1 write (job "web").'], queued],
 ])("the findings are exactly %j", (texts, facts) => {
   expect(said("finding", facts)).toEqual(texts);
+});
+
+test("a failed assertion has the sentences of 0.2.0 and of 0.3.0, which the tests of users match", () => {
+  const counts = { acknowledged: 6, confirmed: 0, lost: 1, doubled: 2, unchecked: 3 };
+  expect(describeFailure({ ...counts, regions: [], findings: [] }).split("\n")).toEqual([
+    "Lost: 1 of 6 acknowledged writes. Doubled: 2 of 6 acknowledged writes. Unchecked: 3 of 6 acknowledged writes; 0 confirmed.",
+    "Lost: 1 of 6 acknowledged writes to Steppe's own state.",
+    "Doubled: 2 of 6 acknowledged writes to Steppe's own state.",
+    "Unchecked: 3 of 6 acknowledged writes to Steppe's own state; 0 confirmed.",
+  ]);
 });

@@ -158,6 +158,12 @@ export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }
 
+/** The message of a failed assertion. Tests of users match its first line since 0.1.0, and the others since 0.3.0. */
+export function describeFailure(summary: LedgerSummary): string {
+  const counts = render(LEDGER, [summary]).map(({ text }) => text.replace(` ${OWN}`, ""));
+  return [counts.join(" "), ...describeLedger(summary)].join("\n");
+}
+
 function ledgerSentences(summary: LedgerSummary): Sentence[] {
   const findings = summary.findings.slice(0, FINDINGS_MAX).map(({ text }) => ({ name: "finding", text }));
   return [...render(LEDGER, [summary]), ...findings];
