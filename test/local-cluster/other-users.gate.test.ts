@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, request as httpRequest } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,7 +78,7 @@ async function listeningPorts(pid: number | undefined): Promise<string[]> {
 }
 
 describe("with access control", () => {
-  const cluster = useCluster("-acl", "-servers", "1", "-nats-nodes", "3");
+  const cluster = useCluster("-acl", "-servers", "1", "-nats-nodes", "3", "-end-with", String(process.pid));
 
   test("the control API requires the token", async () => {
     const { controlUrl, token } = cluster.status;
@@ -99,6 +99,16 @@ describe("with access control", () => {
     expect(await through("")).toBe("407");
     expect(await through(`--proxy-user :${token}`)).toBe("served 200");
     expect(await through(`--proxy-header 'X-Nomad-Token: ${token}'`)).toBe("served 200");
+  });
+
+  test("the process of -end-with needs no token, but its children and the owner's other processes do", async () => {
+    const { controlUrl } = cluster.status;
+    expect((await request("GET", `${controlUrl}/v1/cluster`)).status).toBe(200);
+    const connecting = httpRequest(controlUrl, { method: "CONNECT", path: cluster.task }).end();
+    const [{ statusCode }, tunnel] = await once(connecting, "connect");
+    tunnel.destroy();
+    expect(statusCode).toBe(200);
+    expect((await run("curl", ["-s", `${controlUrl}/v1/cluster`])).stdout).toContain("send its management token");
   });
 
   test("the owner's commands work", async () => {

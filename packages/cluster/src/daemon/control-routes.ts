@@ -6,6 +6,7 @@ import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import type { Operation } from "../faults/operations.ts";
 import { parseOperation, readOperation } from "../faults/read-operation.ts";
 import { reserveEntry } from "../folder/manifest.ts";
+import type { Identity } from "../host/identity.ts";
 import type { ChaosLock } from "./chaos-lock.ts";
 import type { Controls } from "./controls.ts";
 import { openApiDocument, type RouteDescription } from "./openapi/document.ts";
@@ -19,6 +20,7 @@ export interface Served {
   readonly controls: Controls;
   readonly lock: ChaosLock;
   readonly down: () => void;
+  readonly caller: Identity | undefined;
 }
 
 interface Exchange<Query extends string = never> extends Served {

@@ -1,6 +1,7 @@
 // The control API, on loopback. `control-routes.ts` has its requests.
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { Identity } from "../host/identity.ts";
 import { serveTunnel } from "../http/tunnel.ts";
 import { ChaosLock } from "./chaos-lock.ts";
 import { ROUTES, reply, type Served } from "./control-routes.ts";
@@ -13,8 +14,11 @@ const TUNNEL_DENIED = `HTTP/1.1 407 ${TOKEN_REQUIRED}\r\nProxy-Authenticate: Bas
 export interface ControlServer {
   /** `http://127.0.0.1:port`. */
   readonly url: string;
-  /** Starts handling requests, which wait until then. `down` ends the cluster, after the response to that request. */
-  serve(controls: Controls, down: () => void): void;
+  /**
+   * Starts handling requests, which wait until then. `down` ends the cluster, after the response to that request.
+   * `caller` is the process of `up -end-with`.
+   */
+  serve(controls: Controls, down: () => void, caller?: Identity): void;
   close(): void;
 }
 
@@ -33,15 +37,16 @@ export async function openControls(port = 0): Promise<ControlServer> {
   });
   server.on("connect", async (request, client, head) => {
     client.on("error", () => client.destroy());
-    const { cluster } = (await serving.promise).controls;
-    if (!isAdmitted(request, cluster.token)) client.resume().end(TUNNEL_DENIED);
+    const served = await serving.promise;
+    const { cluster } = served.controls;
+    if (!(await isAdmitted(request, served))) client.resume().end(TUNNEL_DENIED);
     else await serveTunnel([request, client, head], (host, port) => cluster.connectToTask(host, port));
   });
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(port, "127.0.0.1", resolve));
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    serve: (controls, down) =>
-      serving.resolve({ controls, down, lock: new ChaosLock(controls.cluster, closing.signal) }),
+    serve: (controls, down, caller) =>
+      serving.resolve({ controls, down, caller, lock: new ChaosLock(controls.cluster, closing.signal) }),
     close() {
       closing.abort();
       server.close();
@@ -62,7 +67,7 @@ async function handle(served: Served, request: IncomingMessage, response: Server
   const { pathname, searchParams } = new URL(request.url ?? "/", "http://cluster");
   // A browser's EventSource cannot send headers.
   const fromQuery = (pathname === "/v1/events" && searchParams.get("token")) || undefined;
-  if (!isAdmitted(request, served.controls.cluster.token, fromQuery))
+  if (!(await isAdmitted(request, served, fromQuery)))
     return reply(response, 403, { error: `${TOKEN_REQUIRED} as X-Nomad-Token` });
   const route = ROUTES[`${request.method} ${pathname}`];
   if (route === undefined)

@@ -1,12 +1,27 @@
 // With access control, the control API is as powerful as the management token, and requires it.
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { isConnectedTo } from "../host/socket-owner.ts";
+import type { Served } from "./control-routes.ts";
 
 export const TOKEN_REQUIRED = "this cluster has access control: send its management token";
 
-/** Anybody is admitted to a cluster without a token. */
-export function isAdmitted({ headers }: IncomingMessage, token: string | undefined, fromQuery?: string): boolean {
-  if (token === undefined) return true;
+/**
+ * Anybody is admitted to a cluster without a token. So is `caller`, the process of `up -end-with`: `up` has given it the
+ * token, but the fixtures that users copied from 0.2.0 do not send it. Other processes of the same user are not, since a
+ * browser, a port forwarder or a task may act for somebody else.
+ */
+export async function isAdmitted(
+  request: IncomingMessage,
+  { controls, caller }: Pick<Served, "controls" | "caller">,
+  fromQuery?: string,
+): Promise<boolean> {
+  const { token } = controls.cluster;
+  if (token === undefined || hasToken(request, token, fromQuery)) return true;
+  return caller !== undefined && (await isConnectedTo(request.socket, caller));
+}
+
+function hasToken({ headers }: IncomingMessage, token: string, fromQuery: string | undefined): boolean {
   // Most HTTP clients can give a proxy only a user and a password.
   const [, basic = ""] = /^Basic (.*)/i.exec(headers["proxy-authorization"] ?? "") ?? [];
   const password = String(Buffer.from(basic, "base64")).replace(/^[^:]*:/, "");

@@ -120,7 +120,7 @@ async function serve(
     });
     writeState(state());
     cluster.onChange(() => signal.aborted || readManifest(folder)?.owner !== process.pid || writeState(state()));
-    server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending));
+    server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending), endsWith);
     // Any command replaces a daemon that has died.
     const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
     void report("ready").then(saveCodeCache);
