@@ -26,11 +26,12 @@ export const RELEASE: Tier = {
 };
 
 const SIMULATOR = "packages/sim/";
-/** These need every processor: dozens of containers, trials that run side by side, and an example's limit of 1 s. */
+/** These need every processor: dozens of containers, trials that run side by side, and examples' limits of 1 or 2 s. */
 const ALONE = [
   "test/docker/large",
   "test/chaos/pair/shared-file.release.test.ts",
   "test/failover/regional-failover.release.test.ts",
+  "test/install/released-examples.release.test.ts",
 ];
 const ISOLATED = "scripts/isolated.sh";
 /** As a machine that has a network. The command fails if it uses any address but loopback. */

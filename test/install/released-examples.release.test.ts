@@ -1,0 +1,80 @@
+// Users copy the examples, so those of every release must pass on this package, as the Git history has them. Catches: a
+// change that breaks released programs, and that is hidden by editing the current examples to match.
+import { execFileSync } from "node:child_process";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { RELEASES } from "../upgrade/releases.ts";
+import { Machine, README_INSTALL, ROOT } from "./machine.ts";
+
+interface Example {
+  /** Below `examples`. */
+  readonly directory: string;
+  /** A release without this file lacks the example. */
+  readonly file: string;
+  readonly name: string;
+  readonly command: string;
+  readonly exitCode: number;
+}
+
+const VIOLATION = 3;
+
+function run(path: string, program: string, exitCode = 0): Example {
+  const [directory = "", file = ""] = path.split("/");
+  return { directory, file, name: path, command: `${program} ${file}`, exitCode };
+}
+
+/** A user's own test on the unchanged fixture, which passes any flags on to `cluster up`. */
+function withAcl(example: Example): Example {
+  const command = `sed -i 's/"-servers"/"-acl", &/' ${example.file}; grep -q -e -acl ${example.file}; ${example.command}`;
+  return { ...example, name: `${example.name} with -acl`, command };
+}
+
+const PYTHON = run("languages/test_failover.py", "pytest -q");
+const GO = run("languages/failover_test.go", "go test -count=1 cluster_test.go");
+
+const EXAMPLES: readonly Example[] = [
+  run("testing/crash.test.mjs", "node"),
+  run("testing/failover.test.ts", "vitest run"),
+  run("testing/retry.test.ts", "vitest run"),
+  ...[PYTHON, GO].flatMap((it) => [it, withAcl(it)]),
+  ...["failover", "partition", "scenario", "singleton", "updates"].map((it) =>
+    run(`chaos/${it}.hcl`, "steppe chaos run"),
+  ),
+  run("redis/scenario.hcl", "steppe chaos run"),
+  run("redis/partition.hcl", "steppe chaos run", VIOLATION),
+];
+
+/** The files of an example's directory, each with its hash. Empty if the release lacks the example. */
+function sourceOf(release: string, { directory, file }: Example): string {
+  const files = execFileSync("git", ["-C", ROOT, "ls-tree", release, `examples/${directory}/`], { encoding: "utf8" });
+  return files.includes(`/${file}\n`) ? files : "";
+}
+
+/** An example runs once, for the first release that has its directory in that form. */
+function examplesNewIn(release: string, earlier: readonly string[]): Example[] {
+  return EXAMPLES.filter((it) => !["", ...earlier.map((other) => sourceOf(other, it))].includes(sourceOf(release, it)));
+}
+
+const machine = new Machine();
+
+beforeAll(async () => {
+  await machine.setUp({ node: 20, npm: 10 });
+  await machine.addNatsServer();
+  await machine.online(`${README_INSTALL}\nnpm install --save-dev vitest@4`);
+});
+
+afterAll(() => machine.remove());
+
+const releases = RELEASES.map((release, n) => ({ release, examples: examplesNewIn(release, RELEASES.slice(0, n)) }));
+
+describe.each(releases.filter(({ examples }) => examples.length > 0))("of $release", ({ release, examples }) => {
+  test.each(examples.map((it) => [it.name, it] as const))("%s", async (_, { directory, command, exitCode }) => {
+    // The checkout's programs come last: it has pytest and Go, but also its own Node and vitest.
+    const output = await machine.offline(`export PATH="$PWD/node_modules/.bin:$PATH:$ROOT/node_modules/.bin"
+      export GOCACHE="$ROOT/.cache/go-build"
+      cd "$(mktemp -d -p .)"
+      git -C "$ROOT" archive ${release}:examples/${directory} | tar -x
+      set +e; (set -e; ${command}) 2>&1; echo "exit code $?"`);
+
+    expect(output).toMatch(new RegExp(`exit code ${exitCode}\\n$`));
+  });
+});
