@@ -96,6 +96,11 @@ export interface TaskContext {
   readonly dns?: DnsSettings | undefined;
   /** Registers a singleton's task with the watchdog. The driver must run none of the task's code until it resolves. */
   readonly guard?: ((target: FenceTarget) => Promise<void>) | undefined;
+  /**
+   * Resolves after `start` has returned, once the handle is stored. A driver that could not find the task without its
+   * handle delays the task's code until then. Otherwise a restarted agent would start a second copy.
+   */
+  readonly stored?: Promise<void> | undefined;
 }
 
 /** Identifies a task so that another process can kill it. Stored as JSON. */

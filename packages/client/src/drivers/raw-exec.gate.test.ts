@@ -61,6 +61,15 @@ test("raw_exec: environment, arguments, working directory and output files", asy
   expect(output("stderr")).toBe("oops\n");
 });
 
+test("raw_exec: the command runs only once its handle is stored", async () => {
+  const stored = Promise.withResolvers<void>();
+  const first = await start({ ...context("/bin/sh", ["-c", "echo first >>order"]), stored: stored.promise });
+  await (await start({ ...context("/bin/sh", ["-c", "echo second >>order"]), taskName: "other" })).exited;
+  stored.resolve();
+  await first.exited;
+  expect(readFileSync(join(dir, "task/order"), "utf8")).toBe("second\nfirst\n");
+});
+
 test("raw_exec: a command that does not exist is refused for good", async () => {
   await expect(start(context("no-such-command"))).rejects.toMatchObject({ recoverable: false });
   await expect(start(context(""))).rejects.toMatchObject({ message: "missing command for raw_exec driver" });

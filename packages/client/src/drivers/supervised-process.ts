@@ -41,8 +41,11 @@ import {
  */
 const IS_IN_LOCAL_CLUSTER = process.env.STEPPE_CLUSTER_FOLDER !== undefined;
 
-/** The agent sends a line once the watchdog knows the group. If the agent dies first, the command never runs. */
-const AWAIT_GUARD = "(read -r line) || exit; exec </dev/null";
+/**
+ * The agent sends a line once it has stored the handle, and a singleton's watchdog knows the group. If the agent dies
+ * first, the command never runs.
+ */
+const AWAIT_AGENT = "(read -r line) || exit; exec </dev/null";
 
 /**
  * Runs in the process that becomes the command, and tells the agent that this process exists. An earlier signal would
@@ -52,8 +55,8 @@ export const REPORT_FORK = "trap : PIPE; echo >&6; exec 6>&-";
 
 // Descriptors 3 and 4 are the read ends of the output pipes. The shell keeps them open so that the task gets no SIGPIPE
 // if a log writer dies. The shell's own messages ("Killed") are kept out of the task's stderr.
-const supervisor = (isGuarded: boolean, depth: number) => `${recordGroupScript("$1.")}
-${isGuarded ? AWAIT_GUARD : ""}
+const supervisor = (depth: number) => `${recordGroupScript("$1.")}
+${AWAIT_AGENT}
 ${IS_IN_LOCAL_CLUSTER ? "" : "exec 9>&-"}
 trap : HUP INT QUIT TERM USR1 USR2 ALRM ABRT PIPE
 exec 5>&2 2>/dev/null
@@ -103,10 +106,11 @@ export async function startProcess(
   try {
     const variable = `NOMAD_SECRETS_DIR=${context.taskDir}/secrets`;
     await context.guard?.({ kind: "process", leader: state, cgroupProcs, variable });
-    child.stdin?.write("\n");
-  } finally {
+  } catch (error) {
     child.stdin?.end();
+    throw error;
   }
+  void Promise.resolve(context.stored).then(() => child.stdin?.end("\n"));
   return handle(processContext, context, state, exited, { forked });
 }
 
@@ -151,13 +155,12 @@ async function spawnSupervised(
   try {
     if (!context.logs.disabled) pipeEnds = await new OutputPipes(context).open();
     using taskDir = pinInside(context.taskDir, context.taskDir);
-    const isGuarded = context.guard !== undefined;
     const output = context.logs.disabled ? Array<"ignore">(4).fill("ignore") : pipeEnds;
-    const child = spawn("/bin/sh", ["-c", supervisor(isGuarded, depth), "steppe-task", exitFile, ...command], {
+    const child = spawn("/bin/sh", ["-c", supervisor(depth), "steppe-task", exitFile, ...command], {
       cwd: workDir ?? taskDir.handle,
       env: context.env,
       detached: true,
-      stdio: [isGuarded ? "pipe" : "ignore", ...output, "ignore", "pipe"],
+      stdio: ["pipe", ...output, "ignore", "pipe"],
     });
     await new Promise<void>((launched, failed) => child.once("spawn", launched).once("error", failed));
     child.unref();
