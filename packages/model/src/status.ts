@@ -83,7 +83,7 @@ export function wasStoppedByNode(allocation: {
   readonly ClientStatus: string;
   readonly TaskForms: Readonly<Record<string, TaskState>>;
 }): boolean {
-  // Both events: an agent that restarts in the middle of the kill lets the task run on.
+  // Both events: an agent of an earlier release that restarts in the middle of the kill lets the task run on.
   const wasKilled = ({ Events }: TaskState) =>
     Events.some(({ KillReason }) => KillReason === STOPPED_BY_NODE) && Events.some(({ Type }) => Type === "Killed");
   return allocation.ClientStatus === "complete" && Object.values(allocation.TaskForms).some(wasKilled);

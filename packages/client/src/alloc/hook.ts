@@ -9,9 +9,9 @@ import type { TaskRequests } from "./task-requests.ts";
 
 /** One feature of an allocation. At each of these points, the runner calls the hooks in the order of their list. */
 export interface AllocHook {
-  /** Prepares a new allocation. The next hook and the tasks wait for the promise. */
+  /** Prepares a new allocation. The next hook and the tasks wait for the promise, even if the allocation is stopped. */
   prerun?(request: PrerunRequest): Promise<void>;
-  /** Replaces `prerun` after an agent restart. The tasks are not recovered yet. */
+  /** Called after an agent restart, before the tasks are recovered. `prerun` follows only if it had not finished. */
   restore?(snapshot: AllocationSnapshot): void;
   /** Called when all tasks have been received or recovered, before the first report. */
   initialized?(): void;
@@ -38,7 +38,7 @@ export interface PrerunRequest {
   readonly previous: { readonly ended: Promise<void>; readonly root: string } | undefined;
   /** Whether the allocation could not be stored, so that its tasks will fail without starting. */
   readonly hasFailed: boolean;
-  /** Aborts when a stop is requested, or the agent exits. */
+  /** Aborts when the node itself stops the allocation, or the agent exits. Work that needs other nodes ends then. */
   readonly signal: AbortSignal;
 }
 

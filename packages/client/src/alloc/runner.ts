@@ -4,11 +4,14 @@
 // 1. `report` is called after every change, with the allocation's whole status. A report supersedes all earlier ones.
 // 2. The snapshot is on disk before `report` is called. If the write fails, a new allocation fails, and a running
 //    allocation continues while the write is retried.
+// 3. An update or a stop is on disk before any task is affected, and `restore` continues it without the servers.
+// 4. An allocation that is stopped while it waits for its previous allocation still waits, and takes over the disk. Its
+//    own replacement looks only at it, so this keeps the order and the disk in a chain of any length.
 import { coreSpeed, MILLISECOND, own, pause, STOPPED_BY_NODE, SteppeError, setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, type Task, type TaskGroup } from "@steppe/proto";
 import { driverOf, type TaskResources } from "../drivers/driver.ts";
 import type { Variables } from "../drivers/interpolate.ts";
-import { killedBecause, setupFailure } from "../task/events.ts";
+import { killedBecause, replay, setupFailure } from "../task/events.ts";
 import { restartRules } from "../task/restart.ts";
 import { TaskRunner } from "../task/runner.ts";
 import { allocationStatus, type ClientStatus } from "./client-status.ts";
@@ -18,7 +21,7 @@ import type { Allocation, AllocHook, PrerunRequest } from "./hook.ts";
 import { createHooks, type HookDeps, type Hooks } from "./hooks/list.ts";
 import { SnapshotWriter, type SnapshotWriterDeps } from "./snapshot-writer.ts";
 import { type AllocEvent, type AllocState, type Effect, INITIAL_STATE, transition } from "./state-machine.ts";
-import type { AllocationSnapshot } from "./store.ts";
+import type { AllocationSnapshot, StoredStop } from "./store.ts";
 import { addedServiceVariables, buildTaskDir, resourcesOf, type TaskPlace, taskContext } from "./task-context.ts";
 import { TaskRequests } from "./task-requests.ts";
 import { type StepDeps, stepsOf } from "./task-steps.ts";
@@ -42,11 +45,14 @@ export class AllocRunner implements Allocation {
   readonly #deps: AllocRunnerDeps;
   readonly #hooks: readonly AllocHook[];
   readonly #writer: SnapshotWriter;
-  readonly #stopRequest = new AbortController();
+  /** Aborted when the node itself stops the allocation. */
+  readonly #ownStop = new AbortController();
   readonly #closing = new AbortController();
   readonly #ended = Promise.withResolvers<void>();
   #state: AllocState = INITIAL_STATE;
   #place: TaskPlace;
+  #stop: StoredStop | undefined;
+  #stoppingSinceNs: number | undefined;
   /** The tasks' stored snapshots, until all tasks are recovered. */
   #unrecovered: AllocationSnapshot["tasks"] | undefined;
   /** The commits that are decided but not yet written. Such a commit covers any change that is made meanwhile. */
@@ -108,7 +114,7 @@ export class AllocRunner implements Allocation {
   }
 
   get isStopRequested(): boolean {
-    return this.#stopRequest.signal.aborted;
+    return this.#stop !== undefined;
   }
 
   get closing(): AbortSignal {
@@ -138,10 +144,11 @@ export class AllocRunner implements Allocation {
     }));
   }
 
-  /** Starts a new allocation. */
+  /** Starts a new allocation, or a restored one whose tasks had not begun. */
   async start(previous?: PrerunRequest["previous"]): Promise<void> {
+    this.#unrecovered = undefined;
     const failure = this.save();
-    const signal = AbortSignal.any([this.#stopRequest.signal, this.closing]);
+    const signal = AbortSignal.any([this.#ownStop.signal, this.closing]);
     for (const [name, hook] of Object.entries<AllocHook>(this.hooks)) {
       this.waitsFor = name as keyof Hooks;
       await hook.prerun?.({ previous, hasFailed: failure !== undefined, signal });
@@ -154,12 +161,16 @@ export class AllocRunner implements Allocation {
     this.#finishInitializing();
   }
 
-  /** Replaces `start` after an agent restart. It needs no driver, and resumes the renewals of a singleton's lease. */
+  /** Precedes `recover` or `start` after an agent restart. It needs no driver, and resumes a singleton's lease. */
   restore(snapshot: AllocationSnapshot): void {
     this.#unrecovered = snapshot.tasks;
     this.#writer.storedJob = this.job;
+    this.#stoppingSinceNs = snapshot.stoppingSinceNs;
     this.dispatch({ kind: "hold", hold: "unconfirmed" });
     for (const hook of this.#hooks) hook.restore?.(snapshot);
+    const { stop } = snapshot;
+    if (stop !== undefined) this.dispatch({ ...stop, reason: stop.reason && replay(stop.reason) });
+    this.#obeyDesiredStatus();
   }
 
   /** Reattaches to the tasks of a restored allocation. A task that is no longer running waits for `confirm`. */
@@ -170,7 +181,9 @@ export class AllocRunner implements Allocation {
       if (stored === undefined) task.begin();
       else await task.resume(stored);
     }
+    const isRestarting = Object.values(this.#unrecovered ?? {}).some((it) => it.restartAsked !== undefined);
     this.#unrecovered = undefined;
+    if (isRestarting) void this.#holdForRestart(() => this.#tasks.map((it) => it.resumeRestart()));
     this.#finishInitializing();
   }
 
@@ -178,22 +191,26 @@ export class AllocRunner implements Allocation {
     this.dispatch({ kind: "lift", hold: "unconfirmed" });
   }
 
-  /** Updates the allocation in place: its tasks keep running. Whether the allocation needs a lease never changes. */
+  /** Takes the servers' version: an in-place update, or a stop. Whether the allocation needs a lease never changes. */
   update(assigned: AssignedAllocation, job: Job): void {
     const isNewJob = job !== this.job;
     const { Singleton } = this.assigned;
     this.#place = { ...this.#place, assigned: { ...assigned, Singleton }, job, group: groupOf(job, assigned) };
     for (const hook of this.#hooks) hook.update?.(assigned, isNewJob);
-    if (isNewJob) this.save();
+    // A new stop stores the update too.
+    if (assigned.DesiredStatus === "run" || this.isStopRequested) this.save();
+    else this.#obeyDesiredStatus();
   }
 
   /** Makes a later stop skip the shutdown delays. */
   skipShutdownDelays(): void {
     this.#place = { ...this.#place, assigned: { ...this.assigned, NoShutdownDelay: true } };
+    this.save();
   }
 
-  /** Resolves with `ended`. */
+  /** Stops the allocation on the node's own decision. Resolves with `ended`. */
   async stop(): Promise<void> {
+    this.#ownStop.abort();
     const isWanted = this.assigned.DesiredStatus === "run";
     this.dispatch({ kind: "stop", reason: isWanted ? killedBecause(STOPPED_BY_NODE) : undefined });
     await this.ended;
@@ -231,7 +248,15 @@ export class AllocRunner implements Allocation {
     if (event.kind === "changed" && this.#commitsDue > 0) return;
     const shutdownDelayMs = this.assigned.NoShutdownDelay ? 0 : (this.group.ShutdownDelay ?? 0) / MILLISECOND;
     const [state, ...effects] = transition(this.#state, event, { tasks: this.#tasks, shutdownDelayMs });
+    const isNewStop = (event.kind === "stop" || event.kind === "kill-now") && state !== this.#state;
     this.#state = state;
+    if (state.phase.kind === "stopping") {
+      this.#stoppingSinceNs ??= this.#deps.clock.wallNs();
+      if (isNewStop) {
+        this.#stop = { ...event, reason: state.phase.reason?.(0) };
+        this.save();
+      }
+    }
     if (effects.some(({ kind }) => kind === "commit")) this.#commitsDue++;
     for (const effect of effects) this.#perform(effect);
   }
@@ -252,10 +277,10 @@ export class AllocRunner implements Allocation {
         task?.killNow(effect.reason);
         break;
       case "delay":
-        void pause(this.#deps.clock, effect.ms, this.closing).then(() => this.dispatch({ kind: "delay-elapsed" }));
+        void this.#awaitShutdownDelay(effect.ms);
         break;
       case "prekill":
-        this.#stopRequest.abort();
+        if (effect.reason !== undefined) this.#ownStop.abort();
         for (const hook of this.#hooks) hook.prekill?.(effect.reason);
         break;
       case "commit":
@@ -276,6 +301,18 @@ export class AllocRunner implements Allocation {
     }
   }
 
+  #obeyDesiredStatus(): void {
+    if (this.assigned.DesiredStatus !== "run") this.dispatch({ kind: "stop", reason: undefined });
+  }
+
+  /** The time that passed before an agent restart counts. */
+  async #awaitShutdownDelay(ms: number): Promise<void> {
+    const { clock } = this.#deps;
+    const passedMs = Math.max(0, clock.wallNs() - (this.#stoppingSinceNs ?? 0)) / MILLISECOND;
+    await pause(clock, Math.max(0, ms - passedMs), this.closing);
+    this.dispatch({ kind: "delay-elapsed" });
+  }
+
   #finishInitializing(): void {
     for (const hook of this.#hooks) hook.initialized?.();
     this.dispatch({ kind: "lift", hold: "initializing" });
@@ -287,10 +324,17 @@ export class AllocRunner implements Allocation {
     const inState = (name: string): TaskRunner[] => tasks.filter(({ state }) => state.State === name);
     if (this.#state.phase.kind !== "active" || inState("dead").length === tasks.length)
       throw new SteppeError("refused", "Task not running");
+    await this.#holdForRestart(() => {
+      for (const dead of inState("dead")) this.#addTaskRunner(dead.task).revive(dead.snapshot());
+      return inState("running").map((it) => it.restartInOrder());
+    });
+  }
+
+  /** Releases no task until those that `stopTasks` stops have exited. */
+  async #holdForRestart(stopTasks: () => Promise<void>[]): Promise<void> {
     this.dispatch({ kind: "hold", hold: "restart" });
     try {
-      for (const dead of inState("dead")) this.#addTaskRunner(dead.task).revive(dead.snapshot());
-      await Promise.all(inState("running").map((it) => it.restartInOrder()));
+      await Promise.all(stopTasks());
     } finally {
       this.dispatch({ kind: "lift", hold: "restart" });
     }
@@ -298,7 +342,8 @@ export class AllocRunner implements Allocation {
 
   #snapshot(): AllocationSnapshot {
     const tasks = this.#unrecovered ?? Object.fromEntries(this.#tasks.map((it) => [it.task.Name, it.snapshot()]));
-    let snapshot: AllocationSnapshot = { assigned: this.assigned, tasks };
+    const stopping = { stop: this.#stop, stoppingSinceNs: this.#stoppingSinceNs };
+    let snapshot: AllocationSnapshot = { assigned: this.assigned, tasks, ...stopping };
     for (const hook of this.#hooks) snapshot = { ...snapshot, ...hook.snapshot?.() };
     return snapshot;
   }

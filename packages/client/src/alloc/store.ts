@@ -15,7 +15,14 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import type { Logger } from "@steppe/model";
-import { type AllocDeploymentStatus, AssignedAllocation, type FailingChecks, Job, type TaskGroup } from "@steppe/proto";
+import {
+  type AllocDeploymentStatus,
+  AssignedAllocation,
+  type FailingChecks,
+  Job,
+  type TaskEvent,
+  type TaskGroup,
+} from "@steppe/proto";
 import type { FenceSnapshot } from "../fence/allocation-fence.ts";
 import { readIfThere } from "../read-if-there.ts";
 import type { TaskSnapshot } from "../task/runner.ts";
@@ -29,6 +36,20 @@ export interface AllocationSnapshot {
   readonly failingChecks?: FailingChecks | undefined;
   /** Present once a singleton's allocation has been granted its lease. */
   readonly fence?: FenceSnapshot | undefined;
+  /** Absent in snapshots of earlier releases, where only the desired status shows a stop. */
+  readonly stop?: StoredStop | undefined;
+  /** Wall time at which the allocation began to stop, on request or because a task ended. */
+  readonly stoppingSinceNs?: number | undefined;
+  readonly isRunLimitExceeded?: boolean;
+  readonly isWantedAgain?: boolean;
+  readonly isUnseen?: boolean;
+}
+
+/** The last stop request that took effect, whether it came from the servers or from the node itself. */
+export interface StoredStop {
+  readonly kind: "stop" | "kill-now";
+  readonly reason?: TaskEvent | undefined;
+  readonly skipsPoststop?: boolean;
 }
 
 export interface StoredAllocation {

@@ -54,7 +54,20 @@ export function decideChanges(message: NodeAllocations, local: ReadonlyMap<strin
     if (!run) stop.push(assigned);
     else if (assigned.AllocModifyIndex > here.index) update.push(assigned);
   }
-  return { start, update, stop, unseen, wantedAgain, report, ...missingFrom(message, local) };
+  return { start, update, stop, unseen: inChainOrder(unseen), wantedAgain, report, ...missingFrom(message, local) };
+}
+
+/** Puts each allocation after the one that it replaces, whose runner it has to wait for. */
+function inChainOrder(allocations: readonly AssignedAllocation[]): AssignedAllocation[] {
+  const left = new Map(allocations.map((it) => [it.ID, it]));
+  return allocations.flatMap(({ ID }) => {
+    const chain: AssignedAllocation[] = [];
+    for (let it = left.get(ID); it !== undefined; it = left.get(it.PreviousAllocation)) {
+      left.delete(it.ID);
+      chain.unshift(it);
+    }
+    return chain;
+  });
 }
 
 /** The final report for an `unseen` allocation. It has no task states, so batch work does not count as done. */

@@ -24,6 +24,7 @@ export class Reconciler {
     const decided = decideChanges(message, new Map(runners.all.map((it) => [it.id, summarize(it)])));
     const changes = isAfterDataLoss && message.Full ? this.#sparingSurvivors(decided) : decided;
     for (const id of message.HurriedIDs) runners.get(id)?.skipShutdownDelays();
+    for (const id of changes.wantedAgain) runners.get(id)?.hooks.interrupted.markWantedAgain();
     await this.#each(changes.forget, (id) => void this.#gc.forget(id));
     await this.#each(changes.unlisted, (id) => runners.stop(id));
     await this.#each(changes.stop, (it) => this.#stop(it));
@@ -34,7 +35,6 @@ export class Reconciler {
       // A snapshot restore has discarded the allocation's end, so the servers would count it as running forever.
       else if (message.Full && !outbox.has(it.ID)) outbox.add(interruptedEnd(it, this.#jobOf(it), clock.wallNs()));
     });
-    for (const id of changes.wantedAgain) runners.get(id)?.hooks.interrupted.markWantedAgain();
     for (const runner of changes.report.flatMap((id) => runners.get(id) ?? [])) outbox.add(runner.currentUpdate());
     if (message.Full && !signal.aborted) for (const runner of runners.all) runner.confirm();
   }
@@ -47,12 +47,15 @@ export class Reconciler {
   #stop(assigned: AssignedAllocation): void {
     const runner = this.#deps.runners.get(assigned.ID);
     runner?.update(assigned, runner.job);
-    this.#deps.runners.stop(assigned.ID);
   }
 
-  /** The final report releases a singleton's lease, so a runner first waits for any task of a previous agent process. */
+  /**
+   * The final report lets a replacement start, and releases a singleton's lease. So a runner first waits for the
+   * previous allocation, and for any task of a previous agent process.
+   */
   #endUnseen(assigned: AssignedAllocation): void {
-    if (assigned.Singleton && !this.#gc.hasCollected(assigned.ID)) {
+    const isInChain = assigned.PreviousAllocation !== "" && assigned.ClientStatus === "pending";
+    if ((assigned.Singleton || isInChain) && !this.#gc.hasCollected(assigned.ID)) {
       this.#start(assigned);
       this.#stop(assigned);
     } else this.#deps.outbox.add(unseenEnd(assigned.ID));

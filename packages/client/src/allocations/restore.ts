@@ -31,8 +31,8 @@ export async function restoreAllocations(
     const runner = withLease ?? runners.create(snapshot.assigned, job);
     if (runner === undefined) continue;
     seenIndex = Math.max(seenIndex, snapshot.assigned.AllocModifyIndex);
+    if (withLease === undefined) runner.restore(snapshot);
     if (hasBegun(Object.values(snapshot.tasks).map(({ state }) => state))) {
-      if (withLease === undefined) runner.restore(snapshot);
       await runner.recover();
       if (runner.diedWithMachine) failIfAddressIsGone(runner, addresses);
     } else unstarted.push(runner.id);

@@ -195,6 +195,23 @@ test("agent: a replacement on the same node waits for its predecessor to end", a
   expect([status(0), status(1)]).toEqual(["complete", "running"]);
 });
 
+test("agent: a replacement that was stopped before the agent saw it keeps its place, and runs nothing", async () => {
+  await startAgent();
+  const after = { Name: "after", Lifecycle: { Hook: "poststop", Sidecar: false }, Config: { run_for: "2s" } };
+  const first = await assignOne(jobOf([{ Config: { run_for: "1h", kill_after: "3s" } }]));
+  const job = jobOf([{ Config: { run_for: "1h" } }, after], { Version: 1 });
+  const stopped = (n: number, PreviousAllocation: string) =>
+    assignedTo(job, n, { PreviousAllocation, DesiredStatus: "stop" });
+  const second = stopped(1, first.ID);
+  const third = stopped(2, second.ID);
+  const last = assignedTo(job, 3, { PreviousAllocation: third.ID });
+  await assign(job, [last, third, second, { ...first, DesiredStatus: "stop" }]);
+  expect([1, 2, 3].map(status)).toEqual([undefined, undefined, undefined]);
+  await clock.advance(4000);
+  expect([0, 1, 2, 3].map(status)).toEqual(["complete", "complete", "complete", "running"]);
+  expect(server.updates.get(second.ID)?.TaskStates).toEqual({});
+});
+
 test("agent: more terminal allocations than are kept, the oldest go", async () => {
   const agent = await startAgent({ gcMaxAllocs: 2 });
   const job = jobOf([{ Config: { run_for: "1s" } }], { Type: "batch" });

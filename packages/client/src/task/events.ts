@@ -24,6 +24,11 @@ function withTextsCut<T extends object>(fields: T): T {
   return Object.fromEntries(Object.entries(fields).map(([name, it]) => [name, isLong(it) ? cut(it) : it])) as T;
 }
 
+/** Turns a stored event back into a factory. */
+export function replay(stored: TaskEvent): TaskEventFactory {
+  return (Time) => TaskEvent.create({ ...stored, Time });
+}
+
 export const received = event("Received", "Task received by client");
 
 export const setUp = event("Task Setup", "Building Task Directory", {

@@ -8,8 +8,9 @@
 // 2. A task that is killed before it runs becomes dead without ever starting.
 // 3. `changed` is called synchronously after every change to the result of `snapshot`.
 // 4. A task that was killed does not count as failed, unless the kill request says so.
+// 5. The snapshot has what the runner was asked to do and has not finished, so that the next agent process finishes it.
 import { type Clock, formatDuration, type Logger, pause, type Random, SteppeError, untilAborted } from "@steppe/model";
-import { type Task, TaskState } from "@steppe/proto";
+import { type Task, type TaskEvent, TaskState } from "@steppe/proto";
 import { isExhaustion } from "@steppe/runtime/spawn";
 import {
   type Driver,
@@ -67,7 +68,13 @@ export interface TaskSnapshot {
   readonly handle?: HandleState;
   /** Stored so that the task's services stay unchanged while its prestart steps rerun after an agent restart. */
   readonly serviceVariables?: Variables;
+  readonly restartAsked?: RestartRequest | undefined;
+  /** The reason of a kill that fails the task. Other kills follow from the allocation's snapshot. */
+  readonly failure?: TaskEvent | undefined;
 }
+
+/** Why a task is being stopped for a restart: on request, together with all tasks, or for failing checks. */
+type RestartRequest = "user" | "in-order" | "failing";
 
 type Phase =
   | { readonly kind: "waiting" }
@@ -107,8 +114,7 @@ export class TaskRunner {
    * The prestart steps rerunning for a recovered task. A restart waits for them, as they may be restoring its secrets.
    */
   #recovery: Promise<void> | undefined;
-  /** Set while the task is being stopped for a restart: on request, together with all tasks, or for failing checks. */
-  #restartAsked: "user" | "in-order" | "failing" | undefined;
+  #restartAsked: RestartRequest | undefined;
 
   constructor(deps: TaskRunnerDeps) {
     this.#deps = deps;
@@ -140,9 +146,11 @@ export class TaskRunner {
   snapshot(): TaskSnapshot {
     const { serviceVariables } = this;
     const shown = Object.keys(serviceVariables).length > 0 && { serviceVariables };
-    const base = { state: this.#state, history: this.#history, attempt: this.#attempt, ...shown };
+    const failure = this.#kill?.fails ? this.#kill.because?.(0) : undefined;
+    const base = { state: this.#state, history: this.#history, attempt: this.#attempt, failure, ...shown };
     const phase = this.#phase;
-    return phase.kind === "running" || phase.kind === "killing" ? { ...base, handle: phase.handle.state } : base;
+    if (phase.kind !== "running" && phase.kind !== "killing") return base;
+    return { ...base, handle: phase.handle.state, restartAsked: this.#restartAsked };
   }
 
   /** Initializes a new task, which then waits for `release`. */
@@ -158,6 +166,11 @@ export class TaskRunner {
     this.#attempt = snapshot.attempt;
     this.#storedVariables = snapshot.serviceVariables;
     if (snapshot.state.State === "dead") return this.#die(snapshot.state.Failed);
+    if (snapshot.failure !== undefined) {
+      // This precedes a stop that the allocation has already restored.
+      this.#kill = undefined;
+      this.kill(taskEvents.replay(snapshot.failure), false, true);
+    }
     const handle =
       snapshot.handle === undefined
         ? undefined
@@ -165,6 +178,7 @@ export class TaskRunner {
     if (handle !== undefined) {
       this.#become({ kind: "running", handle });
       this.#released.resolve();
+      this.#restartAsked = snapshot.restartAsked;
       this.#recovery = this.#prepareRecovered();
       void this.#guard(this.#restartLoop(handle));
       return;
@@ -173,7 +187,13 @@ export class TaskRunner {
       this.#emit(taskEvents.driverMessage("Task was not found after the node agent restarted"));
       this.#state = { ...this.#state, State: "pending" };
     }
-    void this.#guard(this.#run());
+    void this.#guard(this.#run(true));
+  }
+
+  /** After `resume`, stops the task again if the previous agent process was stopping it for a restart. */
+  async resumeRestart(): Promise<void> {
+    if (this.#phase.kind === "running" && this.#restartAsked !== undefined)
+      await this.#guard(this.#end(this.#phase.handle));
   }
 
   /** Lets a waiting task start. */
@@ -340,9 +360,11 @@ export class TaskRunner {
     }
   }
 
-  async #run(): Promise<void> {
+  async #run(isResumed = false): Promise<void> {
     // Kill leftovers: a previous agent process may have started the task and died before storing its handle.
     if (this.#deps.fence !== undefined) await this.#deps.fence.clear();
+    const delayMs = isResumed ? restartDelayLeftMs(this.#state, this.#deps.clock.wallNs()) : 0;
+    if (delayMs > 0) await this.#pause(delayMs);
     await this.#released.promise;
     if (this.#detached) return;
     if (this.#kill !== undefined) return this.#dieKilled();
@@ -393,6 +415,7 @@ export class TaskRunner {
   async #start(): Promise<TaskHandle | TaskEnd | "killed"> {
     const { driver, clock, fence } = this.#deps;
     const task = this.task;
+    const stored = Promise.withResolvers<void>();
     try {
       if (driver === undefined) throw new DriverError(`driver ${JSON.stringify(task.Driver)} not found`, false);
       if (this.#recovery !== undefined) await this.#recovery;
@@ -401,7 +424,8 @@ export class TaskRunner {
       const note = (message: string) => this.#emit(taskEvents.driverMessage(message));
       const { signal } = this.#killed;
       const guard = fence && ((target: FenceTarget) => fence.guard(target, signal));
-      const handle = await driver.start({ ...this.#context(this.#attempt), guard }, { signal, note });
+      const context = { ...this.#context(this.#attempt), guard, stored: stored.promise };
+      const handle = await driver.start(context, { signal, note });
       this.#attempt += 1;
       this.#become({ kind: "running", handle });
       this.#state = { ...this.#state, State: "running", StartedAt: clock.wallNs() };
@@ -414,6 +438,8 @@ export class TaskRunner {
       this.#emit(error instanceof PrestartError ? error.event : taskEvents.driverFailure(message));
       const allowsRetry = (error instanceof PrestartError || error instanceof DriverError) && error.recoverable;
       return { kind: "start-error", recoverable: allowsRetry || isExhaustion(error) };
+    } finally {
+      stored.resolve();
     }
   }
 
@@ -519,6 +545,12 @@ export class TaskRunner {
     this.#state = { ...this.#state, Events: events };
     this.#deps.changed();
   }
+}
+
+/** What remains of the delay that the task's last `Restarting` event announced, even if the clock was set back. */
+function restartDelayLeftMs({ Events }: TaskState, nowNs: number): number {
+  const { Time = 0, StartDelay = 0 } = Events.findLast(({ Type }) => Type === "Restarting") ?? {};
+  return (StartDelay - Math.max(0, nowNs - Time)) / 1e6;
 }
 
 async function runWithTimeout(process: ExecProcess, timeoutMs: number, clock: Clock): Promise<number> {

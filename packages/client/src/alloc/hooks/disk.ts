@@ -19,8 +19,15 @@ export function diskHook(alloc: Allocation, { reads, random }: DiskDeps): AllocH
       const { assigned, group, node, dir } = alloc.place;
       const { Sticky = false, Migrate = false } = group.EphemeralDisk ?? {};
       const id = assigned.PreviousAllocation;
-      if (id === "" || hasFailed || signal.aborted || !(Migrate || (Sticky && previous !== undefined))) return;
-      for (const task of group.Tasks) buildTaskDir(task, alloc.place);
+      const isDue = previous === undefined ? Migrate && !signal.aborted : Sticky || Migrate;
+      if (id === "" || hasFailed || alloc.closing.aborted || !isDue) return;
+      for (const task of group.Tasks) {
+        try {
+          buildTaskDir(task, alloc.place);
+        } catch {
+          // The task fails with the same error when it starts. The disk still has to reach the next replacement.
+        }
+      }
       const from = { id, root: previous?.root, callId: random.id(), token: tokenOf(assigned, node) };
       const to = { root: dir.root, scratchDir: dir.supervisor, tasks: group.Tasks.map(({ Name }) => Name) };
       problem = await migrateDisk(from, to, reads.clientCalls, signal);

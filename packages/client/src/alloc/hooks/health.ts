@@ -42,7 +42,7 @@ export class HealthHook implements AllocHook {
 
   changed(): void {
     const { isStopRequested, terminal, place, taskRunners } = this.#alloc;
-    // A restarted agent knows of a stop only by the desired status.
+    // The desired status changes before the stop is requested.
     if (isStopRequested || place.assigned.DesiredStatus !== "run") return;
     // A singleton's allocation gets its lease only when the previous allocation has ended.
     if (this.#lease.awaitsGrant && !terminal) return;

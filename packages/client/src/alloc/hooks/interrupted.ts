@@ -5,12 +5,21 @@ import { STOPPED_BY_NODE, setOwn } from "@steppe/model";
 import { AllocationUpdate, type AssignedAllocation, type Job, type TaskState } from "@steppe/proto";
 import * as taskEvents from "../../task/events.ts";
 import type { AllocHook } from "../hook.ts";
+import type { AllocationSnapshot } from "../store.ts";
 
 export class InterruptedHook implements AllocHook {
   #isWantedAgain = false;
 
   markWantedAgain(): void {
     this.#isWantedAgain = true;
+  }
+
+  restore({ isWantedAgain = false }: AllocationSnapshot): void {
+    this.#isWantedAgain = isWantedAgain;
+  }
+
+  snapshot(): Partial<AllocationSnapshot> {
+    return { isWantedAgain: this.#isWantedAgain };
   }
 
   report({ TaskStates }: AllocationUpdate): void {

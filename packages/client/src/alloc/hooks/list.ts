@@ -9,6 +9,7 @@ import { type NetworkDeps, NetworkHook } from "./network.ts";
 import { previousHook } from "./previous.ts";
 import { runLimitHook } from "./run-limit.ts";
 import { type ServicesDeps, ServicesHook } from "./services.ts";
+import { unseenHook } from "./unseen.ts";
 
 export type HookDeps = FenceDeps & DiskDeps & NetworkDeps & ServicesDeps;
 export type Hooks = ReturnType<typeof createHooks>;
@@ -26,5 +27,6 @@ export function createHooks(alloc: Allocation, deps: HookDeps) {
     health: new HealthHook(alloc, lease, services, deps.clock),
     runLimit: runLimitHook(alloc, deps.clock),
     interrupted: new InterruptedHook(),
+    unseen: unseenHook(alloc),
   } satisfies Record<string, AllocHook>;
 }

@@ -27,6 +27,7 @@ export function runLimitHook(alloc: Allocation, clock: Clock): AllocHook {
   return {
     restore(snapshot) {
       receivedNs = snapshot.receivedNs ?? receivedNs;
+      isExceeded = snapshot.isRunLimitExceeded === true;
     },
     initialized: arm,
     update(_, isNewJob) {
@@ -34,7 +35,7 @@ export function runLimitHook(alloc: Allocation, clock: Clock): AllocHook {
     },
     postrun: () => cancel?.(),
     detach: () => cancel?.(),
-    snapshot: () => ({ receivedNs }),
+    snapshot: () => ({ receivedNs, isRunLimitExceeded: isExceeded }),
     report(update) {
       if (isExceeded && update.ClientStatus === "complete") update.ClientDescription = RUN_TOO_LONG;
     },
