@@ -45,6 +45,10 @@ export class Machine {
     return this.#process;
   }
 
+  get isRunning(): boolean {
+    return this.#process?.isOver === false;
+  }
+
   /** Of the nats-server that the agent started last. */
   get natsPid(): number | undefined {
     return this.#process?.lines.findLast(({ msg }) => msg === "nats-server started")?.natsPid as number | undefined;

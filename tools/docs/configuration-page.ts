@@ -76,7 +76,7 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
   "server.bootstrap_expect":
     "Number of servers that must be present before the region's log is created, or rebuilt after NATS has lost it. If it is unset, one server creates the log and only an operator can start a rebuild. With a value above 1 and no `nats` block, each server runs its own nats-server.",
   "server.durability": [
-    "`journal`: acknowledge a write once it is in both NATS and this server's journal. `log`: rely on NATS alone. See [durability](../operating/durability.md).",
+    "What is synced before a write is acknowledged. `majority`: the log on a majority of the servers' own NATS nodes, and this server's journal. `journal`: only that journal. `log`: only the log, and there is no journal. See [durability](../operating/durability.md).",
     server.durability,
   ],
   "server.lease_ttl": [
@@ -273,6 +273,8 @@ const ABOUT: Readonly<Record<string, string | readonly [about: string, standard:
     "Number of log replicas: 1, 3 or 5. It applies when the log is created; an existing log is not changed.",
     `${nats.replicas}`,
   ],
+  "nats.monitoring":
+    "URL of each NATS node's monitoring port, such as `http://nats-1:8222`. Servers read there [whether NATS syncs](../operating/durability.md#an-outside-nats) each entry.",
   "nats.user": "User name for NATS. Requires `password`.",
   "nats.password": "Password of `user`.",
   "nats.token": "Authentication token. Use only one of `user`, `token` and `credentials_file`.",

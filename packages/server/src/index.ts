@@ -51,6 +51,7 @@ export { inSlices } from "./replica/slices.ts";
 export { createWriter, refuseIfRejecting, settled, type Writer } from "./replica/write.ts";
 export type {
   AclConfig,
+  Durability,
   Endpoint,
   FederationConfig,
   IntroductionConfig,
@@ -63,6 +64,7 @@ export type {
   ServerSettings,
   VaultIdentity,
 } from "./settings.ts";
+export { keepsJournal, syncsOwnNats } from "./settings.ts";
 export { inspectSnapshot } from "./snapshots/inspect-snapshot.ts";
 export type { SnapshotService } from "./snapshots/snapshot-service.ts";
 export { SnapshotUploads } from "./snapshots/snapshot-uploads.ts";

@@ -137,11 +137,8 @@ export interface ServerConfig {
   readonly snapshotBytes: number;
   /** Or once the last one is so old and anything was written since. Default 1 h. */
   readonly snapshotAgeMs: number;
-  /**
-   * `journal`: a write is acknowledged once it is also on this server's own disk. `log`: JetStream is
-   * trusted alone. Default `journal`; without NATS the log itself is on this server's disk.
-   */
-  readonly durability: "journal" | "log";
+  /** Without NATS it has no effect, since the log itself is on this server's disk. */
+  readonly durability: Durability;
   /** Servers of the region that must take part before its log is made, or made again, by itself. Undefined: not configured. */
   readonly bootstrapExpect: number | undefined;
   /** How long a server answers requests of its own before it starts, so that it is fast from the first one on. Default 0: not. */
@@ -169,6 +166,8 @@ export interface NatsConfig {
   readonly servers: readonly string[];
   /** Copies of the log and of the snapshots: 1, 3 or 5. Default 1. */
   readonly replicas: number;
+  /** URLs of the nodes' monitoring ports, which show whether they sync each entry. */
+  readonly monitoring: readonly string[];
   readonly auth: NatsAuth;
   /** Undefined: as the URL says. */
   readonly tls: NatsTlsConfig | undefined;
@@ -185,4 +184,19 @@ export interface NatsTlsConfig {
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
+}
+
+/**
+ * What is synced before a write is acknowledged. `log`: the log's replicas on a majority of the servers' own NATS nodes.
+ * `journal`: the journal of the server that acknowledges it. `majority`: both.
+ */
+export type Durability = "majority" | "journal" | "log";
+
+export function keepsJournal({ durability }: Pick<ServerConfig, "durability">): boolean {
+  return durability !== "log";
+}
+
+/** Whether a NATS node that the server runs itself syncs each entry. An outside NATS has its own configuration. */
+export function syncsOwnNats({ durability }: Pick<ServerConfig, "durability">): boolean {
+  return durability !== "journal";
 }

@@ -7,12 +7,22 @@ type NatsOptions = NonNullable<FileOptions["nats"]>;
 
 export function compileNats(options: NatsOptions | undefined, checks: Checks): NatsConfig | undefined {
   if (options === undefined) return undefined;
-  const { servers = [], replicas = DEFAULTS.nats.replicas } = options;
+  const { servers = [], monitoring = [], replicas = DEFAULTS.nats.replicas } = options;
   if (servers.length === 0) checks.refuse("nats", 'needs servers, such as servers = ["nats://127.0.0.1:4222"]');
   for (const server of servers) checkUrl(server, checks);
   // An even number of copies survives no more losses than one fewer, and costs one more.
   if (![1, 3, 5].includes(replicas)) checks.refuse("nats.replicas", `must be 1, 3 or 5, not ${replicas}`);
-  return { servers, replicas, auth: auth(options, checks), tls: tls(options, checks) };
+  for (const url of monitoring) {
+    if (/^https?:$/.test(URL.parse(url)?.protocol ?? "")) continue;
+    checks.refuse("nats.monitoring", `must be http://host:port or https://host:port, not ${JSON.stringify(url)}`);
+  }
+  return {
+    servers,
+    replicas,
+    monitoring: [...new Set(monitoring)],
+    auth: auth(options, checks),
+    tls: tls(options, checks),
+  };
 }
 
 function checkUrl(server: string, checks: Checks): void {

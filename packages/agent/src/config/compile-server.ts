@@ -55,7 +55,11 @@ export function compileServer(options: ServerOptions, enabled: boolean, checks: 
     snapshotBytes: checks.atLeast("server.snapshot_bytes", options.snapshot_bytes ?? base.snapshotBytes, 1),
     snapshotAgeMs: checks.durationMs("server.snapshot_age", options.snapshot_age ?? base.snapshotAgeMs, 1000),
     warmUpMs: checks.durationMs("server.warm_up", options.warm_up ?? base.warmUpMs, 0),
-    durability: checks.oneOf("server.durability", options.durability ?? base.durability, ["journal", "log"]),
+    durability: checks.oneOf("server.durability", options.durability ?? base.durability, [
+      "majority",
+      "journal",
+      "log",
+    ]),
     bootstrapExpect:
       options.bootstrap_expect === undefined || options.bootstrap_expect === 0
         ? undefined

@@ -1,4 +1,4 @@
-import type { SchedulerType } from "@steppe/server";
+import type { Durability, SchedulerType } from "@steppe/server";
 import type { LogLevel } from "./config.ts";
 
 /** What holds where no file and no flag says otherwise. Names and numbers without a remark are Nomad's own. */
@@ -46,7 +46,7 @@ export const DEFAULTS = {
     introduction: { enforcement: "none" as "none" | "warn" | "strict", defaultTtlMs: 300_000, maxTtlMs: 1_800_000 },
     snapshotBytes: 64 * 1024 * 1024,
     snapshotAgeMs: 3_600_000,
-    durability: "journal" as "journal" | "log",
+    durability: "majority" as Durability,
     warmUpMs: 0,
   },
   client: {

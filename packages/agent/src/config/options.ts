@@ -286,6 +286,7 @@ const VAULT = {
 const NATS = {
   servers: "strings",
   replicas: "int",
+  monitoring: "strings",
   user: "string",
   password: "string",
   token: "string",

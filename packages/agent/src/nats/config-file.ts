@@ -20,8 +20,10 @@ export interface NodeSettings {
   readonly name: string;
   readonly region: string;
   readonly storeDir: string;
-  /** Whether NATS syncs each record, because no journal does. */
+  /** Whether NATS syncs each record before it confirms it. */
   readonly syncs: boolean;
+  /** Whether the server keeps a journal, without which the store must never be discarded unasked. */
+  readonly hasJournal: boolean;
   /** Of all users. */
   readonly clientPassword: string;
   readonly listen: Endpoint;

@@ -24,7 +24,15 @@ import {
 import { type Clock, type Logger, pause, retry, SteppeError, silentLogger } from "@steppe/model";
 import { createFiles } from "@steppe/runtime";
 import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-binary";
-import { type LogPeers, makePrivateFolder, type NatsConfig, REPLICAS_MAX, serverFolder } from "@steppe/server";
+import {
+  keepsJournal,
+  type LogPeers,
+  makePrivateFolder,
+  type NatsConfig,
+  REPLICAS_MAX,
+  serverFolder,
+  syncsOwnNats,
+} from "@steppe/server";
 import { type AgentConfig, formatEndpoint, type ManagedNatsConfig } from "../config/index.ts";
 import { accountsOf, type NodeSettings, PEER_USER, SYSTEM_USER, USER } from "./config-file.ts";
 import { type Credential, openCredential } from "./credential.ts";
@@ -95,7 +103,8 @@ export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNa
     name: `${config.name}.${region}`,
     region,
     storeDir: folder,
-    syncs: config.server.durability === "log",
+    syncs: syncsOwnNats(config.server),
+    hasJournal: keepsJournal(config.server),
     clientPassword: `k${randomBytes(24).toString("hex")}`,
     listen: managed.listen,
     advertise: { ...managed.advertise, host: (await lookup(managed.advertise.host)).address },
@@ -163,6 +172,7 @@ export class ManagedNats implements LogPeers {
     return {
       servers: [`nats://127.0.0.1:${this.#supervisor.clientPort}`],
       replicas: Math.min(managed.expected, REPLICAS_MAX),
+      monitoring: [],
       auth: { kind: "password", user: USER, password: settings.clientPassword },
       tls: undefined,
     };

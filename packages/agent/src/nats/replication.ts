@@ -1,7 +1,7 @@
 // Which log a server uses that expects peers and has no `nats` block: that of the nats-server beside it, or, if it has run
 // alone before, its embedded log until new servers have joined (`server/src/replica/grow.ts`).
 import { createFiles } from "@steppe/runtime";
-import { hasEmbeddedLog, serverFolder } from "@steppe/server";
+import { hasEmbeddedLog, keepsJournal, serverFolder } from "@steppe/server";
 import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
 import type { AgentConfig } from "../config/index.ts";
 import { type ManagedNats, type ManagedNatsDeps, startManagedNats } from "./managed-nats.ts";
@@ -64,8 +64,8 @@ export class Replication {
   async #grow(restart: (why: string) => Promise<void>): Promise<void> {
     const { config, managed, logger } = this.#deps;
     const { signal } = this.#closing;
-    if (config.server.durability !== "journal")
-      throw new Error('moving the embedded log to NATS requires server.durability = "journal"');
+    if (!keepsJournal(config.server))
+      throw new Error('moving the embedded log to NATS requires a journal: remove server.durability = "log"');
     const others = managed.expected - 1;
     logger.warn(
       {},

@@ -123,7 +123,7 @@ export class Supervisor {
       if (this.#whileStopped === undefined) logger.error({ how }, "nats-server exited; restarting it");
       const failure = this.#process?.storeFailure;
       crashes = failure !== undefined && clock.monotonicMs() - startedMs < CRASH_WITHIN_MS ? crashes + 1 : 0;
-      if (failure !== undefined && crashes % CRASHES_MAX === 0 && crashes > 0 && !this.#deps.settings.syncs) {
+      if (failure !== undefined && crashes % CRASHES_MAX === 0 && crashes > 0 && this.#deps.settings.hasJournal) {
         this.#whileStopped = () => this.#discardStore(failure);
       }
       await pause(clock, Math.max(0, startedMs + RESTART_MS - clock.monotonicMs()), signal);
@@ -192,7 +192,7 @@ export class Supervisor {
   /** A node that does not run cannot ask the others whether it is safe to, so this relies on the journals. */
   async #discardStore(failure: string): Promise<void> {
     const { settings, store, logger } = this.#deps;
-    if (settings.syncs) {
+    if (!settings.hasJournal) {
       const remedy = `If the other servers are healthy, delete ${store.path}; this one will then copy the log from them`;
       throw new Error(`nats-server cannot use its store (${failure}). ${remedy}`);
     }

@@ -16,6 +16,7 @@ import { createFiles } from "@steppe/runtime";
 import {
   hasJournal,
   isRebuildAsked,
+  keepsJournal,
   majorityOf,
   readLogStatus,
   takeRebuildRequest,
@@ -184,7 +185,7 @@ export class Watchdog {
       isHealthy,
       needsReset,
       hasRoom,
-      hasJournal: config.server.durability === "journal" && (await hasJournal(createFiles(), config.dataDir)),
+      hasJournal: keepsJournal(config.server) && (await hasJournal(createFiles(), config.dataDir)),
       streams: Object.fromEntries(node.streams.map((it) => [it.name, it.last])),
       replica: store.replica.known,
     };

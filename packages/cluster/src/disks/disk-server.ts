@@ -12,6 +12,9 @@ import type { Disk, DiskChange, DiskOutcome, FileDamage, LastWrite } from "./dis
 import { fileOf, O_PATH } from "./inodes.ts";
 import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 
+/** Sources run as TypeScript, and builds as JavaScript. */
+const THREAD = new URL(`./disk-thread.${import.meta.url.endsWith(".ts") ? "ts" : "js"}`, import.meta.url);
+
 export class DiskServer {
   /** By path. */
   readonly #mounts = new Map<string, Mount>();
@@ -82,7 +85,7 @@ class Mount {
     const { disk, device, root } = data;
     this.disk = disk;
     this.#top = openSync(disk.path, O_PATH);
-    this.#thread = new Worker(new URL("./disk-thread.js", import.meta.url), { workerData: data });
+    this.#thread = new Worker(THREAD, { workerData: data });
     this.#ended = once(this.#thread, "exit").finally(() => {
       detach(fileOf({ fd: this.#top }));
       for (const fd of [device, root, this.#top]) closeSync(fd);

@@ -16,7 +16,7 @@ import { createFiles } from "@steppe/runtime";
 import { encodeSnapshot, type State } from "@steppe/state";
 import { type Compact, compact } from "../compaction/compactor.ts";
 import type { EntrySource } from "../compaction/entry-source.ts";
-import type { ServerSettings } from "../settings.ts";
+import { keepsJournal, type ServerSettings } from "../settings.ts";
 import { hadLog, oldestRecords, refuseLostLog, refuseOtherRegion, regionOfNewest } from "./check-folder.ts";
 import type { LocalStore } from "./local-store.ts";
 import type { LogPeers } from "./log-peers.ts";
@@ -54,7 +54,7 @@ export interface RegionDeps {
   /** Of the region; those that answer are heard before the log is relied on. */
   readonly others?: OtherServers;
   /** Where the servers run NATS themselves. */
-  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded"> | undefined;
+  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live"> | undefined;
   /** Why the log that was followed before was left. */
   readonly lost?: LogGapError | undefined;
   /** The log in this process, where it was begun before. */
@@ -100,9 +100,7 @@ export const openRegion: OpenRegion = async (deps) => {
   if (config.server.enabled) await makePrivateFolder(createFiles(), serverFolder(config.dataDir), deps.logger);
   // A process without NATS need not load what speaks to it.
   const { openJournaled, openTrusted } = await import("./open-nats-region.ts");
-  return config.server.enabled && config.server.durability === "journal"
-    ? await openJournaled(deps)
-    : await openTrusted(deps);
+  return config.server.enabled && keepsJournal(config.server) ? await openJournaled(deps) : await openTrusted(deps);
 };
 
 /** Of a server that keeps snapshots only. */
