@@ -67,7 +67,7 @@ test("log entries", () => {
 });
 
 test("snapshot records", () => {
-  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("11: 244c2bfdae88");
+  expect(fingerprint(SNAPSHOT_FORMAT, fieldsOf("SnapshotRecord"))).toBe("12: aa7e6f58be9f");
 });
 
 test("snapshot files", async () => {

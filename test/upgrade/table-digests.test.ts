@@ -55,7 +55,7 @@ test("each table's digest depends on what it holds", () => {
   const empty = new Map(Object.entries(tableDigests(new State())));
   const digests = Object.entries(tableDigests(whole));
   expect(digests.filter(([table, digest]) => digest === empty.get(table))).toEqual([]);
-  const withoutData = ["digest", "digests", "taskForms", "healths", "texts", "parts"];
+  const withoutData = ["rebuildSources", "digest", "digests", "taskForms", "healths", "texts", "parts"];
   expect(Object.keys(whole).filter((field) => !empty.has(field))).toEqual(withoutData);
 });
 

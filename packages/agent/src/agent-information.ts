@@ -19,7 +19,7 @@ export interface InformationSources {
   readonly clock: Clock;
   member(): Member;
   /** Undefined where this process is no server, or no client. */
-  serverHealth(): { ok: boolean; message: string } | undefined;
+  serverHealth(): Promise<{ ok: boolean; message: string }> | undefined;
   clientHealth(): { ok: boolean; message: string } | undefined;
   /** By section, as /v1/agent/self shows them. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -32,8 +32,8 @@ export interface InformationSources {
 export function agentInformation(sources: InformationSources): AgentInformation {
   return {
     self: () => selfBody(sources),
-    health() {
-      const server = sources.serverHealth();
+    async health() {
+      const server = await sources.serverHealth();
       const client = sources.clientHealth();
       return { ...(server && { server }), ...(client && { client }) };
     },

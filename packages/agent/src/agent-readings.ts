@@ -6,7 +6,7 @@ import type { GaugeRow, GaugeTable } from "@steppe/http";
 import { type Clock, formatDuration, knownRegions, own, setOwn } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { describeRival } from "@steppe/regions";
-import { regionHealth } from "@steppe/server";
+import { describeLoss, regionHealth } from "@steppe/server";
 import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
 import type { Server } from "./server/server.ts";
@@ -17,11 +17,11 @@ const SILENCE_MAX_MS = 10_000;
 const INSPECT_MS = 500;
 
 /** `natsFault`: of the NATS node that it runs. */
-export function serverHealth(
+export async function serverHealth(
   server: Server | undefined,
   natsFault: string | undefined,
   clock: Clock,
-): { ok: boolean; message: string } {
+): Promise<{ ok: boolean; message: string }> {
   if (natsFault !== undefined) return { ok: false, message: natsFault };
   if (server === undefined) return { ok: false, message: "starting" };
   const { log, view } = server.opened.replica;
@@ -33,7 +33,9 @@ export function serverHealth(
   // Nor is a server with another log: each side sees the other, so both would be dropped.
   const { directory } = server;
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
-  const problems = [Problem, rival && describeRival(rival)].filter(Boolean);
+  // Nor are lost entries, which every server may report at once.
+  const losses = (await server.opened.local?.store?.lostEntries.unacknowledged()) ?? [];
+  const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss)].filter(Boolean);
   return { ok: Writable, message: problems.join("; ") || "ok" };
 }
 

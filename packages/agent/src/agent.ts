@@ -32,7 +32,7 @@ import {
 } from "@steppe/regions";
 import { createClock, createFiles, createRandom, LiveHeap } from "@steppe/runtime";
 import { removeTree } from "@steppe/runtime/remove-tree";
-import { Figures, keyFolder, ownMember, RegionOpener, requestTimes } from "@steppe/server";
+import { Figures, keyFolder, logWhetherSynced, ownMember, RegionOpener, requestTimes } from "@steppe/server";
 import { apply } from "@steppe/state";
 import { createAgentAnswerer } from "./agent-calls.ts";
 import { agentControls, type EarlyServers } from "./agent-controls.ts";
@@ -269,6 +269,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
     const keeper = new ServerKeeper(start, { ...running, onFatal });
     running.keeper = keeper;
     await keeper.start();
+    void logWhetherSynced(running.replication?.config ?? config, running.replication !== undefined, running.logger);
     running.replication?.grow((why) => keeper.restart(why));
   }
   if (config.client.enabled) running.client = await startClient(running, taskApi, http);

@@ -89,6 +89,8 @@ interface PeerHealth {
 export interface AutopilotHealth {
   readonly Healthy: boolean;
   readonly FailureTolerance: number;
+  /** Absent from Nomad, and from earlier releases. */
+  readonly LogSync?: string;
   readonly Servers: readonly (PeerHealth & { readonly Problem?: string })[];
   readonly LogReplicas: readonly PeerHealth[];
   readonly Groups?: readonly {

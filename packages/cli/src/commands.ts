@@ -215,6 +215,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
   "operator keyring reset": lazy("Create a new keyring after losing the wrapping key", operator, "resetKeyring"),
   "operator log status": lazy("Show the state of a server's log and journal", operator, "logStatus"),
   "operator log rebuild": lazy("Rebuild a region's log from one server's data", operator, "rebuildLog"),
+  "operator log acknowledge": lazy("Acknowledge a server's lost log entries", operator, "acknowledgeLoss"),
   "operator api": lazy("Send a request to the HTTP API", () => import("./commands/operator/api.ts"), "api"),
   "operator debug": lazy(
     "Collect state and logs for a bug report",

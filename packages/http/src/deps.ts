@@ -45,7 +45,7 @@ export interface Restored {
 export interface AgentInformation {
   /** Body of /v1/agent/self. */
   self(): object;
-  health(): AgentHealth;
+  health(): AgentHealth | Promise<AgentHealth>;
   metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
 }
 

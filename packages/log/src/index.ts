@@ -10,7 +10,7 @@ export { BusError, type RegionBus } from "./bus/bus.ts";
 export { createLocalBus } from "./bus/local-bus.ts";
 export { replaceFile } from "./durable-files.ts";
 export { type EmbeddedLog, type EmbeddedLogOptions, openEmbeddedLog } from "./embedded/embedded-log.ts";
-export { EMBEDDED_LOG, INDEX_GAP, type LogIdentity, sameLog } from "./identity.ts";
+export { EMBEDDED_LOG, INDEX_GAP, type LogIdentity, markOf, sameLog } from "./identity.ts";
 export { ReadLeases } from "./jetstream/read-leases.ts";
 export type { FoundLog, RegionLogs } from "./jetstream/region-logs.ts";
 export { nodeOfServer, nodeSuffix, serverOfNode } from "./jetstream/region-name.ts";
@@ -39,7 +39,7 @@ export {
   type ProposerDependencies,
   type ProposerOptions,
 } from "./proposer/proposer.ts";
-export type { Position, Report } from "./recovery/decide.ts";
+export type { Position, Report, Verdict } from "./recovery/decide.ts";
 export { Fence } from "./recovery/fence.ts";
 export { watchLossReports } from "./recovery/loss-reports.ts";
 export {

@@ -28,5 +28,5 @@ export {
   raftViews,
   startElection,
 } from "./jetstream/nats-raft.ts";
-export { logStreams, openRegionLogs } from "./jetstream/region-logs.ts";
+export { lacksNodesFor, logStreams, openRegionLogs } from "./jetstream/region-logs.ts";
 export { regionNames } from "./jetstream/region-name.ts";

@@ -3,6 +3,7 @@ export { defaultPool, placeProblem } from "./admission/job-place.ts";
 export { requireJobRights } from "./admission/job-rights.ts";
 export { isHealthyReplica, majorityOf, REPLICAS_MAX, regionHealth } from "./autopilot/health.ts";
 export { RegionInspector } from "./autopilot/inspect-region.ts";
+export { logWhetherSynced, weakestSync } from "./autopilot/log-sync.ts";
 export { compact, compactHere } from "./compaction/compactor.ts";
 export { encryptsVariables, isInUse, keepKeys } from "./keyring/duties.ts";
 export { Identities, type IdentityClaims } from "./keyring/identities.ts";
@@ -24,9 +25,10 @@ export { hasEmbeddedLog } from "./replica/check-folder.ts";
 export { type CutOff, refuseIfCutOff, watchCutOff } from "./replica/cut-off.ts";
 export { selectAndFollowLog } from "./replica/follow-log.ts";
 export { guardHeap, type Heap } from "./replica/heap-guard.ts";
-export { hasJournal, inspectLog } from "./replica/inspect-log.ts";
+export { acknowledgeLosses, hasJournal, inspectLog } from "./replica/inspect-log.ts";
 export { LocalStore, openLocalStore } from "./replica/local-store.ts";
 export type { LogPeers } from "./replica/log-peers.ts";
+export { describeLoss } from "./replica/lost-entries.ts";
 export {
   type LocalDisk,
   type OpenRegion,

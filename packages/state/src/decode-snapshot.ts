@@ -196,6 +196,7 @@ class Restore {
     this.#state.index = header.Index;
     this.#state.time = header.Time;
     this.#state.lease = header.Lease;
+    this.#state.rebuildSources = header.RebuildSources;
     this.#state.acl.bootstrapIndex = header.AclBootstrapIndex;
     for (const key of header.Keys) this.#state.rootKeys.byId.set(key.KeyID, key);
     if (header.SchedulerConfiguration !== undefined) {

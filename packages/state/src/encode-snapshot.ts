@@ -32,7 +32,7 @@ class MetricNumbers {
 }
 
 /** The newest format. An earlier one is written until the log version is raised, so that older replicas can load it. */
-export const SNAPSHOT_FORMAT = 11;
+export const SNAPSHOT_FORMAT = 12;
 /** By log version, the format that its replicas read. */
 const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   0: 1,
@@ -46,6 +46,7 @@ const EARLIER_FORMATS: Readonly<Record<number, number>> = {
   12: 9,
   13: 9,
   14: 10,
+  15: 11,
 };
 
 type RecordKind = NonNullable<SnapshotRecord["Kind"]>;
@@ -146,6 +147,7 @@ function header(state: State): SnapshotHeader {
     SystemJobs: [...state.jobs.system].map(({ key }) => key),
     AclBootstrapIndex: state.acl.bootstrapIndex,
     Keys: [...state.rootKeys.byId.values()],
+    RebuildSources: state.rebuildSources,
   };
 }
 

@@ -14,6 +14,7 @@ import {
   type Outcome,
   type OwedCopies,
   OwedWrite,
+  type RebuildSource,
   RegionRecord,
   type SchedulerConfiguration,
   type ServiceRegistration,
@@ -68,6 +69,8 @@ export class State {
   schedulerConfiguration: SchedulerConfiguration = defaultSchedulerConfiguration();
   /** Never changed in place. */
   autopilotConfiguration: AutopilotConfiguration = defaultAutopilotConfiguration();
+  /** The journals from which the log was last rebuilt, the oldest first. Only a rebuild or a restore changes them. */
+  rebuildSources: RebuildSource[] = [];
   readonly digest: Digest = new Digest();
   readonly digests: DigestHistory = new DigestHistory();
   readonly indexes: TableIndexes = new TableIndexes();

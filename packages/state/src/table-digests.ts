@@ -5,8 +5,8 @@ import type { State } from "./state.ts";
 import { DigestedMap, digestOf } from "./tables/digested-map.ts";
 
 type Field = { [Name in keyof State]: State[Name] extends (...args: never[]) => unknown ? never : Name }[keyof State];
-/** A new field of `State` does not compile until it has a digest, or is listed here as holding no data. */
-type Table = Exclude<Field, "digest" | "digests" | "taskForms" | "healths" | "texts" | "parts">;
+/** A new field of `State` does not compile until it has a digest, or is listed here as holding none of the region's data. */
+type Table = Exclude<Field, "digest" | "digests" | "rebuildSources" | "taskForms" | "healths" | "texts" | "parts">;
 
 /**
  * One digest per table. For tables on the scheduler's hot path it is the row count: hashing each write would slow

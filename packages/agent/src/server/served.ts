@@ -79,7 +79,12 @@ export function createServed(
   const unguarded = createWriter(replica, clock, keepsWrites);
   const writer = deps.heap === undefined ? unguarded : guardHeap(unguarded, deps.heap, clock, deps.logger);
   const calls = new NodeCalls();
-  const inspector = new RegionInspector({ ...deps, replica, membership });
+  const inspector = new RegionInspector({
+    ...deps,
+    replica,
+    membership,
+    lostEntries: opened.local?.store?.lostEntries,
+  });
   const api = createPipeline({
     ...deps,
     inspector,

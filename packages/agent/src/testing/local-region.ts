@@ -82,7 +82,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   const singletons = createSingletons({ config, nodes, clock }, replica, forward);
   const api = createPipeline({
     singletons,
-    inspector: new RegionInspector({ replica, membership, keys, clock }),
+    inspector: new RegionInspector({ config, replica, membership, keys, clock }),
     config,
     replica,
     writer,

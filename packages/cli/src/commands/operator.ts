@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { FileError } from "@steppe/model";
 import { cannotRead } from "@steppe/runtime/unreadable";
-import { inspectLog, inspectSnapshot, requestRebuild } from "@steppe/server";
+import { acknowledgeLosses, describeLoss, inspectLog, inspectSnapshot, requestRebuild } from "@steppe/server";
 import { apiCommand } from "../api/connection.ts";
 import { command } from "../command.ts";
 import { type Flags, UsageError } from "../command-line.ts";
@@ -123,12 +123,12 @@ function dataDirOf({ "data-dir": dataDir }: Flags<typeof DATA_DIR_FLAGS>): strin
 
 export const logStatus = command({
   usage: "operator log status -data-dir PATH",
-  description: `Shows which log a server follows, or why it follows none, and the range of indexes in its journal. Run
-  it on the server's machine.`,
+  description: `Shows which log a server follows, or why it follows none, the range of indexes in its journal, and
+  the entries that it has lost. Run it on the server's machine.`,
   flags: DATA_DIR_FLAGS,
   maxNames: 0,
   async run({ flags }) {
-    const { status, time, identity, first, last } = await inspectLog(dataDirOf(flags));
+    const { status, time, identity, first, last, losses } = await inspectLog(dataDirOf(flags));
     print([
       ["status", status ?? "unknown"],
       ["as of", time === 0 ? "never" : new Date(time / 1e6).toISOString()],
@@ -137,7 +137,24 @@ export const logStatus = command({
       ["log base", identity?.base ?? 0],
       ["journal from", first],
       ["journal to", last],
+      ...losses.map(({ from, to, path }) => ["lost entries", `${from} to ${to}, listed in ${path}`] as const),
     ]);
+    if (losses.length > 0)
+      process.stdout.write('\nOnce you have dealt with the loss, run "steppe operator log acknowledge".\n');
+    return 0;
+  },
+});
+
+export const acknowledgeLoss = command({
+  usage: "operator log acknowledge -data-dir PATH",
+  description: `Acknowledges that a server has lost log entries, so that health no longer reports them. Their list is kept.
+  Run it on the machine of each server that reports a loss.`,
+  flags: DATA_DIR_FLAGS,
+  maxNames: 0,
+  async run({ flags }) {
+    const losses = await acknowledgeLosses(dataDirOf(flags));
+    const lines = losses.map((it) => `acknowledged that ${describeLoss(it)}; the list stays in ${it.path}`);
+    process.stdout.write(`${lines.join("\n") || "this server has no loss to acknowledge"}\n`);
     return 0;
   },
 });
@@ -145,7 +162,8 @@ export const logStatus = command({
 export const rebuildLog = command({
   usage: "operator log rebuild -data-dir PATH",
   description: `Asks a server to rebuild the region's log from its own data, and waits for the result. Run it on the
-  server's machine, while the server is running. A log that works is not rebuilt.
+  server's machine, while the server is running. A log that works is not rebuilt. The new log needs a running NATS
+  node for each replica; without them, the command fails and deletes nothing.
 
   Entries that only other servers hold are lost, so choose the server whose journal has the highest index. "steppe
   operator log status" shows it.`,
@@ -155,7 +173,10 @@ export const rebuildLog = command({
     const interrupted = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interrupted.abort(new Error("interrupted")));
     const say = (line: string) => void process.stdout.write(`${line}\n`);
-    say(`rebuilt the region's log; its epoch is ${await requestRebuild(dataDirOf(flags), say, interrupted.signal)}`);
+    const dataDir = dataDirOf(flags);
+    const { last } = await inspectLog(dataDir);
+    say(`writes after index ${last} that only other servers hold will be lost`);
+    say(`rebuilt the region's log; its epoch is ${await requestRebuild(dataDir, say, interrupted.signal)}`);
     return 0;
   },
 });

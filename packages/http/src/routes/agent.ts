@@ -55,9 +55,9 @@ function memberOf(member: Member): object {
 }
 
 /** 200 when every part asked for is well, else 500, with the same body. */
-function health(request: RouteRequest): HttpReply {
+async function health(request: RouteRequest): Promise<HttpReply> {
   const { type } = request.params;
-  const { server, client } = request.deps.agent.health();
+  const { server, client } = await request.deps.agent.health();
   const shown: AgentHealth = {
     ...(client !== undefined && type !== "server" ? { client } : {}),
     ...(server !== undefined && type !== "client" ? { server } : {}),

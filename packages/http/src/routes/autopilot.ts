@@ -1,7 +1,7 @@
 import { type HttpReply, readOptions } from "@steppe/api";
 import { formatDuration, formatTime } from "@steppe/model";
 import { AutopilotConfiguration, type Member, ServerHealth, StatusRequest } from "@steppe/proto";
-import { isHealthyReplica, regionHealth } from "@steppe/server";
+import { describeLoss, isHealthyReplica, regionHealth, weakestSync } from "@steppe/server";
 import { json, type RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
@@ -12,7 +12,7 @@ export const autopilotHealthRoute: AgentRoute = {
   handle: health,
 };
 
-/** 429 when a server or a replica is unhealthy, with the same body. */
+/** 429 when a server or a replica is unhealthy, or a loss of entries is not acknowledged, with the same body. */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
   const Query = { ...readOptions(request), AllowStale: true };
@@ -29,12 +29,13 @@ async function health(request: RouteRequest): Promise<HttpReply> {
     log.Servers.length > 0 ? log.Servers : members.filter(({ Status }) => Status !== "left").map(byHeartbeat);
   const Servers = tested.map((it) => serverBody(it, members, leader));
   const { isWhole, tolerance } = regionHealth({ ...log, Servers: tested }, config);
-  const Healthy = isWhole && leader !== "";
+  const Healthy = isWhole && leader !== "" && Servers.every((it) => it.Healthy);
   const withHealth = (replicas: typeof log.Replicas) =>
     replicas.map((replica) => ({ ...replica, Healthy: isHealthyReplica(replica, tested, config) }));
   const body = {
     Healthy,
     FailureTolerance: tolerance,
+    LogSync: weakestSync(tested.map((it) => it.LogSync)),
     Leader: Servers.find((it) => it.Leader)?.ID ?? "",
     Voters: Servers.map(({ ID }) => ID),
     Servers,
@@ -52,13 +53,16 @@ function byHeartbeat({ Name, Status }: Member): ServerHealth {
 }
 
 function serverBody(
-  { Name, Problem, LastIndex, LastContact }: ServerHealth,
+  { Name, Problem: fault, LastIndex, LastContact, LogSync, LostEntries }: ServerHealth,
   members: readonly Member[],
   leader: string,
 ) {
   // NATS may have a member that no running server has heard of.
   const member = members.find((it) => it.Name === Name);
   const Address = member === undefined ? "" : `${member.Address}:${member.GrpcPort}`;
+  // A loss is not among the server's own problems, because it takes nothing from the failure tolerance.
+  const losses = LostEntries.map(({ From, To }) => describeLoss({ from: From, to: To }));
+  const Problem = [fault, ...losses].filter(Boolean).join("; ");
   return {
     ID: member?.ID ?? Name,
     Name,
@@ -71,6 +75,8 @@ function serverBody(
     LastIndex,
     Healthy: Problem === "",
     Problem,
+    LogSync: weakestSync([LogSync]),
+    LostEntries,
     Voter: true,
     StableSince: formatTime(member?.Incarnation ?? 0),
   };

@@ -24,6 +24,7 @@ export class JetStreamRefusal extends Error {
 export const ERR = {
   accountResources: 10002,
   noPeers: 10005,
+  unavailable: 10008,
   insufficientResources: 10023,
   memoryResources: 10028,
   notEnabledForAccount: 10039,

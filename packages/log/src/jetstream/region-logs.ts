@@ -1,12 +1,13 @@
 import {
   DiscardPolicy,
+  JetStreamApiError,
   type JetStreamManager,
   jetstreamManager,
   RetentionPolicy,
   StorageType,
   type StreamConfig,
 } from "@nats-io/jetstream";
-import type { NatsConnection } from "@nats-io/nats-core";
+import { type NatsConnection, PermissionViolationError } from "@nats-io/nats-core";
 import type { Clock } from "@steppe/model";
 import { type LogIdentity, markOf, type RecordMark } from "../identity.ts";
 import { LeaderlessLogError } from "../log.ts";
@@ -185,6 +186,29 @@ export async function addStream(manager: JetStreamManager, config: ReturnType<ty
     const remedy = `nats.replicas is ${config.num_replicas}: start that many JetStream nodes, or lower it`;
     throw new Error(`${message}; ${remedy}`, { cause });
   }
+}
+
+/**
+ * Whether NATS refuses a stream of that many replicas for lack of running nodes. Only its system account can count the
+ * nodes, so this creates an empty stream, and deletes it again. Gives false if the account may not create that
+ * stream, and rejects while the cluster has no leader.
+ */
+export async function lacksNodesFor(connection: NatsConnection, region: string, replicas: number): Promise<boolean> {
+  const { streams } = await jetstreamManager(connection, { checkAPI: false, timeout: REQUEST_TIMEOUT_MS });
+  const { stream, logSubject } = regionNames(region);
+  const name = `${stream}@probe`;
+  const remove = () => streams.delete(name).catch(() => false);
+  // Adding a stream that an interrupted probe has left would succeed on any number of nodes.
+  await remove();
+  try {
+    await streams.add({ name, subjects: [`${logSubject}.probe`], num_replicas: replicas });
+  } catch (error) {
+    if (error instanceof JetStreamApiError && error.code !== ERR.unavailable) return error.code === ERR.noPeers;
+    if ((error as Error).cause instanceof PermissionViolationError) return false;
+    throw error;
+  }
+  await remove();
+  return false;
 }
 
 function foundLog(stream: string, { description, firstSeq, lastSeq, sealed }: StreamState): FoundLog {

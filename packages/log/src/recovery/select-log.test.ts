@@ -47,8 +47,19 @@ function world(last: number) {
   const logs = new Logs(last);
   const stopping = new AbortController();
   onTestFinished(() => stopping.abort());
-  const server = (name: string, position: Position, more: Partial<SelectLogDeps> = {}) => {
-    const it = { name, said: [] as string[], settled: undefined as SelectedLog | undefined, saved: false };
+  const server = (
+    name: string,
+    position: Position,
+    { isAsked = false, ...more }: Partial<SelectLogDeps> & { isAsked?: boolean } = {},
+  ) => {
+    const it = {
+      name,
+      said: [] as string[],
+      settled: undefined as SelectedLog | undefined,
+      saved: false,
+      refusal: undefined as string | undefined,
+      discarded: [] as number[][],
+    };
     const deps: SelectLogDeps = {
       name,
       quorum: 3,
@@ -62,7 +73,13 @@ function world(last: number) {
         it.saved = true;
       },
       snapshotIndex: async () => 0,
-      rebuildAsked: async () => false,
+      obstacle: async () => undefined,
+      isRebuildAsked: async () => isAsked,
+      takeRequest: async (refusal) => {
+        isAsked = false;
+        it.refusal = refusal;
+      },
+      discarding: async (from, to) => void it.discarded.push([from, to]),
       waiting: (text) => it.said.push(text),
       ...more,
     };
@@ -104,20 +121,36 @@ describe("a server from whose copy the log goes on, and that was shown that it l
 
   test("an operator decides without it, no index that it was heard to hold is given out again", async () => {
     const { clock, logs, server } = world(90);
-    const c = server("c", held(85), { evidence, rebuildAsked: async () => true });
+    const c = server("c", held(85), { evidence, isAsked: true });
     await clock.advance(12_000);
-    expect(c.settled?.rebuilt).toBe(true);
+    expect([c.saved, c.settled?.verdict.kind, c.discarded]).toEqual([true, "adopt", [[86, 100]]]);
     expect(logs.found.at(-1)?.identity.base).toBe(100 + INDEX_GAP);
   });
 
   test("an operator decides without a server that was never heard, skips its indexes and counts its orphans", async () => {
     const { clock, logs, server } = world(80);
-    server("c", held(85), { rebuildAsked: async () => true });
+    server("c", held(85), { isAsked: true });
     await clock.advance(12_000);
     expect(logs.found.at(-1)?.identity.base).toBeGreaterThan(100);
     const a = server("a", held(100));
     await clock.advance(1000);
     expect(a.settled?.verdict).toEqual({ kind: "adopt", orphans: 15 });
+  });
+
+  test("without the nodes for a new log, a request is refused at once, and nothing is sealed", async () => {
+    const { clock, logs, server } = world(90);
+    let obstacle: string | undefined = "a node is missing";
+    const a = server("a", held(100), { quorum: 1, isAsked: true, obstacle: async () => obstacle });
+    await clock.advance(1);
+    expect(a.refusal).toBe("a node is missing");
+    await clock.advance(60_000);
+    expect([a.said.at(-1), logs.found.map(({ sealed }) => sealed)]).toEqual([
+      expect.stringContaining("a node is missing"),
+      [false],
+    ]);
+    obstacle = undefined;
+    await clock.advance(1000);
+    expect(logs.found.at(-1)?.identity.base).toBe(100);
   });
 
   test("the log turns out to hold it, follows", async () => {

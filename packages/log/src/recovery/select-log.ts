@@ -13,7 +13,8 @@
  * 4. The other servers wait for the new log. Without a quorum, all servers wait for an operator. Clients may have seen
  *    later indexes on the absent servers, so an operator's rebuild skips `INDEX_GAP` indexes. An operator's request
  *    also deletes a log that elects no leader, since such a log can be neither read nor sealed.
- * 5. A server that migrates its embedded log to a region without a log needs no quorum: no other server has its data.
+ * 5. Nothing is sealed or deleted while the new log could not be created. An operator's request is then refused at once.
+ * 6. A server that migrates its embedded log to a region without a log needs no quorum: no other server has its data.
  *
  * A rebuild is safe for these reasons:
  *
@@ -61,8 +62,14 @@ export interface SelectLogDeps {
   saveState(identity: LogIdentity): Promise<void>;
   /** Index of the newest snapshot of a log, 0 = none. */
   snapshotIndex(log: LogIdentity): Promise<number>;
-  /** Whether an operator asked this server to rebuild. */
-  rebuildAsked(): Promise<boolean>;
+  /** Why a new log cannot be created now, if that is known. */
+  obstacle(): Promise<string | undefined>;
+  /** Whether an operator's request for a rebuild is pending. */
+  isRebuildAsked(): Promise<boolean>;
+  /** Consumes that request: to act on it, or to refuse it for the given reason. */
+  takeRequest(refusal?: string): Promise<void>;
+  /** Called before an operator's rebuild discards entries that are known to exist, and that this server lacks. */
+  discarding(from: number, to: number): Promise<void>;
   /** Called with the reason whenever a round ends in waiting. */
   waiting(text: string): void;
 }
@@ -70,8 +77,6 @@ export interface SelectLogDeps {
 export interface SelectedLog {
   readonly identity: LogIdentity;
   readonly verdict: Verdict;
-  /** This server rebuilt the log. */
-  readonly rebuilt: boolean;
 }
 
 /** The delay between rounds resets to this minimum on progress, and otherwise doubles up to `ROUND_MS`. */
@@ -103,7 +108,6 @@ class LogSelection {
   #isAsked = false;
   #lastWarning = "";
   #pauseMs = ROUND_MIN_MS;
-  #rebuilt = false;
 
   constructor(deps: SelectLogDeps, signal: AbortSignal) {
     this.#deps = deps;
@@ -133,11 +137,12 @@ class LogSelection {
   async #round(): Promise<SelectedLog | undefined> {
     const { logger } = this.#deps;
     const own = this.#deps.position();
-    const found = await this.#list();
+    const isPending = await this.#screenRequest();
+    const found = await this.#list(isPending);
     const open = found.findLast(({ sealed }) => !sealed);
     const verdict = await this.#verdict(open, own);
     if (open !== undefined && (verdict.kind === "follow" || verdict.kind === "adopt")) {
-      return { identity: open.identity, verdict, rebuilt: this.#rebuilt };
+      return { identity: open.identity, verdict };
     }
     const report: Report = { name: this.#deps.name, position: own };
     if (found.length === 0 && own.identity?.id === EMBEDDED_LOG.id) {
@@ -147,7 +152,8 @@ class LogSelection {
     if (this.#inGracePeriod(verdict)) return undefined;
     this.#publish(report);
     const others = this.#reports();
-    const asked = this.#isAsked || (await this.#deps.rebuildAsked());
+    if (isPending) await this.#deps.takeRequest();
+    const asked = this.#isAsked || isPending;
     this.#isAsked = false;
     const best = mostAdvanced([report, ...others]) ?? report;
     const quorum = this.#deps.journalsNeeded?.(best.position) ?? this.#deps.quorum;
@@ -157,13 +163,23 @@ class LogSelection {
     else if (move.kind === "create") {
       if (await this.#deps.logs.create({ epoch: 0, id: "", base: 0 })) this.#pauseMs = ROUND_MIN_MS;
     } else {
+      const obstacle = asked ? undefined : await this.#deps.obstacle();
+      if (obstacle !== undefined) return void this.#wait(`${why}; ${obstacle}`);
       logger.warn({ why, last: own.last, servers: others.length + 1, asked }, "rebuilding the region's log");
       await this.#rebuild(found, [report, ...others, ...this.#known.values()], asked ? INDEX_GAP : 0);
     }
     return undefined;
   }
 
-  async #list(): Promise<FoundLog[]> {
+  /** Resolves with whether an operator's request is pending and can be carried out. */
+  async #screenRequest(): Promise<boolean> {
+    if (!(await this.#deps.isRebuildAsked())) return false;
+    const obstacle = await this.#deps.obstacle();
+    if (obstacle !== undefined) await this.#deps.takeRequest(obstacle);
+    return obstacle === undefined;
+  }
+
+  async #list(isPending: boolean): Promise<FoundLog[]> {
     const { logs, clock, logger } = this.#deps;
     const since = this.#leaderlessSince ?? clock.monotonicMs();
     this.#leaderlessSince = undefined;
@@ -173,7 +189,8 @@ class LogSelection {
       if (!(error instanceof LeaderlessLogError)) throw error;
       this.#leaderlessSince = since;
       if (clock.monotonicMs() - since < LEADERLESS_MS) throw error;
-      this.#isAsked ||= await this.#deps.rebuildAsked();
+      if (isPending) await this.#deps.takeRequest();
+      this.#isAsked ||= isPending;
       if (!this.#isAsked) throw error;
       logger.warn({ why: error.message }, "deleting the region's log in order to rebuild it");
       await error.remove();
@@ -214,18 +231,19 @@ class LogSelection {
     const held = reports.map(({ position }) => position);
     const identities = [...found.map(({ identity }) => identity), ...held.flatMap(({ identity }) => identity ?? [])];
     const snapshots = await Promise.all(identities.map((identity) => this.#deps.snapshotIndex(identity)));
+    const end = Math.max(0, ...found.map(({ last }) => last), ...held.map(({ last }) => last), ...snapshots);
     const identity = {
       epoch: 1 + Math.max(...identities.map(({ epoch }) => epoch)),
       id: random.id().slice(0, 8),
-      base: skipped + Math.max(0, ...found.map(({ last }) => last), ...held.map(({ last }) => last), ...snapshots),
+      base: skipped + end,
     };
     // Seal first, so that the old logs can acknowledge no more writes.
     for (const log of found) if (!log.sealed) await logs.seal(log.identity);
     await this.#deps.saveState(identity);
-    if (await logs.create(identity, skipped)) {
-      this.#rebuilt = true;
-      this.#deps.logger.warn({ ...identity }, "rebuilt the region's log");
-    }
+    // An automatic rebuild has heard every journal, so nobody has acknowledged the log's entries beyond them.
+    const { last } = this.#deps.position();
+    if (skipped > 0 && end > last) await this.#deps.discarding(last + 1, end);
+    if (await logs.create(identity, skipped)) this.#deps.logger.warn({ ...identity }, "rebuilt the region's log");
   }
 
   #hear(payload: Uint8Array): void {

@@ -6,14 +6,19 @@ import { ALIVE, LEFT } from "@steppe/regions";
 import type { RegionKeys } from "../keyring/keyring.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LogPeers } from "../replica/log-peers.ts";
+import type { LostEntries } from "../replica/lost-entries.ts";
 import type { OpenedReplica } from "../replica/open-replica.ts";
 import { catchUp } from "../replica/read.ts";
+import type { ServerSettings } from "../settings.ts";
+import { observeLogSync } from "./log-sync.ts";
 
 /** A server that needs longer to apply what the log holds is lagging. */
 const CATCH_UP_MS = 1500;
 
 export interface InspectorDeps {
+  readonly config: ServerSettings;
   readonly replica: OpenedReplica["replica"];
+  readonly lostEntries?: LostEntries | undefined;
   readonly membership: Membership;
   readonly keys: RegionKeys | undefined;
   readonly logPeers?: LogPeers | undefined;
@@ -29,14 +34,22 @@ export class RegionInspector {
 
   /** Tests this server. Never rejects. */
   async ownHealth(): Promise<ServerHealth> {
-    const { replica, membership, keys, logPeers, clock } = this.#deps;
-    const [ofNode, ofReplica] = await Promise.all([
+    const { config, replica, lostEntries, membership, keys, logPeers, clock } = this.#deps;
+    const [LogSync, losses = [], ofNode, ofReplica] = await Promise.all([
+      observeLogSync(config, logPeers !== undefined),
+      lostEntries?.unacknowledged(),
       logPeers?.problem(),
       catchUp(replica, false, CATCH_UP_MS, clock).catch((error: Error) => `cannot apply the log: ${error.message}`),
     ]);
     const keyring = keys?.monitor.status();
     const Problem = ofNode ?? ofReplica ?? (keyring?.Writable === false ? keyring.Problem : "");
-    return ServerHealth.create({ Name: membership.self.Name, Problem, LastIndex: replica.view.index });
+    return ServerHealth.create({
+      Name: membership.self.Name,
+      Problem,
+      LastIndex: replica.view.index,
+      LogSync,
+      LostEntries: losses.map(({ from, to }) => ({ From: from, To: to })),
+    });
   }
 
   /** Rejects while the log has no leader. Without `checksHealth`, no server is asked. */

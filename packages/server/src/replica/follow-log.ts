@@ -14,10 +14,11 @@ import {
 import { type Files, type Random, SteppeError } from "@steppe/model";
 import type { State } from "@steppe/state";
 import type { Compact } from "../compaction/compactor.ts";
+import { syncsOwnNats } from "../settings.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
-import { serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
+import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
 /** How a server with a disk of its own reaches its region's logs. */
 export interface LogAccess {
@@ -28,6 +29,8 @@ export interface LogAccess {
   readonly compact: Compact;
   /** To one of the logs, from the snapshots of this server. */
   upload?(log: LogIdentity): UploadSnapshot;
+  /** Why a new log cannot be created now, if that is known. */
+  obstacle?(): Promise<string | undefined>;
   /** Of what all of these use. */
   close(): Promise<void>;
 }
@@ -43,7 +46,7 @@ export async function selectAndFollowLog(
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
   refuseOtherRegion(region, store.about?.region, await store.journal.read(store.journal.first));
   const name = `${config.name}.${region}`;
-  const { logs, bus, openLog, kind, compact, upload, close } = await connect(store);
+  const { logs, bus, openLog, kind, compact, upload, obstacle, close } = await connect(store);
   const held = async () => {
     // What came over a connection that has ended meanwhile is taken in, or never, before the position is told.
     await clock.after(1);
@@ -71,12 +74,15 @@ export async function selectAndFollowLog(
         journalsNeeded: (best) => deps.logPeers?.journalsNeeded(best),
         position: () => store.position(),
         saveState: async (identity) => {
-          const state = await store.loadAll();
-          state.continueAt(identity.base);
+          const state = await store.loadForRebuild(identity.base);
           await logs.snapshots(identity).save(state.index, () => recordsOf(state));
         },
         snapshotIndex: (log) => logs.snapshots(log).newest(),
-        rebuildAsked: () => takeRebuildRequest(files, config.dataDir),
+        obstacle: async () => await obstacle?.(),
+        isRebuildAsked: () => isRebuildAsked(files, config.dataDir),
+        takeRequest: (refusal) => takeRebuildRequest(files, config.dataDir, refusal),
+        discarding: (from, to) =>
+          store.lostEntries.record({ epoch: store.position().identity?.epoch ?? 0, from, to }, [], logger),
         waiting: say,
         evidence: deps.lost?.evidence,
       },
@@ -84,7 +90,7 @@ export async function selectAndFollowLog(
     );
     const { identity } = settled;
     const log = await openLog(identity);
-    await store.follow(log, settled);
+    await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
     say("following");
     const { journal } = store;
     const fence = new Fence({ name, quorum, bus, clock, logger, others, log, own: held });
@@ -123,6 +129,8 @@ export async function selectAndFollowLog(
 /** The snapshot first: until the last moment the region goes on, and a failure changes nothing. */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
+  // They describe the logs of the region that saved the snapshot, and what a restore discards is no loss.
+  state.rebuildSources = [];
   state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));
   const identity = { epoch, id: random.id().slice(0, 8), base: state.index };

@@ -9,6 +9,7 @@ import {
   type SelectedLog,
   SnapshotFolder,
   type SnapshotMeta,
+  type Verdict,
 } from "@steppe/log";
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
@@ -23,6 +24,8 @@ import {
   readHead,
   readOldHead,
 } from "../upgrade/incomplete-snapshots.ts";
+import { LostEntries, lostCommands } from "./lost-entries.ts";
+import { addSource, type Comparison, compareWithSources, recordsOf } from "./rebuild-source.ts";
 
 export interface LocalStoreOptions {
   readonly files: Files;
@@ -39,6 +42,7 @@ export interface LocalStoreOptions {
 export class LocalStore {
   readonly journal: Journal;
   readonly snapshots: SnapshotFolder;
+  readonly lostEntries: LostEntries;
   readonly #options: LocalStoreOptions;
   /** Of the snapshot; undefined: none, the journal begins with the log. */
   #about: SnapshotMeta | undefined;
@@ -52,6 +56,7 @@ export class LocalStore {
     this.#options = options;
     this.journal = journal;
     this.snapshots = snapshots;
+    this.lostEntries = new LostEntries(options.files, options.folder);
     this.#about = about;
   }
 
@@ -87,6 +92,16 @@ export class LocalStore {
     return await decodeSnapshotPieces(this.snapshots.records(this.#about.index));
   }
 
+  /** The state with which a log that is rebuilt from this server's data begins, at index `base`. */
+  async loadForRebuild(base: number): Promise<State> {
+    const state = await this.loadAll();
+    const { identity, last } = this.position();
+    if (identity !== undefined)
+      state.rebuildSources = await addSource(state.rebuildSources, identity, last, this.journal);
+    state.continueAt(base);
+    return state;
+  }
+
   /** The state as of the last entry of the journal. */
   async loadAll(): Promise<State> {
     const missing = await this.#repair();
@@ -104,8 +119,9 @@ export class LocalStore {
   /**
    * Makes ready to follow a log: what is held is kept where the log goes on from it, else the log's
    * own snapshot takes its place. Afterwards the journal takes the record after `position().last`.
+   * `isSynced`: whether the log is known to sync each entry, so that only a rebuild can have discarded any.
    */
-  async follow(log: RegionLog, { verdict, rebuilt }: SelectedLog): Promise<void> {
+  async follow(log: RegionLog, { verdict }: SelectedLog, isSynced = false): Promise<void> {
     const { logger } = this.#options;
     const first = await log.firstIndex();
     const { identity, last } = this.position();
@@ -115,20 +131,45 @@ export class LocalStore {
         await this.journal.restart(log.identity, last);
       return;
     }
-    const orphans = verdict.kind === "adopt" ? verdict.orphans : 0;
-    if (orphans > 0) {
-      const text = "the region's log was rebuilt without entries that this server has; moving its journal aside";
-      logger.error({ entries: orphans, last, ...log.identity }, text);
-    }
     const snapshot = await loadCompleteSnapshot(log, () => this.#isAccepted(), logger);
     const begins = snapshot?.index ?? 0;
     if (begins + 1 < first) throw new Error(`the log begins at ${first}, and its newest snapshot ends at ${begins}`);
-    if (snapshot !== undefined) await this.saveSnapshot(decodeSnapshot(snapshot.data), log.identity);
-    // Another server rebuilt from its own journal. That this one held no more does not say that it held the same.
-    const mayHoldOthers = verdict.kind === "adopt" && !rebuilt;
-    await this.journal.restart(log.identity, begins, mayHoldOthers);
+    const state = snapshot === undefined ? new State() : decodeSnapshot(snapshot.data);
+    const mayHaveOthers = !goesOn && (await this.#accountForJournal(state, verdict, isSynced));
+    if (snapshot !== undefined) await this.saveSnapshot(state, log.identity);
+    await this.journal.restart(log.identity, begins, mayHaveOthers);
     if (snapshot === undefined) await this.#forgetSnapshots();
     logger.info({ index: begins, ...log.identity }, "starting from the snapshot stored with the log");
+  }
+
+  /**
+   * Before `state` replaces this server's data: reports the journal's entries that `state` lacks. Resolves with whether
+   * the journal may have any, and must therefore be kept.
+   */
+  async #accountForJournal(state: State, verdict: Verdict, isSynced: boolean): Promise<boolean> {
+    const { logger } = this.#options;
+    const own = this.position();
+    const { identity, last } = own;
+    if (identity === undefined) return false;
+    const found: Comparison =
+      verdict.kind === "adopt"
+        ? await compareWithSources(state.rebuildSources, { ...own, identity }, this.journal)
+        : { kind: "too old" };
+    if (found.kind === "kept") return false;
+    const orphans = verdict.kind === "adopt" ? verdict.orphans : 0;
+    const from = found.kind === "discarded" ? found.from : last - orphans + 1;
+    if (from <= last) {
+      const commands = await lostCommands(recordsOf(this.journal, from, last), state);
+      const isLoss = commands.length > 0 || from < this.journal.first;
+      if (isLoss) await this.lostEntries.record({ epoch: identity.epoch, from, to: last }, commands, logger);
+      return isLoss;
+    }
+    if (found.kind === "no source") return true;
+    if (isSynced || (await this.journal.markAt(last)) === undefined) return false;
+    const text =
+      "the log no longer reaches back to this server's last entry, and may have lost it; keeping the journal";
+    logger.warn({ last }, text);
+    return true;
   }
 
   /**

@@ -3,6 +3,7 @@ import {
   connectNats,
   createNatsBus,
   type JetStreamLogOptions,
+  lacksNodesFor,
   type NatsConnection,
   type NatsOptions,
   openJetStreamLog,
@@ -81,9 +82,24 @@ export async function openJournaled(deps: RegionDeps): Promise<RegionConnection>
       kind: "jetstream",
       compact,
       upload: (identity) => uploadTo(identity, config),
+      obstacle: () => missingNodes(connection, deps),
       close: () => connection.close(),
     };
   });
+}
+
+/** NATS places a replica only on a node that it has heard of since its start. Rejects while NATS does not answer. */
+async function missingNodes(connection: NatsConnection, { config, logPeers }: RegionDeps): Promise<string | undefined> {
+  const { replicas } = natsOf(config);
+  const running = logPeers?.live().size;
+  if (replicas <= (running ?? 1)) return undefined;
+  const probe = lacksNodesFor(connection, config.region, replicas);
+  if (running === undefined) {
+    return (await probe) ? `a new log needs ${replicas} running NATS nodes. Start the missing ones` : undefined;
+  }
+  // A cluster that does not answer is reset, which needs all these servers too.
+  if (!(await probe.catch(() => true))) return undefined;
+  return `a new log needs ${replicas} running servers. Start the missing ones, or replacements with empty data directories`;
 }
 
 async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {

@@ -17,10 +17,12 @@ export interface LogStatus {
 }
 
 const REQUEST = "rebuild-asked";
+const REFUSAL = "rebuild-refused";
 const RESET = "acl-bootstrap-reset";
 const STATUS = "log-status.json";
 
 export async function askForRebuild(files: Files, dataDir: string): Promise<void> {
+  await files.remove(`${serverFolder(dataDir)}/${REFUSAL}`);
   await replaceFile(files, `${serverFolder(dataDir)}/${REQUEST}`, new TextEncoder().encode("rebuild\n"));
 }
 
@@ -28,11 +30,16 @@ export async function isRebuildAsked(files: Files, dataDir: string): Promise<boo
   return (await files.size(`${serverFolder(dataDir)}/${REQUEST}`)) !== undefined;
 }
 
-/** Whether an operator asked; asked once, it counts once. */
-export async function takeRebuildRequest(files: Files, dataDir: string): Promise<boolean> {
-  if (!(await isRebuildAsked(files, dataDir))) return false;
-  await files.remove(`${serverFolder(dataDir)}/${REQUEST}`);
-  return true;
+/** A request counts once. `refusal`: why the server does not act on it. */
+export async function takeRebuildRequest(files: Files, dataDir: string, refusal?: string): Promise<void> {
+  const folder = serverFolder(dataDir);
+  if (refusal !== undefined) await replaceFile(files, `${folder}/${REFUSAL}`, new TextEncoder().encode(refusal));
+  await files.remove(`${folder}/${REQUEST}`);
+}
+
+export async function readRebuildRefusal(files: Files, dataDir: string): Promise<string | undefined> {
+  const path = `${serverFolder(dataDir)}/${REFUSAL}`;
+  return (await files.size(path)) === undefined ? undefined : new TextDecoder().decode(await files.read(path));
 }
 
 export async function writeLogStatus(files: Files, dataDir: string, status: LogStatus): Promise<void> {

@@ -1,8 +1,15 @@
 // The operator's side of `operator log rebuild`: leaves a request in a server's data directory, and watches what comes of it.
 import { type Clock, MILLISECOND } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
-import { inspectLog } from "./inspect-log.ts";
-import { askForRebuild, isRebuildAsked, readLogStatus, serverFolder, takeRebuildRequest } from "./operator-files.ts";
+import { inspectLog, notAJournaledServer } from "./inspect-log.ts";
+import {
+  askForRebuild,
+  isRebuildAsked,
+  readLogStatus,
+  readRebuildRefusal,
+  serverFolder,
+  takeRebuildRequest,
+} from "./operator-files.ts";
 
 const POLL_MS = 200;
 /** A server that needs a rebuild says so within this time: it waits out one NATS election first. */
@@ -28,9 +35,7 @@ export async function requestRebuild(
 ): Promise<number> {
   const files = createFiles();
   const before = await readLogStatus(files, dataDir);
-  if (before === undefined) {
-    throw new Error(`${serverFolder(dataDir)} is not the directory of a server that keeps a journal of a log in NATS`);
-  }
+  if (before === undefined) throw notAJournaledServer(dataDir);
   const { identity } = await inspectLog(dataDir);
   if (identity === undefined && !(await hasSnapshot(dataDir))) {
     throw new Error("this server has no journal or snapshot to rebuild the log from; run this on one that has");
@@ -45,6 +50,8 @@ export async function requestRebuild(
   try {
     for (;;) {
       await clock.after(POLL_MS, signal);
+      const refusal = await readRebuildRefusal(files, dataDir);
+      if (refusal !== undefined) throw new Error(`the log was not rebuilt, and nothing was deleted: ${refusal}`);
       const { status, time } = (await readLogStatus(files, dataDir)) ?? before;
       const hasReacted = time !== before.time;
       if (hasReacted && status === "following") break;

@@ -19,7 +19,7 @@ export function cutLog(index: number): RegionLog {
   return log as RegionLog;
 }
 
-export const FOLLOW = { identity: FIRST, verdict: { kind: "follow" }, rebuilt: false } as const;
+export const FOLLOW = { identity: FIRST, verdict: { kind: "follow" } } as const;
 
 export async function storeWith(folder: string, entries: number): Promise<LocalStore> {
   const store = await openLocalStore({ files: createFiles(), folder, region: "eu", logger: silentLogger });

@@ -38,6 +38,7 @@ export const autopilot = apiCommand({
       facts([
         ["Healthy", health.Healthy],
         ["Failure Tolerance", health.FailureTolerance],
+        ["Log Sync", health.LogSync ?? "unknown"],
       ]),
     );
     const columns: Column<(typeof health.LogReplicas)[number]>[] = [

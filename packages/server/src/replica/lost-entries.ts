@@ -1,0 +1,93 @@
+// The record of log entries that a rebuild has discarded: one file in `<data_dir>/server/lost` for each loss. The file's
+// name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming its file.
+import { type LogRecord, replaceFile } from "@steppe/log";
+import { type Files, formatTime, type Logger } from "@steppe/model";
+import { type Command, Entry } from "@steppe/proto";
+import type { State } from "@steppe/state";
+
+const UNACKNOWLEDGED = /^epoch-(\d+)-indexes-(\d+)-to-(\d+)\.jsonl$/;
+
+export interface Loss {
+  /** Of the log that had the entries. */
+  readonly epoch: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+export type RecordedLoss = Loss & { readonly path: string };
+
+export function describeLoss({ from, to }: Pick<Loss, "from" | "to">): string {
+  return from === to ? `log entry ${from} was lost` : `log entries ${from} to ${to} were lost`;
+}
+
+export class LostEntries {
+  readonly #files: Files;
+  readonly #folder: string;
+  /** Spares health checks the disk, which may hang, while nothing is lost. */
+  #isKnownEmpty = false;
+
+  /** `folder`: the server's. */
+  constructor(files: Files, folder: string) {
+    this.#files = files;
+    this.#folder = `${folder}/lost`;
+  }
+
+  async unacknowledged(): Promise<RecordedLoss[]> {
+    if (this.#isKnownEmpty) return [];
+    const losses = (await this.#files.list(this.#folder)).flatMap((name) => {
+      const [, epoch, from, to] = UNACKNOWLEDGED.exec(name) ?? [];
+      const path = `${this.#folder}/${name}`;
+      return epoch === undefined ? [] : [{ epoch: Number(epoch), from: Number(from), to: Number(to), path }];
+    });
+    this.#isKnownEmpty = losses.length === 0;
+    return losses;
+  }
+
+  /** Resolves with the losses under their new paths. */
+  async acknowledge(): Promise<RecordedLoss[]> {
+    const acknowledged: RecordedLoss[] = [];
+    for (const loss of await this.unacknowledged()) {
+      const path = loss.path.replace(/jsonl$/, "acknowledged.jsonl");
+      await this.#files.rename(loss.path, path);
+      await this.#files.syncFolder(this.#folder);
+      acknowledged.push({ ...loss, path });
+    }
+    return acknowledged;
+  }
+
+  /** Durable once it resolves. `commands` are lines of `lostCommands`; none if this server never had the entries. */
+  async record(loss: Loss, commands: readonly string[], logger: Logger): Promise<void> {
+    const path = `${this.#folder}/epoch-${loss.epoch}-indexes-${loss.from}-to-${loss.to}.jsonl`;
+    await this.#files.makeFolder(this.#folder);
+    await replaceFile(this.#files, path, Buffer.concat(commands.map((line) => Buffer.from(`${line}\n`))));
+    this.#isKnownEmpty = false;
+    const text = `${describeLoss(loss)} when the region's log was rebuilt`;
+    logger.error({ ...loss, commands: commands.length, path }, `${text}; see "steppe operator log status"`);
+  }
+}
+
+/** A line of JSON for each command of the records that changes data, and that `state` has not applied since. */
+export async function lostCommands(records: AsyncIterable<LogRecord>, state: State): Promise<string[]> {
+  const lines: string[] = [];
+  for await (const { index, payload } of records) {
+    const { Time, Commands } = Entry.decode(payload);
+    for (const { RequestID, Kind } of Commands) {
+      if (!changesData(Kind) || state.outcomeOf(RequestID) !== undefined) continue;
+      const line = { Index: index, Time: formatTime(Time), RequestID, Kind: Kind?.$case, Command: Kind?.value };
+      lines.push(JSON.stringify(line, bytesAsBase64));
+    }
+  }
+  return lines;
+}
+
+/** An idle region writes only leases, and the no-op entries of reads. */
+function changesData(kind: Command["Kind"]): boolean {
+  if (kind?.$case === "Barrier") return kind.value.Keys !== undefined;
+  return kind?.$case !== "ClaimLease" && kind?.$case !== "ReleaseLease";
+}
+
+/** Reads `this`, because a Buffer has already been converted when `value` arrives. */
+function bytesAsBase64(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const original = this[key];
+  return original instanceof Uint8Array ? Buffer.from(original).toString("base64") : value;
+}

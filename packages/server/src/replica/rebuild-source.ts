@@ -1,0 +1,64 @@
+// A rebuild keeps one server's journal. The rebuilt state records that journal's checksums, and so does every later
+// snapshot. Each other server can then find exactly which of its own entries the rebuild has discarded.
+import { type Journal, type LogIdentity, type LogRecord, markOf, type Position, sameLog } from "@steppe/log";
+import type { RebuildSource } from "@steppe/proto";
+
+/** More entries than lie between two snapshots by default. Each costs 5 bytes in every snapshot. */
+const CHECKSUMS_MAX = 32_768;
+/** A server may miss several rebuilds in a row. */
+const SOURCES_MAX = 3;
+
+type ReadableJournal = Pick<Journal, "first" | "last" | "read">;
+
+export type Comparison =
+  | { readonly kind: "kept" }
+  | { readonly kind: "discarded"; readonly from: number }
+  /** The checksums do not reach back to the journal's last entry. */
+  | { readonly kind: "too old" }
+  /** The log was restored from a snapshot, or rebuilt by a release that records no source. */
+  | { readonly kind: "no source" };
+
+/** The sources of a state that is rebuilt from `journal`, which follows `log` up to index `last`. */
+export async function addSource(
+  sources: readonly RebuildSource[],
+  log: LogIdentity,
+  last: number,
+  journal: ReadableJournal,
+): Promise<RebuildSource[]> {
+  const Checksums: number[] = [];
+  for await (const record of recordsOf(journal, last - CHECKSUMS_MAX + 1, last)) Checksums.push(markOf(record).crc);
+  return [...sources, { Epoch: log.epoch, LogID: log.id, Base: log.base, Last: last, Checksums }].slice(-SOURCES_MAX);
+}
+
+/** Compares a server's journal, of the log `own.identity`, with the journals from which later logs were rebuilt. */
+export async function compareWithSources(
+  sources: readonly RebuildSource[],
+  own: Position & { readonly identity: LogIdentity },
+  journal: ReadableJournal,
+): Promise<Comparison> {
+  const source = sources.find(({ Epoch, LogID, Base }) =>
+    sameLog(own.identity, { epoch: Epoch, id: LogID, base: Base }),
+  );
+  if (source === undefined) {
+    // A rebuild from an older log, or from a rival of the same epoch, has none of this log's entries.
+    const isBypassed = (sources.at(-1)?.Epoch ?? Number.POSITIVE_INFINITY) <= own.identity.epoch;
+    return isBypassed ? { kind: "discarded", from: own.identity.base + 1 } : { kind: "no source" };
+  }
+  const first = source.Last - source.Checksums.length + 1;
+  let isCompared = false;
+  for await (const record of recordsOf(journal, first, source.Last)) {
+    if (markOf(record).crc !== source.Checksums[record.index - first]) return { kind: "discarded", from: record.index };
+    isCompared = true;
+  }
+  if (own.last > source.Last) return { kind: "discarded", from: source.Last + 1 };
+  return { kind: isCompared ? "kept" : "too old" };
+}
+
+/** The journal's records within a range of indexes, as far as it has them. */
+export async function* recordsOf(journal: ReadableJournal, from: number, to: number): AsyncGenerator<LogRecord> {
+  for (let next = Math.max(from, journal.first, 1); next <= Math.min(to, journal.last); ) {
+    const records = await journal.read(next);
+    yield* records.filter(({ index }) => index <= to);
+    next += records.length;
+  }
+}
