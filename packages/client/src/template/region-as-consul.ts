@@ -13,7 +13,12 @@ export function regionAsConsul(queries: Queries, ask: Ask): ConsulData {
       const variable = ask(queries.variable(path), (found) => !waits || own(found?.Items ?? {}, name) !== undefined);
       return variable && own(variable.Items, name);
     },
-    below: (prefix) => keysBelow(queries, ask, prefix),
+    below: (prefix, waits) => {
+      const pairs = keysBelow(queries, ask, prefix);
+      // A listed variable may just have been deleted, so it is the keys that count.
+      ask(queries.variables(prefix), () => !waits || pairs.length > 0);
+      return pairs;
+    },
     service: (text) => serviceNamed(queries, ask, text),
     services: () => (ask(queries.services("")) ?? []).map(({ ServiceName, Tags }) => ({ Name: ServiceName, Tags })),
   };

@@ -97,6 +97,18 @@ describe("before the start", () => {
     expect(statSync(join(runner.root, "main/secrets/deep/out")).mode & 0o777).toBe(0o600);
   });
 
+  test.each(["safeLs", "safeTree"])("%s waits for a key, and keeps the file when the last one goes", async (name) => {
+    region.setVariable("application", { other: "x" });
+    await run({ EmbeddedTmpl: `{{ range ${name} "app" }}{{ .Key }}={{ .Value }}{{ end }}` });
+    expect(state.State).toBe("pending");
+    for (const items of [{ port: "80" }, undefined]) {
+      region.setVariable("app", items);
+      await settle();
+      await clock.advance(20_000);
+      expect([state.State, state.Restarts, file()]).toEqual(["running", 0, "port=80"]);
+    }
+  });
+
   test("the task waits for a variable that is not there, and the user is told", async () => {
     await run({ EmbeddedTmpl: '{{ with nomadVar "nomad/jobs/example" }}{{ .password }}{{ end }}' });
     expect(state.State).toBe("pending");
