@@ -81,7 +81,7 @@ export class Callers {
     if (!isIdentity(secret)) return secret.startsWith("alloc:") ? workloadOfNode(this.#view, secret) : undefined;
     const claims = this.#checked.get(secret);
     if (claims === undefined || claims.expires <= this.#clock.wallNs()) throw denied("workload identity expired");
-    return { allocation: runningAllocation(this.#view, claims.allocId), task: claims.task, isNode: false };
+    return { allocation: runningAllocation(this.#view, claims.allocId, claims.task), task: claims.task, isNode: false };
   }
 
   #lookAt(workload: WorkloadCaller, secret: string): Caller {

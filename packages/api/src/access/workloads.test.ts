@@ -2,12 +2,13 @@
 
 import { type HttpAnswer, type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { AllocationUpdate, RegisterJob, WorkloadIdentity } from "@steppe/proto";
+import { AllocationUpdate, RegisterJob, TaskState, WorkloadIdentity } from "@steppe/proto";
 import { eventually } from "@steppe/runtime/internal";
-import { LOG_FEATURES } from "@steppe/state";
+import { type AllocationView, LOG_FEATURES, type StateView } from "@steppe/state";
 import { planFor } from "@steppe/state/internal";
 import { createLocalJWKSet, decodeJwt, generateKeyPair, jwtVerify, SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { hasIdentity } from "./workloads.ts";
 
 const NODE = { ID: "n1", SecretID: "node-secret" };
 const CLOUD = WorkloadIdentity.create({
@@ -139,4 +140,21 @@ test("what nobody here signed, or what has ended: refused", async () => {
   await region.run({ $case: "UpdateAllocations", value: { Updates: [ended] } });
   const others = [`alloc:${allocations.get("shop")}:another`, `alloc:none:${NODE.SecretID}`, "eyJ.x.y"];
   for (const token of [forged, bank, ...others]) expect(await statusOf(token, "/v1/vars")).toBe(403);
+});
+
+test("a task that outlasts its allocation's failure keeps its identity for a day at most, and while its node is ready", async () => {
+  await place("late", 9);
+  const [ID = "", { view }] = [allocations.get("late"), region.replica];
+  const TaskStates = { web: TaskState.create({ State: "running" }) };
+  const failed = AllocationUpdate.create({ ID, ClientStatus: "failed", TaskStates });
+  await region.run({ $case: "UpdateAllocations", value: { Updates: [failed] } });
+  const tokens = [await identityOf("late"), `alloc:${ID}/web:${NODE.SecretID}`, `alloc:${ID}/other:${NODE.SecretID}`];
+  expect(await Promise.all(tokens.map((it) => statusOf(it, "/v1/vars")))).toEqual([200, 200, 403]);
+
+  const allocation = view.allocations.get(ID) as AllocationView;
+  const holdsAfter = (hours: number, Status: string) => {
+    const later = { time: allocation.ModifyTime + hours * 3600e9, nodes: { get: () => ({ Status }) } };
+    return hasIdentity(later as unknown as StateView, allocation, "web");
+  };
+  expect([holdsAfter(23, "ready"), holdsAfter(25, "ready"), holdsAfter(0, "down")]).toEqual([true, false, false]);
 });

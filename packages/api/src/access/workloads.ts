@@ -14,11 +14,14 @@ export interface WorkloadCaller {
 /** The allocation, its task and the node's secret. */
 const SECRET = /^alloc:([^:/]+)(?:\/(.*))?:([^:]+)$/;
 
+/** Counted from the allocation's last change. */
+const AFTER_FAILURE_NS = 24 * 3600e9;
+
 /** Undefined for a secret of another kind. Throws `permission-denied` when the node does not run the allocation. */
 export function workloadOfNode(view: StateView, secret: string): WorkloadCaller | undefined {
   const [, allocId = "", task = "", nodeSecret] = SECRET.exec(secret) ?? [];
   if (nodeSecret === undefined) return undefined;
-  const allocation = runningAllocation(view, allocId);
+  const allocation = runningAllocation(view, allocId, task);
   if (view.nodes.get(allocation.NodeID)?.SecretID !== nodeSecret) {
     throw denied("the allocation is not running on this node");
   }
@@ -26,10 +29,24 @@ export function workloadOfNode(view: StateView, secret: string): WorkloadCaller 
 }
 
 /** Throws `permission-denied`: whoever asks for an allocation may do so as long as it runs. */
-export function runningAllocation(view: StateView, allocId: string): AllocationView {
+export function runningAllocation(view: StateView, allocId: string, task: string): AllocationView {
   const allocation = view.allocations.get(allocId);
-  if (allocation === undefined || allocation.clientTerminal) throw denied("the allocation is no longer running");
+  if (allocation === undefined || !hasIdentity(view, allocation, task))
+    throw denied("the allocation is no longer running");
   return allocation;
+}
+
+/**
+ * An allocation is reported as failed before its poststop tasks run, so a task keeps its identity until it is dead itself.
+ * Only its node can report that, so the node must be ready, and `AFTER_FAILURE_NS` is for one that has forgotten the task.
+ * An empty `task` stands for any.
+ */
+export function hasIdentity(view: StateView, allocation: AllocationView, task: string): boolean {
+  if (!allocation.clientTerminal) return true;
+  const { ClientStatus, NodeID, ModifyTime, TaskStates } = allocation;
+  if (ClientStatus !== "failed" || view.nodes.get(NodeID)?.Status !== "ready") return false;
+  if (view.time - ModifyTime > AFTER_FAILURE_NS) return false;
+  return Object.entries(TaskStates).some(([name, { State }]) => State !== "dead" && (task === "" || task === name));
 }
 
 /** As with Nomad: the variables of its job, its group and itself, each under `nomad/jobs`. */

@@ -3,6 +3,7 @@ import { type Call, isReportedIds, type Logger, reportedIds, SteppeError } from 
 import { type AllocationReports, type Node, type NodeIdentity, NodePool } from "@steppe/proto";
 import type { NodeAgentsService } from "@steppe/regions";
 import type { CutOff, Identities, IntroductionConfig, Replica, Writer } from "@steppe/server";
+import { hasIdentity } from "../access/workloads.ts";
 import type { NodeCalls } from "./node-calls.ts";
 import { NodeStream, type NodeStreams } from "./node-streams.ts";
 
@@ -105,7 +106,7 @@ export function createNodeAgents(deps: NodeAgentDeps): NodeAgentsService {
       checkSecret(Node);
       if (deps.identities === undefined) throw new SteppeError("refused", "this region has no keyring");
       const allocation = view.allocations.get(AllocID);
-      if (allocation === undefined || allocation.NodeID !== Node.NodeID || allocation.clientTerminal) {
+      if (allocation === undefined || allocation.NodeID !== Node.NodeID || !hasIdentity(view, allocation, TaskName)) {
         throw new SteppeError("not-found", "allocation not found");
       }
       return await deps.identities.sign(allocation, TaskName, IdentityName);
