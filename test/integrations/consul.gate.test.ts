@@ -1,9 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: HCL interpolations
 // A real `consul`, found on PATH: the contract, and the services of jobs on a real agent.
 import { text } from "node:stream/consumers";
-import { eventually } from "@steppe/runtime/internal";
+import { eventually, until } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { jobFile } from "../nomad-parity/job-file.ts";
+import { jobFile, STDOUT } from "../nomad-parity/job-file.ts";
 import { call, type Json, watchUntil } from "../support/api.ts";
 import { type Agent, startAgent } from "../support/steppe.ts";
 import { consulContract } from "./consul-contract.ts";
@@ -69,4 +69,25 @@ test.concurrent("a script check that exits with 1 is a warning", async () => {
   await eventually("Consul has the result", async () => {
     expect(await consul.api("GET", "health/checks/warned")).toMatchObject([{ Status: "warning" }]);
   });
+});
+
+test.concurrent("Consul has no service of a task that shuts down for a restart, and has it again afterwards", async () => {
+  const script = "trap 'echo signalled' INT; echo ready; while :; do sleep 0.1; done";
+  const JobHCL = jobFile({ id: "slow", script, task: 'kill_timeout = "30s"\nservice { name = "slow" }' });
+  const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });
+  await call("PUT", `${agent.http}/v1/jobs`, { Job });
+  const [{ ID }] = (await watchUntil(`${agent.http}/v1/job/slow/allocations`, (all) => all.length > 0)).body;
+  const isListed = async () =>
+    Object.values<Json>(await consul.api("GET", "agent/services")).some((it) => it.Service === "slow");
+  const printed = async (word: string) =>
+    (await call("GET", `${agent.http}/v1/client/fs/cat/${ID}?path=${STDOUT}`)).text.includes(word);
+  await until("it is ready and listed", async () => (await printed("ready")) && (await isListed()));
+
+  const restarted = call("PUT", `${agent.http}/v1/client/allocation/${ID}/restart`, {});
+  await until("it is signalled and unlisted", async () => (await printed("signalled")) && !(await isListed()));
+  const { body } = await call("GET", `${agent.http}/v1/allocation/${ID}`);
+  expect(body.TaskStates.main).toMatchObject({ State: "running", Restarts: 0 });
+  await call("PUT", `${agent.http}/v1/client/allocation/${ID}/signal`, { Signal: "SIGTERM" });
+  expect(await restarted).toMatchObject({ status: 200 });
+  await until("it is listed again", isListed);
 });

@@ -84,6 +84,7 @@ export { allocatedResources, type GroupResources, groupResources, wholeCores } f
 export { backoffMs, exponentialMs, RETRY_MS, retry } from "./retry.ts";
 export { sameMessage } from "./same.ts";
 export type { Call, CallerAccess, Service, ServiceDefinition } from "./service.ts";
+export { isShuttingDown } from "./shutting-down.ts";
 export {
   FENCING_DRIVERS,
   type SingletonPolicy,

@@ -72,6 +72,8 @@ export const LOG_FEATURES = {
   admittedLaunches: 15,
   /** A job keeps its newest stable version, and forgets the groups that none of its versions or allocations has. */
   jobHistory: 16,
+  /** A task's services are deregistered while it shuts down for a restart, or waits out its shutdown delay. */
+  taskShutdown: 16,
   /** Added the `ReadIndex` of optimistic writes. */
   readIndex: 16,
   /** Garbage collection can delete expired one-time tokens. */

@@ -44,7 +44,14 @@ import { NodePoolTable } from "./tables/node-pools.ts";
 import { isUsable, NodeTable } from "./tables/nodes.ts";
 import { OutboxTable } from "./tables/outbox.ts";
 import { OutcomeTable, REMEMBER_LONG_NS } from "./tables/outcomes.ts";
-import { failingServicesOf, isWindingDown, NO_SERVICES, offersServices, servicesOf } from "./tables/registrations.ts";
+import {
+  failingServicesOf,
+  isWindingDown,
+  NO_SERVICES,
+  offersServices,
+  servicesOf,
+  shuttingDownServicesOf,
+} from "./tables/registrations.ts";
 import { RootKeyTable } from "./tables/root-keys.ts";
 import { ServiceTable, serviceKey } from "./tables/services.ts";
 import { SharedParts } from "./tables/shared-parts.ts";
@@ -53,6 +60,9 @@ import { TaskForms } from "./tables/task-forms.ts";
 import { TextPool } from "./tables/text-pool.ts";
 import { VariableTable } from "./tables/variables.ts";
 import { failsOver, wantedCount } from "./wanted-count.ts";
+
+/** By ID. A registration is undefined while its task shuts down, so that its return counts as a change. */
+type Offered = ReadonlyMap<string, ServiceRegistration | undefined>;
 
 /**
  * A region's whole state, and the write methods that commands are built from. Each method keeps the derived data
@@ -272,26 +282,26 @@ export class State {
   }
 
   /** The service registrations derived from the allocation's current state; undefined if its group declares none. */
-  #offered(allocation: AllocationState): ReadonlyMap<string, ServiceRegistration> | undefined {
+  #offered(allocation: AllocationState): Offered | undefined {
     const group = groupOf(allocation.Job, allocation.TaskGroup);
     if (group === undefined || !offersServices(group)) return undefined;
-    return servicesOf(allocation, this.nodes.get(allocation.NodeID));
+    const node = this.nodes.get(allocation.NodeID);
+    const offered: Map<string, ServiceRegistration | undefined> = servicesOf(allocation, node);
+    if (logSupports(this.logVersion, "taskShutdown"))
+      for (const id of shuttingDownServicesOf(allocation, node).keys()) offered.set(id, undefined);
+    return offered;
   }
 
   /**
    * Registers the allocation's new and changed services, and deregisters those that it no longer offers. Unchanged
    * services are skipped, so that a registration deleted by a user does not reappear.
    */
-  #syncServices(
-    step: Step,
-    allocation: AllocationState,
-    before: ReadonlyMap<string, ServiceRegistration> = NO_SERVICES,
-  ): void {
+  #syncServices(step: Step, allocation: AllocationState, before: Offered = NO_SERVICES): void {
     const all = this.#offered(allocation) ?? NO_SERVICES;
     const isWithdrawn = all.size > 0 && logSupports(this.logVersion, "groupEnd") && isWindingDown(allocation);
     const after = isWithdrawn ? NO_SERVICES : all;
     for (const [id, offered] of after) {
-      if (same(offered, before.get(id))) continue;
+      if (offered === undefined || same(offered, before.get(id))) continue;
       const CreateIndex = this.services.byId.get(id)?.CreateIndex ?? step.index;
       const registration = { ...offered, CreateIndex, ModifyIndex: step.index };
       this.services.put(registration);
@@ -302,7 +312,7 @@ export class State {
       this.indexes.change("services", step.index);
     }
     for (const id of before.keys()) {
-      const known = after.has(id) ? undefined : this.services.byId.get(id);
+      const known = after.get(id) === undefined ? this.services.byId.get(id) : undefined;
       if (known !== undefined) this.removeService(step, known);
     }
   }

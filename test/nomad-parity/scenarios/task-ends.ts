@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Json } from "../../support/api.ts";
-import { jobFile, NO_RETRY, ON_FIRST_NODE, QUICK_UPDATE, STDOUT, taskBlock } from "../job-file.ts";
+import { jobFile, NO_RETRY, ON_FIRST_NODE, QUICK_UPDATE, STDOUT, taskBlock, templateBlock } from "../job-file.ts";
 import type { Scenario, Scenarios } from "../scenario.ts";
 import type { Session } from "../session.ts";
 
@@ -39,6 +39,33 @@ function ending(exitCode: number, leader: "main" | "boss"): Scenario {
   };
 }
 
+/** The task outlasts its signal until the scenario has seen its service go. */
+function restarting(cause: "request" | "template"): Scenario {
+  return async (s) => {
+    const variable = "/v1/var/nomad/jobs/app";
+    const untilListed = (count: number) => s.until("/v1/service/web", (all) => (all ?? []).length === count);
+    const text = '{{ with nomadVar "nomad/jobs/app" }}{{ .word }}{{ end }}';
+    const template = templateBlock("local/word", text, 'splay = "0s"\nwait {\nmin = "10ms"\nmax = "1s"\n}');
+    const task = `kill_timeout = "30s"\nservice {\nname = "web"\nprovider = "nomad"\n}\n${template}`;
+    const script = `trap 'echo signalled; until [ -e ${orderFile(s)} ]; do sleep 0.1; done; exit' INT; echo ready; sleep 600 & wait`;
+    await s.api("PUT", variable, { Items: { word: "old" } });
+    await s.register(jobFile({ script, task }));
+    const [{ ID }] = await s.allocations({ running: 1 });
+    await Promise.all([s.file(ID, STDOUT), untilListed(1)]);
+
+    const asked =
+      cause === "request"
+        ? s.request("PUT", `/v1/client/allocation/${ID}/restart`, {})
+        : s.request("PUT", variable, { Items: { word: "new" } });
+    await Promise.all([s.file(ID, STDOUT, "signalled"), untilListed(0)]);
+    const { ClientStatus, TaskStates } = await s.api("GET", `/v1/allocation/${ID}`);
+    s.observe("while unlisted", [ClientStatus, TaskStates.main.State, TaskStates.main.Restarts]);
+    writeFileSync(orderFile(s), "");
+    s.observe("request", (await asked).status);
+    await untilListed(1);
+  };
+}
+
 export const scenarios: Scenarios = {
   "ends-leader": ending(0, "main"),
   "ends-failure": ending(1, "boss"),
@@ -69,6 +96,22 @@ export const scenarios: Scenarios = {
     s.observe("meanwhile", (await s.api("GET", `/v1/allocation/${ID}`)).ClientStatus);
     writeFileSync(orderFile(s), "");
     await s.allocations({ failed: 1 });
+  },
+
+  "restart-unlists-by-request": restarting("request"),
+  "restart-unlists-by-template": restarting("template"),
+
+  async "signal-while-stopping"(s) {
+    const script = `trap 'echo stopping' INT; trap 'exit 7' USR1; echo ready; while :; do sleep 0.1; done`;
+    await s.register(jobFile({ script, task: 'kill_timeout = "30s"' }));
+    const [{ ID }] = await s.allocations({ running: 1 });
+    await s.file(ID, STDOUT);
+    await s.api("DELETE", "/v1/job/app");
+    await s.file(ID, STDOUT, "stopping");
+    s.observe("exec", (await s.attempt(["alloc", "exec", "-i=false", "-t=false", ID, "/bin/echo", "inside"])).stdout);
+    await s.api("PUT", `/v1/client/allocation/${ID}/signal`, { Signal: "SIGUSR1" });
+    const [{ TaskStates }] = await s.until("/v1/job/app/allocations", allDead);
+    s.observe("exit code", TaskStates.main.Events.find((it: Json) => it.Type === "Terminated").ExitCode);
   },
 
   async "ends-before-replacement"(s) {

@@ -35,6 +35,8 @@ let vault: VaultDouble;
 let registry: ConsulRegistry;
 let runner: AllocRunner;
 let state: TaskState;
+/** How many services Consul had each time that the task got its kill signal. */
+let listedAtSignals: number[];
 let env: Readonly<Record<string, string>>;
 
 beforeEach(async () => {
@@ -44,6 +46,7 @@ beforeEach(async () => {
   const api = new ConsulApi({ ...consul.place, token: "consul-token", namespace: "" });
   registry = new ConsulRegistry(api, "n", clock, silent);
   registry.start();
+  listedAtSignals = [];
 });
 afterEach(async () => {
   await runner.stop();
@@ -65,9 +68,14 @@ async function run(task: Partial<Task>, vaultToken = "agent-token"): Promise<voi
         "mock_driver",
         {
           ...driver,
-          start: (context, request) => {
+          start: async (context, request) => {
             env = context.env;
-            return driver.start(context, request);
+            const handle = await driver.start(context, request);
+            const stop: typeof handle.stop = (...args) => {
+              listedAtSignals.push(consul.services.size);
+              return handle.stop(...args);
+            };
+            return { ...handle, stop };
           },
         },
       ],
@@ -110,6 +118,14 @@ test("Consul: a template has its keys and services, and follows them", async () 
   consul.services.set("db-1", { ID: "db-1", Name: "db", Address: "", Port: 5432, Checks: [] });
   consul.setKey("app/web/port", "81");
   await until(() => expect(file()).toBe("81 - port 10.1.1.1:5432"));
+});
+
+test("Consul: a service is deregistered before its task is signalled for a restart, and returns with it", async () => {
+  await run({ Services: [Service.create({ Name: "web", Provider: "consul" })] });
+  await until(() => expect(consul.services.size).toBe(1));
+  await runner.requests.restart("main", false);
+  expect(listedAtSignals).toEqual([0]);
+  await until(() => expect(consul.services.size).toBe(1));
 });
 
 test("Consul: services are there with their checks while the task runs", async () => {

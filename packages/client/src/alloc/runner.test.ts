@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isShuttingDown } from "@steppe/model";
 import {
   type AllocationUpdate,
   type AssignedAllocation,
@@ -28,6 +29,8 @@ let clock: StepClock;
 let dir: string;
 let reported: AllocationUpdate[];
 let runners: AllocRunner[];
+/** Settles when the servers have the reports. */
+let acknowledged: PromiseWithResolvers<void>;
 /** The result that every probe returns. */
 let answer: ProbeResult;
 /** The target of the last probe. */
@@ -38,6 +41,8 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "steppe-alloc-"));
   reported = [];
   runners = [];
+  acknowledged = Promise.withResolvers();
+  acknowledged.resolve();
   answer = { ok: false, output: "nomad: refused", statusCode: 0 };
 });
 afterEach(() => {
@@ -63,6 +68,7 @@ function runnerOf(job: Job, fields: Partial<AssignedAllocation> = {}, own?: Netw
     reads: createRegionData().reads,
     sign: () => Promise.reject(new Error("not asked for")),
     report: (update) => reported.push(update),
+    flushReports: () => acknowledged.promise,
     clock,
     random: seededRandom(),
     logger: silent,
@@ -359,6 +365,24 @@ test("checks: of a task that is stopped, are asked no more and wait to run", asy
   expect(Object.values(runner.hooks.services.checks.results())).toMatchObject([
     { Status: "pending", Output: "nomad: waiting to run" },
   ]);
+});
+
+test.each<[string, (runner: AllocRunner) => unknown]>([
+  ["on request", (runner) => runner.requests.restart("main", false)],
+  ["with all tasks", (runner) => runner.requests.restart("", true)],
+  ["for a check", (runner) => runner.taskRunners.get("main")?.restartFailing("unhealthy")],
+])("a task with a service that restarts %s is signalled once the servers know, or after 2 s", async (_, restart) => {
+  const RestartPolicy = { Attempts: 5, Interval: 60e9, Delay: 0, Mode: "fail" };
+  const runner = await run(jobOf([{ Config: { run_for: "1h" }, Services: [http()] }], {}, { RestartPolicy }));
+  for (const release of [() => acknowledged.resolve(), () => clock.advance(1)]) {
+    acknowledged = Promise.withResolvers();
+    void restart(runner);
+    await clock.advance(1999);
+    expect([types().at(-1), isShuttingDown(task())]).toEqual(["Restart Signaled", true]);
+    await release();
+    await clock.advance(0);
+    expect([types().at(-1), isShuttingDown(task())]).toEqual(["Started", false]);
+  }
 });
 
 const WEB_FAILS = { Services: ["main/web/8080"], Unhealthy: true };

@@ -362,6 +362,7 @@ export class AllocRunner implements Allocation {
       context: (attempt, additions) => taskContext(task(), attempt, this.#place, additions),
       serviceVariables: (additions) => addedServiceVariables(task(), this.#place, additions),
       changed: () => this.dispatch({ kind: "changed" }),
+      untilDeregistered: () => this.hooks.services.untilSynced(task()),
       maxKillTimeoutMs,
       clock,
       random,

@@ -7,6 +7,8 @@ import type { AllocRunner } from "../alloc/runner.ts";
 import type { AllocationStore } from "../alloc/store.ts";
 import type { CompiledConfig } from "../config.ts";
 import { driverOf } from "../drivers/driver.ts";
+import { killedBecause } from "../task/events.ts";
+import type { TaskRunner } from "../task/runner.ts";
 import { diskUse, keepDiskFree } from "./full-disk.ts";
 import { type Remains, Removals } from "./removals.ts";
 import { surplusOf } from "./retention.ts";
@@ -14,6 +16,9 @@ import type { AllocationsDeps } from "./runners.ts";
 
 /** How many IDs of collected allocations are remembered. */
 const COLLECTED_MAX = 10_000;
+/** How long a task of an allocation that the servers no longer have may wait to start, at least. */
+const HELD_UP_MS = 5000;
+const FORGOTTEN = "The servers no longer have the allocation";
 
 export class GarbageCollector {
   readonly #config: CompiledConfig;
@@ -57,6 +62,7 @@ export class GarbageCollector {
     const { runners, outbox, signal } = this.#deps;
     const runner = runners.get(id);
     if (runner === undefined) return;
+    void this.#killHeldUpTasks(runner);
     await runner.stop();
     // The servers keep a singleton's lease until its end is reported, even if the job was purged.
     if (runner.assigned.Singleton) await outbox.flushed();
@@ -68,6 +74,19 @@ export class GarbageCollector {
   /** Resolves when the files of all allocations collected so far are gone. */
   finished(): Promise<void> {
     return this.#removals.finished();
+  }
+
+  /**
+   * Poststop tasks still run, but their identities are void, and their variables may be gone. One that waits for those
+   * would keep the allocation for ever.
+   */
+  async #killHeldUpTasks({ taskRunners, closing }: AllocRunner): Promise<void> {
+    let before: TaskRunner[] = [];
+    do {
+      const heldUp = [...taskRunners.values()].filter((it) => it.isHeldUp);
+      for (const task of heldUp) if (before.includes(task)) task.kill(killedBecause(FORGOTTEN));
+      before = heldUp;
+    } while (await pause(this.#deps.clock, HELD_UP_MS, closing));
   }
 
   /** Oldest first. */

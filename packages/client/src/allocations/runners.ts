@@ -30,7 +30,7 @@ export class Runners {
   readonly #onEnded: (runner: AllocRunner) => void;
 
   constructor(deps: Omit<AllocRunnerDeps, "report">, outbox: Outbox, onEnded: (runner: AllocRunner) => void) {
-    this.#deps = { ...deps, report: (update) => this.#report(update) };
+    this.#deps = { ...deps, report: (update) => this.#report(update), flushReports: () => outbox.flushed() };
     this.#outbox = outbox;
     this.#onEnded = onEnded;
   }

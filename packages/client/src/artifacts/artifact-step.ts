@@ -33,6 +33,7 @@ export function artifactStep(
   };
   return {
     name: "artifacts",
+    isBounded: true,
     run: async (request) => {
       if (request.recovered) return {};
       // A task that has run before had all its artifacts. Fetch only those that were lost: a reboot empties secrets/.

@@ -42,6 +42,7 @@ export class ConsulRegistry {
   readonly #reports = new Map<string, object>();
   readonly #closing = new AbortController();
   #changed = Promise.withResolvers<void>();
+  #nextSync = Promise.withResolvers<void>();
   #running: Promise<void> | undefined;
   #isReached = true;
 
@@ -66,6 +67,12 @@ export class ConsulRegistry {
     if (seen !== undefined && this.#watchers.size === 0) this.#changed.resolve();
     if (seen === undefined) this.#watchers.delete(allocId);
     else this.#watchers.set(allocId, seen);
+  }
+
+  /** Resolves once a sync that began after this call has succeeded or failed. */
+  synced(): Promise<void> {
+    this.#changed.resolve();
+    return this.#nextSync.promise;
   }
 
   isRegistered(service: ConsulService): boolean {
@@ -107,7 +114,10 @@ export class ConsulRegistry {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       this.#changed = Promise.withResolvers();
+      const { resolve } = this.#nextSync;
+      this.#nextSync = Promise.withResolvers();
       await this.#sync();
+      resolve();
       for (const seen of [...this.#watchers.values()]) seen(this.#clock.wallNs());
       const waited = new AbortController();
       const pauseMs = this.#watchers.size > 0 ? WATCH_MS : SYNC_MS;

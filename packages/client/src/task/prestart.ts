@@ -42,6 +42,8 @@ export interface PrestartRequest {
 export interface PrestartStep {
   /** Shown in the task event if the step fails. */
   readonly name: string;
+  /** Whether `run` has a time limit. Other steps wait for their data for as long as it takes. */
+  readonly isBounded?: boolean;
   /** May throw `PrestartError` to choose the task event and to allow a retry. Any other error is unrecoverable. */
   run(request: PrestartRequest): Promise<Additions>;
   /** Called after the task has started. */
@@ -68,9 +70,14 @@ export class PrestartError extends Error {
 export class Prestart {
   readonly #steps: readonly PrestartStep[];
   readonly #given = new Map<string, Additions>();
+  #current: PrestartStep | undefined;
 
   constructor(steps: readonly PrestartStep[]) {
     this.#steps = steps;
+  }
+
+  get isInUnboundedStep(): boolean {
+    return this.#current !== undefined && this.#current.isBounded !== true;
   }
 
   get additions(): Required<Additions> {
@@ -88,11 +95,14 @@ export class Prestart {
   async run(context: () => TaskContext, request: Omit<PrestartRequest, "context">): Promise<void> {
     for (const step of this.#steps) {
       if (request.signal.aborted) return;
+      this.#current = step;
       try {
         this.#given.set(step.name, await step.run({ ...request, context: context() }));
       } catch (error) {
         if (error instanceof PrestartError) throw error;
         throw new PrestartError(taskEvents.stepFailed(step.name, error), false, { cause: error });
+      } finally {
+        this.#current = undefined;
       }
     }
   }

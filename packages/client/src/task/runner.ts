@@ -43,6 +43,8 @@ export interface TaskRunnerDeps {
   readonly context: (attempt: number, additions: Required<Additions>) => TaskContext;
   readonly serviceVariables: (additions: Additions) => Variables;
   readonly changed: () => void;
+  /** Resolves once the services of a task that is to restart are deregistered, or that has taken too long. */
+  readonly untilDeregistered: () => Promise<void>;
   /** The upper bound on a task's `kill_timeout`. */
   readonly maxKillTimeoutMs: number;
   readonly clock: Clock;
@@ -132,6 +134,11 @@ export class TaskRunner {
 
   get released(): boolean {
     return this.#phase.kind !== "waiting";
+  }
+
+  /** Whether the task waits for another attempt, or in a prestart step that has no time limit. */
+  get isHeldUp(): boolean {
+    return this.#phase.kind === "pausing" || (this.#phase.kind === "starting" && this.#prestart.isInUnboundedStep);
   }
 
   /** The variables from prestart steps that the task's services refer to. */
@@ -272,18 +279,21 @@ export class TaskRunner {
   }
 
   async #end(handle: TaskHandle): Promise<void> {
+    if (this.task.Services.length > 0) await this.#deps.untilDeregistered();
+    // Meanwhile the task may have exited, or a kill may have taken over.
+    if (this.#detached || this.#phase.kind !== "running" || this.#phase.handle !== handle) return;
     await handle.stop(this.task.KillSignal, this.#killTimeoutMs());
   }
 
   async signal(name: string, reason = ""): Promise<void> {
-    const handle = this.#running();
+    const handle = this.#alive();
     this.#emit(taskEvents.signaling(name, reason));
     await handle.signal(name);
   }
 
   /** Runs a command in the running task's environment. */
   exec(command: readonly string[], tty: boolean): ExecProcess {
-    this.#running();
+    this.#alive();
     const { driver } = this.#deps;
     if (driver?.exec === undefined) throw new SteppeError("refused", "task driver does not support exec");
     return driver.exec(this.#context(Math.max(0, this.#attempt - 1)), command, tty);
@@ -305,6 +315,11 @@ export class TaskRunner {
   #running(): TaskHandle {
     if (this.#phase.kind !== "running") throw new SteppeError("refused", "Task not running");
     return this.#phase.handle;
+  }
+
+  /** As in Nomad, a task that is being stopped still takes signals and commands. */
+  #alive(): TaskHandle {
+    return this.#phase.kind === "killing" ? this.#phase.handle : this.#running();
   }
 
   /** Stops supervising the task, without killing it. */

@@ -1,6 +1,15 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: how the API writes a reference
 import { mockJob, mockNode } from "@steppe/model/internal";
-import { AllocationUpdate, type Job, NetworkResource, type Plan, RegisterJob, Service, TaskState } from "@steppe/proto";
+import {
+  AllocationUpdate,
+  type Job,
+  NetworkResource,
+  type Plan,
+  RegisterJob,
+  Service,
+  TaskEvent,
+  TaskState,
+} from "@steppe/proto";
 import { describe, expect, test } from "vitest";
 import { decodeSnapshot } from "../decode-snapshot.ts";
 import { encodeSnapshot } from "../encode-snapshot.ts";
@@ -49,8 +58,10 @@ function world(job = offeringJob()) {
   );
   const allocations = [...ledger.state.allocations.byId.values()].sort((a, b) => a.NameIndex - b.NameIndex);
   const task = job.TaskGroups[0]?.Tasks[0]?.Name ?? "";
-  const report = (at: number, ClientStatus: string, taskState = ClientStatus) => {
-    const TaskStates = { [task]: TaskState.create({ State: taskState }) };
+  const report = (at: number, ClientStatus: string, taskState = ClientStatus, events: readonly string[] = []) => {
+    const TaskStates = {
+      [task]: TaskState.create({ State: taskState, Events: events.map((Type) => TaskEvent.create({ Type })) }),
+    };
     const update = { ...AllocationUpdate.create(), ID: allocations[at]?.ID ?? "", ClientStatus, TaskStates };
     ledger.run({ $case: "UpdateAllocations", value: { Updates: [update] } });
   };
@@ -72,6 +83,30 @@ describe("services", () => {
     report(0, "running");
     report(0, "running", "dead");
     expect(offered(ledger)).toHaveLength(count);
+  });
+
+  test.each([
+    [15, 2],
+    [16, 1],
+  ])("at log version %i, an allocation whose task shuts down for a restart offers %i", (Version, count) => {
+    const { ledger, report } = world();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version } });
+    // The node's report of the pause between the two runs may be superseded before it is sent.
+    const events = ["Started", "Restart Signaled", "Signaling", "Started"];
+    const counts = events.map((_, n) => {
+      report(0, "running", "running", events.slice(0, n + 1));
+      return offered(ledger).length;
+    });
+    expect(counts).toEqual([2, count, count, 2]);
+  });
+
+  test("a service that was listed during a restart, before log version 16, goes with its allocation", () => {
+    const { ledger, report } = world();
+    ledger.run({ $case: "RaiseLogVersion", value: { Version: 15 } });
+    report(0, "running", "running", ["Started", "Restart Signaled"]);
+    ledger.run({ $case: "RaiseLogVersion", value: { Version: 16 } });
+    report(0, "failed", "dead");
+    expect(offered(ledger)).toEqual([]);
   });
 
   test("an allocation that runs: offers its group's and its running tasks', with address, port and filled tags", () => {

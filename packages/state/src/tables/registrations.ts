@@ -2,7 +2,15 @@
 // Derives an allocation's service registrations (provider `nomad`) from its status, node and job, so that no node agent
 // can forget to deregister one. A node reports only the strings and addresses that it alone can resolve. For older
 // agents, references are interpolated here as far as the state allows.
-import { checkedService, type GivenPort, givenPorts, groupEnd, own, resolveTarget } from "@steppe/model";
+import {
+  checkedService,
+  type GivenPort,
+  givenPorts,
+  groupEnd,
+  isShuttingDown,
+  own,
+  resolveTarget,
+} from "@steppe/model";
 import { type Node, type ResolvedService, type Service, ServiceRegistration, type TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "../view.ts";
 import { groupOf } from "./allocations.ts";
@@ -51,6 +59,14 @@ export function servicesOf(
 export function isWindingDown({ Job, TaskGroup, TaskStates }: AllocationView): boolean {
   const tasks = groupOf(Job, TaskGroup)?.Tasks ?? [];
   return groupEnd(tasks.map((task) => ({ task, state: own(TaskStates, task.Name) }))) !== undefined;
+}
+
+/** The registrations among `servicesOf` whose task is shutting down. */
+export function shuttingDownServicesOf(
+  allocation: AllocationView,
+  node: Node | undefined,
+): ReadonlyMap<string, ServiceRegistration> {
+  return servicesOf(allocation, node, (task) => task !== "" && isShuttingDown(own(allocation.TaskStates, task)));
 }
 
 export const NO_SERVICES: ReadonlyMap<string, ServiceRegistration> = new Map();

@@ -1,11 +1,12 @@
 // The services of one allocation: their checks, their entries in Consul, and what the servers need to register them.
-import { type Clock, checkedService, groupEnd } from "@steppe/model";
+import { type Clock, checkedService, groupEnd, isShuttingDown, pause } from "@steppe/model";
 import {
   type AllocationUpdate,
   type AssignedAllocation,
   FailingChecks,
   type Node,
   type ResolvedService,
+  type Task,
 } from "@steppe/proto";
 import { AllocationChecks, type CheckStanding } from "../../checks/allocation-checks.ts";
 import {
@@ -35,8 +36,13 @@ export interface ServicesDeps {
   readonly drivers: ReadonlyMap<string, Driver>;
   readonly probe: NetworkProbe;
   readonly consul?: ConsulRegistry | undefined;
+  /** Resolves when the servers have acknowledged all reports so far. */
+  readonly flushReports?: (() => Promise<void>) | undefined;
   readonly clock: Clock;
 }
+
+/** How long a restart waits for the servers and Consul to deregister the task's services. */
+const DEREGISTER_MS = 2000;
 
 /** Wherever a task is named, the empty name stands for the task group. */
 export class ServicesHook implements AllocHook {
@@ -91,7 +97,7 @@ export class ServicesHook implements AllocHook {
     const { place, taskRunners } = this.#alloc;
     const { group, assigned, node } = place;
     const placed = servicesIn(group, assigned, node, this.#variables, (task) => taskRunners.get(task)?.driverNetwork);
-    const running = placed.filter(({ task }) => this.#isServing(task));
+    const running = placed.filter(({ task }) => this.#isRunning(task));
     this.#resolved = running.flatMap((it) => (it.service.Provider === "nomad" && resolve(it, this.#address)) || []);
     this.#offers?.follow(group, assigned, this.#address, placed, this.#isServing);
     const isChecked = ({ service }: PlacedService) => service.Provider === "nomad" || this.#offers !== undefined;
@@ -103,6 +109,16 @@ export class ServicesHook implements AllocHook {
   prekill(): void {
     this.changed();
     this.awaitHealth(false);
+  }
+
+  /** Waits until the servers and Consul know of the last `changed`, if the task has services there and they respond. */
+  async untilSynced({ Services }: Task): Promise<void> {
+    const { flushReports, consul, clock } = this.#deps;
+    const uses = (provider: string): boolean => Services.some(({ Provider }) => Provider === provider);
+    const synced = Promise.all([uses("nomad") && flushReports?.(), uses("consul") && consul?.synced()]);
+    const done = new AbortController();
+    await Promise.race([synced, pause(clock, DEREGISTER_MS, done.signal)]);
+    done.abort();
   }
 
   detach(): void {
@@ -139,13 +155,16 @@ export class ServicesHook implements AllocHook {
     return this.#network.current?.address ?? "";
   }
 
-  readonly #isServing = (task: string): boolean => {
+  readonly #isServing = (task: string): boolean =>
+    this.#isRunning(task) && !isShuttingDown(this.#alloc.taskRunners.get(task)?.state);
+
+  #isRunning(task: string): boolean {
     const { isStopRequested, taskRunners } = this.#alloc;
     const all = [...taskRunners.values()];
     if (isStopRequested || groupEnd(all) !== undefined) return false;
     const status = task === "" ? clientStatus(all.map((it) => it.state)).status : taskRunners.get(task)?.state.State;
     return status === "running";
-  };
+  }
 
   readonly #variables = (task: string): Variables => {
     const { place, taskRunners } = this.#alloc;
