@@ -67,6 +67,7 @@ const RUNTIME_DOORS_FOR_ALL: readonly string[] = [
   "/atomic-write",
   "/http-reply",
   "/http-request",
+  "/spawn",
 ];
 
 const PURE_PACKAGES = ["model", "state", "scheduler", "jobspec", "access", "checkers"];
@@ -135,7 +136,7 @@ test("imports between packages, point one way", () => {
 
 test("imports between packages, use a package's doors only", () => {
   const doors =
-    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request)$/;
+    /^(|\/schema|\/descriptors|\/version|\/lower-priority|\/reader|\/functions|\/sprig|\/invariants|\/nats|\/remove-tree|\/operations|\/testing|\/api|\/jobs|\/time|\/retry|\/process-stat|\/nats-binary|\/user-folders|\/grow|\/heap|\/code-cache|\/command|\/did-you-mean|\/unreadable|\/address|\/mutex|\/waiting|\/atomic-write|\/http-reply|\/http-request|\/spawn)$/;
   const wrong = sources.flatMap((source) =>
     [...source.text.matchAll(/from "@steppe\/([\w-]+)([^"]*)"/g)]
       .filter(([, , rest]) => !doors.test(rest ?? "") && !(source.isTest && rest === "/internal"))

@@ -11,7 +11,9 @@ const EXHAUSTION = ["EMFILE", "ENFILE", "EAGAIN", "ENOMEM"];
 export function checkSpawn<T extends ChildProcess>(child: T): T {
   child.on("error", () => undefined);
   if (child.stdio !== undefined) return child;
-  throw Object.assign(new Error(`cannot start ${child.spawnfile}: too many open files`), { code: "EMFILE" });
+  const error: NodeJS.ErrnoException = new Error(`cannot start ${child.spawnfile}: too many open files`);
+  error.code = "EMFILE";
+  throw error;
 }
 
 /** Whether the error or one of its causes is such a lack. It says nothing about the file or program, and may pass. */
