@@ -1,9 +1,11 @@
 import { SEED } from "@steppe/runtime/internal";
-import { testGeneratedJob, useBothSystems } from "./both-systems.ts";
+import { testAgentRestarts, testGeneratedJob, useBothSystems } from "./both-systems.ts";
 
-/** About three minutes' worth. No two values of `SEED` share a job. */
+/** No two values of `SEED` share a job. */
 const JOBS = 50;
+const JOBS_WITH_RESTARTS = 8;
 
 useBothSystems();
 
 for (let n = 0; n < JOBS; n++) testGeneratedJob(SEED * JOBS + n);
+for (let n = 0; n < JOBS_WITH_RESTARTS; n++) testAgentRestarts(SEED * JOBS_WITH_RESTARTS + n);

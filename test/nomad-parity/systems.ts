@@ -72,7 +72,16 @@ export interface System {
   readonly nodeHttp: string;
   readonly vault: RealProgram;
   readonly consul: RealProgram;
+  /** Kills the node agents of "east", and starts them again. Their tasks keep running. */
+  restartNodeAgents(options?: RestartOptions): Promise<void>;
   close(): Promise<void>;
+}
+
+export interface RestartOptions {
+  /** Kills the region's server too, and starts it only after `meanwhile`. */
+  readonly withoutServers?: boolean;
+  /** Runs while the node agents start. */
+  readonly meanwhile?: () => Promise<void>;
 }
 
 /** The little in which starting the two differs. */
@@ -169,12 +178,25 @@ async function start(launcher: Launcher): Promise<System> {
     process.off("exit", reap);
     reap();
   };
-  const add = async (region: string, name: string, role: string) => {
-    const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
-    const agent = launcher.agent(folder, region, `${region}-${name}`, `${block("ports", ports)}${neighbours}${role}`);
+  const launches = new Map<string, () => Process>();
+  const launch = async (name: string) => {
+    const agent = launches.get(name)?.() as Process;
     agents.push(agent);
     await agent.line(({ msg }) => msg.includes("agent started"));
+  };
+  const add = async (region: string, name: string, role: string) => {
+    const ports = { http: await freePort(), rpc: await freePort(), serf: await freePort() };
+    const blocks = `${block("ports", ports)}${neighbours}${role}`;
+    launches.set(`${region}-${name}`, () => launcher.agent(folder, region, `${region}-${name}`, blocks));
+    await launch(`${region}-${name}`);
     return ports;
+  };
+  const restartNodeAgents = async ({ withoutServers = false, meanwhile }: RestartOptions = {}) => {
+    const [clients, servers] = [["east-client-1", "east-client-2"], withoutServers ? ["east-server-1"] : []];
+    const killed = agents.filter(({ name }) => [...clients, ...servers].includes(name));
+    await Promise.all(killed.map((agent) => agent.kill()));
+    const thenServers = Promise.resolve(meanwhile?.()).finally(() => Promise.all(servers.map(launch)));
+    await Promise.all([...clients.map(launch), thenServers]);
   };
   const addRegion = async (region: RegionName, clients: number) => {
     const ports = await add(region, "server-1", launcher.server);
@@ -208,6 +230,7 @@ async function start(launcher: Launcher): Promise<System> {
       nodeHttp: east.nodeHttp,
       vault,
       consul,
+      restartNodeAgents,
       close,
     };
   } catch (cause) {

@@ -2,9 +2,49 @@
 import { type SeededRandom, seededRandom } from "../../../packages/sim/src/kernel/random.ts";
 import { drawTasks } from "./draw-tasks.ts";
 import { drawMeta, drawTags, PORT_LABELS, type Scope, some } from "./draw-values.ts";
-import type { Dispatch, Ending, JobPlan, Release, Update } from "./plan.ts";
+import type { AgentRestarts, Dispatch, Ending, JobPlan, Release, Update } from "./plan.ts";
 
 export function drawJob(seed: number): JobPlan {
+  const job = drawOrdinaryJob(seed);
+  const random = seededRandom(`chain ${seed}`);
+  return mayUpdateQuickly(job) && random.chance(0.5) ? withQuickUpdates(job, random) : job;
+}
+
+/** A job whose play restarts the node agents, so that no other job can be played beside it. */
+export function drawJobWithAgentRestarts(seed: number): JobPlan {
+  const random = seededRandom(`agent restarts ${seed}`);
+  let job: JobPlan;
+  // A restart would race with the deadlines of a stuck release.
+  do job = drawJob(random.below(2 ** 30));
+  while (job.releases.some(({ ending }) => ending === "stuck"));
+  const modes: AgentRestarts["whenStopping"][] = ["with servers", "without servers", "without servers"];
+  const whenStopping = job.releases.at(-1)?.ending === "stopped" ? random.pick(modes) : undefined;
+  return { ...job, agentRestarts: { whenSteady: whenStopping === undefined || random.chance(0.5), whenStopping } };
+}
+
+function mayUpdateQuickly({ type, releases }: JobPlan): boolean {
+  return type === "service" && releases.every(({ ending }) => ending === "stopped");
+}
+
+/** Follows the job's last release with up to three that are superseded, and one that stays. */
+function withQuickUpdates(job: JobPlan, random: SeededRandom): JobPlan {
+  const update = { maxParallel: 1, canary: 0, autoPromote: false, autoRevert: false };
+  // One allocation, because which of several an update takes first is not defined.
+  const earlier = job.releases.map((it) => ({ ...it, count: 1, update, node: job.isPinned ? undefined : 1 }));
+  const last = earlier.at(-1) as Release;
+  const next = (name: string): Release => ({ ...last, name, node: last.node && random.pick([1, 2]) });
+  // Whether Nomad runs the poststop task of a release that never started is a race.
+  const tasks = last.tasks.filter(({ role }) => role !== "poststop");
+  const superseded = Array.from({ length: random.pick([1, 1, 2, 3]) }, (_, n) => ({
+    ...next(`superseded-${n}`),
+    tasks,
+    isSuperseded: true,
+  }));
+  const disk = random.pick([undefined, "sticky", "migrate", "migrate"] as const);
+  return { ...job, disk, releases: [...earlier, ...superseded, next("final")] };
+}
+
+function drawOrdinaryJob(seed: number): JobPlan {
   const random = seededRandom(`job ${seed}`);
   const type = random.pick([
     "service",
@@ -50,6 +90,7 @@ export function drawJob(seed: number): JobPlan {
     rulesIn: random.pick(["job", "group"]),
     isPeriodic: isBatch && random.chance(0.2),
     dispatch,
+    disk: undefined,
     releases: type === "sysbatch" ? releases.map((it) => ({ ...it, count: 1 })) : releases,
   };
 }

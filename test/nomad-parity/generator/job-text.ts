@@ -12,6 +12,7 @@ export function jobText(job: JobPlan, release: Release, folder: string): string 
   return block(`job "${job.id}"`, [
     `type = "${job.type}"`,
     job.isPinned && ON_FIRST_NODE,
+    release.node !== undefined && ON_FIRST_NODE.replace("client-1", `client-${release.node}`),
     job.isPeriodic && block("periodic", ['crons = ["0 0 1 1 * 2099"]']),
     dispatch &&
       block("parameterized", [
@@ -23,7 +24,7 @@ export function jobText(job: JobPlan, release: Release, folder: string): string 
     block(`group "${job.group}"`, [
       `count = ${release.count}`,
       release.shutdownDelayMs > 0 && `shutdown_delay = "${release.shutdownDelayMs}ms"`,
-      "ephemeral_disk { size = 20 }",
+      block("ephemeral_disk", ["size = 20", job.disk && "sticky = true", job.disk === "migrate" && "migrate = true"]),
       map("meta", job.groupMeta),
       job.ports.length > 0 &&
         block(

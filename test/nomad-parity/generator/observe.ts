@@ -2,7 +2,7 @@
 import type { Json } from "../../support/api.ts";
 import type { Session } from "../session.ts";
 import { orderOf } from "./order.ts";
-import type { TaskPlan } from "./plan.ts";
+import type { JobPlan, TaskPlan } from "./plan.ts";
 import type { Records } from "./records.ts";
 
 const CAUSES = ["Sibling Task Failed", "Leader Task Dead", "Main Tasks Dead"];
@@ -39,16 +39,19 @@ export async function observeServices(s: Session, label: string, allocations: re
 }
 
 /** `all`: ended allocations, read whole. */
-export function observeTasks(s: Session, all: readonly Records[], allocations: readonly Json[]): void {
+export function observeTasks(s: Session, all: readonly Records[], allocations: readonly Json[], job: JobPlan): void {
+  // The nearest allocation of the chain that has run.
+  const previousOf = ({ PreviousAllocation: id }: Json): Records | undefined => {
+    const previous = allocations.find(({ ID }) => ID === id);
+    return previous && (all.find((it) => it.allocation === previous) ?? previousOf(previous));
+  };
   // A deadline decides when a stuck allocation is stopped, however far its tasks have come.
   for (const records of all.filter(({ release }) => release.ending !== "stuck")) {
     const { allocation, release } = records;
     const name = nameOf(allocation, allocations);
-    const previous = all.find(
-      (it) => it.allocation.ID === allocation.PreviousAllocation && it.release.ending !== "stuck",
-    );
+    const previous = previousOf(allocation);
     s.observe(`${name}/ended`, { release: release.name, status: allocation.ClientStatus });
-    s.observe(`${name}/order`, orderOf(records, previous));
+    s.observe(`${name}/order`, orderOf(records, previous?.release.ending === "stuck" ? undefined : previous, job));
     for (const task of release.tasks)
       s.observe(`${name}/${task.name}`, { ...lifeOf(records, task), ...valuesOf(records, task) });
   }
@@ -71,10 +74,11 @@ function lifeOf(records: Records, task: TaskPlan): object {
 }
 
 function valuesOf(records: Records, task: TaskPlan): object {
-  const read = (kind: "args" | "env" | "rendered" | "payload") =>
+  const read = (kind: "args" | "env" | "rendered" | "payload" | "disk") =>
     masking(records.allocation)(records.read(task, kind) ?? "<none>");
   const env = comparedVariables(read("env"));
-  return { args: read("args").split("\0"), env, rendered: read("rendered").split("\n"), payload: read("payload") };
+  const files = { rendered: read("rendered").split("\n"), payload: read("payload"), disk: read("disk") };
+  return { args: read("args").split("\0"), env, ...files };
 }
 
 /** Without the agent's own variables, and without the differences that differences.ts lists. */

@@ -1,9 +1,9 @@
 // The order that Nomad defines among the starts and ends of tasks. All other orders are races, and are not compared.
-import { isSidecar, type TaskPlan } from "./plan.ts";
+import { isSidecar, type JobPlan, type TaskPlan } from "./plan.ts";
 import type { Records } from "./records.ts";
 
 /** By rule, whether it held. A rule is left out if one of its two events did not happen. */
-export function orderOf(records: Records, previous: Records | undefined): Record<string, boolean> {
+export function orderOf(records: Records, previous: Records | undefined, job: JobPlan): Record<string, boolean> {
   const { tasks, restart, shutdownDelayMs } = records.release;
   const rules: Record<string, boolean> = {};
   const rule = (name: string, earlierMs: number | undefined, laterMs: number | undefined, gapMs = 0) => {
@@ -27,7 +27,8 @@ export function orderOf(records: Records, previous: Records | undefined): Record
         (a.role === "prestart sidecar" && b.role === "main") || (a.role === "main" && b.role.startsWith("poststart"));
       if (startsFirst) rule(`${a.name} starts before ${b.name}`, launch(a), launch(b));
       if (a.role === "poststop") continue;
-      if (waveOf(a) < waveOf(b))
+      // A restarted agent of Nomad signals all tasks of a stopped allocation at once.
+      if (waveOf(a) < waveOf(b) && job.agentRestarts?.whenStopping === undefined)
         rule(`${a.name} ends before ${b.name} is signalled`, end(a), signal(b), b.shutdownDelayMs);
       if (a.behaviour === "cued" || a.behaviour === "outlast")
         rule(

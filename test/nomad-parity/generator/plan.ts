@@ -67,6 +67,18 @@ export interface Release extends GroupTasks {
   readonly update: Update | undefined;
   /** Whether its deployment is meant to fail. */
   readonly isBad: boolean;
+  /** Whether it is replaced while it still waits for an earlier release to stop, so that it never runs. */
+  readonly isSuperseded?: boolean;
+  /** The number of its node, in a job that is not pinned. */
+  readonly node?: number | undefined;
+}
+
+/** When the node agents are killed and started again. */
+export interface AgentRestarts {
+  /** Once the first release is steady. */
+  readonly whenSteady: boolean;
+  /** While the tasks of the stopped job have their signal, and have not exited. */
+  readonly whenStopping: "with servers" | "without servers" | undefined;
 }
 
 export interface Dispatch {
@@ -91,7 +103,9 @@ export interface JobPlan {
   readonly rulesIn: "job" | "group";
   readonly isPeriodic: boolean;
   readonly dispatch: Dispatch | undefined;
+  readonly disk: "sticky" | "migrate" | undefined;
   readonly releases: readonly Release[];
+  readonly agentRestarts?: AgentRestarts;
 }
 
 export const isSidecar = ({ role }: Pick<TaskPlan, "role">): boolean => role.endsWith("sidecar");

@@ -18,6 +18,8 @@ export class Player {
   readonly #folder: string;
   /** The job that has the allocations: the drawn one, or its child. */
   #id: string;
+  /** Lets the tasks exit that are held while they stop. */
+  #endHold: (() => void) | undefined;
 
   constructor(session: Session, job: JobPlan) {
     this.#s = session;
@@ -29,22 +31,71 @@ export class Player {
   async play(): Promise<void> {
     const s = this.#s;
     for (const [version, release] of this.#job.releases.entries()) {
+      if (release.isSuperseded) this.#endHold ??= this.#hold(await this.#running());
       await s.register(jobText(this.#job, release, this.#folder));
       await this.#launch();
+      if (this.#endHold !== undefined) await this.#untilReceived(version);
+      if (release.isSuperseded) continue;
+      this.#endHold?.();
+      this.#endHold = undefined;
+      if (version === 0 && this.#job.agentRestarts?.whenSteady) await this.#restartWhenSteady(release);
       if (release.update !== undefined) await this.#deploy(version, release);
       const endsByItself = !release.isBad && release.ending !== "stopped";
       const allocations = endsByItself ? await this.#runToEnd() : await this.#settle();
       observeOutcome(s, `version ${version}`, await s.api("GET", this.#path()), allocations);
       if (!release.isBad && !endsByItself) await this.#observeServices(`version ${version}`, release, allocations);
     }
-    await s.api("DELETE", this.#path());
+    await this.#stop();
     const ended = await this.#until("all tasks have ended", (all) => all.every(hasEnded));
     const whole = await Promise.all(ended.map(({ ID }) => s.api("GET", `/v1/allocation/${ID}`)));
     observeTasks(
       s,
       whole.flatMap((it) => this.#records(it) ?? []),
       whole,
+      this.#job,
     );
+  }
+
+  /** Nomad does not pass on the order or the disk through an allocation that is stopped before its node has it. */
+  async #untilReceived(version: number): Promise<void> {
+    await this.#until(`a node has the allocation of version ${version}`, async (all) => {
+      const { ID } = all.find(({ JobVersion }) => JobVersion === version) ?? {};
+      return ID !== undefined && (await this.#s.request("GET", `/v1/client/allocation/${ID}/checks`)).status === 200;
+    });
+  }
+
+  async #restartWhenSteady({ count, update, isBad }: Release): Promise<void> {
+    await this.#until("the first release is steady", (all) => {
+      const steady = all.filter((it) => this.#records(it)?.isSteady);
+      const isJudged = update === undefined || isBad || steady.every((it) => it.DeploymentStatus?.Healthy);
+      return steady.length === count && isJudged;
+    });
+    await this.#s.system.restartNodeAgents();
+  }
+
+  async #stop(): Promise<void> {
+    const mode = this.#job.agentRestarts?.whenStopping;
+    const running = mode === undefined ? [] : await this.#running();
+    const endHold = this.#hold(running);
+    await this.#s.api("DELETE", this.#path());
+    if (mode === undefined) return;
+    await until("all allocations have their signal", async () => running.every((it) => it.isSignalled));
+    const finishStop = async () => {
+      await until("the restarted agents repeat the signal", async () => running.every((it) => it.isSignalledAgain));
+      endHold();
+    };
+    await this.#s.system.restartNodeAgents({ withoutServers: mode === "without servers", meanwhile: finishStop });
+  }
+
+  async #running(): Promise<Records[]> {
+    return (await this.#allocations()).filter((it) => !hasEnded(it)).flatMap((it) => this.#records(it) ?? []);
+  }
+
+  #hold(allocations: readonly Records[]): () => void {
+    const ends = allocations.map((it) => it.hold());
+    return () => {
+      for (const end of ends) end();
+    };
   }
 
   async #launch(): Promise<void> {

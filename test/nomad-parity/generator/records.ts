@@ -1,5 +1,5 @@
 // Reads what the tasks of an allocation recorded through task.sh.
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Json } from "../../support/api.ts";
 import type { JobPlan, Release, TaskPlan } from "./plan.ts";
@@ -28,7 +28,10 @@ export class Records {
     this.#folder = folder;
   }
 
-  read({ name }: TaskPlan, kind: "log" | "args" | "env" | "rendered" | "payload"): string | undefined {
+  read(
+    { name }: TaskPlan,
+    kind: "log" | "args" | "env" | "rendered" | "payload" | "disk" | "again",
+  ): string | undefined {
     const file = join(this.#folder, `${name}.${kind}`);
     return existsSync(file) ? readFileSync(file, "utf8") : undefined;
   }
@@ -56,6 +59,22 @@ export class Records {
         State === (task.behaviour === "brief" ? "dead" : "running")
       );
     });
+  }
+
+  /** Whether a task has had its kill signal. */
+  get isSignalled(): boolean {
+    return this.release.tasks.some((task) => this.log(task).some(({ text }) => text.startsWith("signal")));
+  }
+
+  get isSignalledAgain(): boolean {
+    return this.release.tasks.some((task) => this.read(task, "again") !== undefined);
+  }
+
+  /** While it is held, no task exits on its kill signal. Returns the function that ends the hold. */
+  hold(): () => void {
+    const file = join(this.#folder, "hold");
+    writeFileSync(file, "");
+    return () => rmSync(file);
   }
 
   cue(): void {
