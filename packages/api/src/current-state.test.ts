@@ -2,7 +2,7 @@
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { HOUR, SteppeError, silentLogger } from "@steppe/model";
 import { mockNode } from "@steppe/model/internal";
-import { Command, Entry, QueueWrite, UpsertNamespaces } from "@steppe/proto";
+import { Command, Entry, Outcome, QueueWrite, UpsertNamespaces } from "@steppe/proto";
 import { DEADLINE_MS } from "@steppe/runtime/internal";
 import { LOG_VERSION } from "@steppe/state";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -86,6 +86,13 @@ test("a write whose outcome is unknown does not start again", async () => {
   propose.mockRejectedValueOnce(new SteppeError("outcome-unknown", "no answer"));
   expect(await register("web")).toMatchObject({ status: 500, text: "no answer" });
   expect(propose).toHaveBeenCalledOnce();
+});
+
+test("a command outlasts the rejection of an optimistic attempt that has its request ID", async () => {
+  const rejected = Outcome.create({ Refusal: { Code: "stale-read", Message: "of another attempt" } });
+  vi.spyOn(region.replica.proposer, "propose").mockResolvedValueOnce(rejected);
+  expect(await register("web", {}, { "Idempotency-Key": "key" })).toMatchObject({ status: 200 });
+  expect(region.replica.view.evaluations.byId.size).toBe(1);
 });
 
 test("without a quorum, a job can still be validated", async () => {

@@ -4,7 +4,7 @@ import { QueryOptions } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
 import { type ApiRequest, tokenOf } from "../messages.ts";
 import type { Callers } from "./callers.ts";
-import type { AccessRule } from "./rules.ts";
+import { type AccessRule, anybody } from "./rules.ts";
 
 /** How soon a stream that carries nothing notices that its token is gone. */
 const RECHECK_MS = 250;
@@ -27,6 +27,8 @@ export async function authorized<Request extends ApiRequest, Response>(
   call: Call,
   handle: (request: Request, access: Access) => Promise<Response>,
 ): Promise<Response> {
+  // A relay may restore a snapshot, which has to work without a quorum.
+  if (kind === "relay" && rule !== anybody) await deps.tryCatchUp();
   const rulesAt = deps.view.indexes.changedAt("acl");
   const { access, isUnknown } = await (kind === "write" ? admit : checked)(deps, rule, request, call);
   const response = await handle(request, access);
@@ -51,7 +53,7 @@ export async function* whileAuthorized<Request extends ApiRequest, Piece>(
 ): AsyncGenerator<Piece, void> {
   const ended = new AbortController();
   // Opening a stream may act at once: it restarts a task, or runs a command in it.
-  if (request.Query?.AllowStale !== true) await deps.tryCatchUp();
+  await deps.tryCatchUp();
   let admitted = await checked(deps, rule, request, outer);
   const call: Call = {
     timeoutMs: outer.timeoutMs,
