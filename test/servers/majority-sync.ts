@@ -1,5 +1,5 @@
 // Seeded power losses of one, two and all three servers under writes. After each, some majority must serve every
-// acknowledged write before the third server returns, without a rebuild of the log.
+// acknowledged write before the third server returns, without any repair.
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually, seededRandom, until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
@@ -12,6 +12,7 @@ import { put, recentWarnings, untilHealthy } from "./replicated.ts";
 const CONFIG = "server { snapshot_entries = 1500 }";
 const WRITE_TIMEOUT_MS = 3000;
 const PAUSE_MS = 20;
+const REPAIR = /^(rebuil|resetting|restarting nats-server$)/;
 
 export interface PowerLoss {
   readonly seed: number;
@@ -19,6 +20,8 @@ export interface PowerLoss {
   readonly servers: number;
   /** From the start of the majority's missing servers until both of its servers have served a write and a read. */
   readonly outageMs: number;
+  /** The same for the third server, afterwards. */
+  readonly rejoinMs: number;
   /** Writes that were acknowledged so far. */
   readonly acknowledged: number;
 }
@@ -59,9 +62,10 @@ async function play(region: LossyRegion, writers: Writers, seed: number): Promis
   await Promise.all([first, second].map((it) => returnAndServe(it, writers)));
   const outageMs = performance.now() - sinceMs;
   await returnAndServe(last, writers);
+  const rejoinMs = performance.now() - sinceMs - outageMs;
   const lines = region.servers.flatMap(({ process }) => process.lines);
-  expect(lines.filter(({ msg }) => /^rebuil|^resetting the region/.test(msg))).toEqual([]);
-  return { seed, servers: victims.length, outageMs, acknowledged: writers.acknowledged.length };
+  expect(lines.filter(({ msg }) => REPAIR.test(msg))).toEqual([]);
+  return { seed, servers: victims.length, outageMs, rejoinMs, acknowledged: writers.acknowledged.length };
 }
 
 async function returnAndServe(server: Machine, writers: Writers): Promise<void> {

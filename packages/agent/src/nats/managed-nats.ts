@@ -289,6 +289,10 @@ export class ManagedNats implements LogPeers {
     return journalsNeeded(nodes, this.#deps.managed.expected, best);
   }
 
+  syncStore(): Promise<void> {
+    return this.#deps.store.sync();
+  }
+
   async problem(): Promise<string | undefined> {
     const problem = await this.#watchdog.problem();
     const unrouted = this.#deps.peers.unrouted(this.#relayed());

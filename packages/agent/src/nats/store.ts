@@ -1,10 +1,11 @@
 // The files of a server's NATS node. They hold nothing that the region's journals do not, so they can be discarded.
 import { existsSync } from "node:fs";
-import { readFile, rename, rm, statfs } from "node:fs/promises";
+import { open, readdir, readFile, rename, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { replaceFile } from "@steppe/log";
 import { METADATA_GROUP } from "@steppe/log/nats";
 import { createFiles } from "@steppe/runtime";
+import { orIfGone } from "./blocks.ts";
 import { accountsOf } from "./config-file.ts";
 import { ReplicaRecord } from "./replica-record.ts";
 import { findDamage } from "./scrub.ts";
@@ -69,6 +70,15 @@ export class NodeStore {
     const identity = this.#identity;
     const damage = await findDamage(this.#path);
     if (identity === this.#identity) this.#damage ??= damage;
+  }
+
+  /** Makes all that nats-server has written so far durable. It may be running. */
+  async sync(): Promise<void> {
+    const names = await readdir(this.#path, { recursive: true }).catch(orIfGone([]));
+    for (const name of [...names, "."]) {
+      await using file = await open(join(this.#path, name)).catch(orIfGone(undefined));
+      await file?.sync();
+    }
   }
 
   /** Empties the store while nats-server is stopped. The old one is kept until `dropPrevious`. */

@@ -145,6 +145,8 @@ export class Supervisor {
       await store.replica.measure(store.path, store.identity.generation, shutDown);
       await this.#whileStopped?.();
       this.#whileStopped = undefined;
+      // A node that was killed between a write and its sync would confirm that entry without ever syncing it.
+      await store.sync().catch((err: unknown) => logger.warn({ err }, "cannot sync the NATS store"));
       const scrubbingMs = clock.monotonicMs();
       // Before nats-server gets to cut a damaged block.
       await store.scrub();

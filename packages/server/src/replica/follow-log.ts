@@ -89,6 +89,8 @@ export async function selectAndFollowLog(
       signal,
     );
     const { identity } = settled;
+    // A node that does not sync could lose the order to seal the old log but keep the seal, and NATS would be stuck.
+    if (settled.verdict.kind === "adopt") await deps.logPeers?.syncStore();
     const log = await openLog(identity);
     await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
     say("following");

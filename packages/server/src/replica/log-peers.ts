@@ -10,6 +10,8 @@ export interface LogPeers {
   holdsReadLeases(nodes: readonly string[]): boolean;
   /** How many journals a rebuild from `best` needs, if the nodes have been reset and know where the log ended. */
   journalsNeeded(best: Position): number | undefined;
+  /** Makes all that this server's node has written so far durable. */
+  syncStore(): Promise<void>;
   /** Why this server's node cannot be relied on for a quorum right now. Never rejects. */
   problem(): Promise<string | undefined>;
   /** By the name of the node or of its server, or by its peer ID. False when there is no such node. */

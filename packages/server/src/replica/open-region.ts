@@ -54,7 +54,7 @@ export interface RegionDeps {
   /** Of the region; those that answer are heard before the log is relied on. */
   readonly others?: OtherServers;
   /** Where the servers run NATS themselves. */
-  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live"> | undefined;
+  readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live" | "syncStore"> | undefined;
   /** Why the log that was followed before was left. */
   readonly lost?: LogGapError | undefined;
   /** The log in this process, where it was begun before. */
