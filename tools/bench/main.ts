@@ -30,6 +30,7 @@ import { packingServer } from "./packing-server.ts";
 import { page } from "./page.ts";
 import { partition } from "./partition.ts";
 import { pauses } from "./pauses.ts";
+import { powerLosses } from "./power-losses.ts";
 import { read } from "./read.ts";
 import { register } from "./register.ts";
 import { report } from "./report.ts";
@@ -88,6 +89,7 @@ const SCENARIOS: readonly Scenario[] = [
   faults,
   neighbourCut,
   coldStarts,
+  powerLosses,
   busy,
   nomad,
 ];

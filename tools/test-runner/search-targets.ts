@@ -44,6 +44,7 @@ export const TARGETS: readonly Target[] = [
   releaseFile("generated-jobs", "test/nomad-parity/generated-jobs"),
   releaseFile("generated-projects", "test/docker/compose-parity"),
   releaseFile("health", "test/servers/health-promise"),
+  releaseFile("power-losses", "test/servers/majority-sync"),
   releaseFile("redis", "test/chaos/databases/redis"),
   releaseFile("etcd", "test/chaos/databases/etcd"),
   releaseFile("postgres", "test/chaos/databases/postgres"),

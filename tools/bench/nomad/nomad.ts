@@ -12,13 +12,18 @@ const ROUNDS = Number(process.env.BENCH_ROUNDS ?? 3);
 const WANTED = new RegExp(process.env.BENCH_CASE ?? "");
 /** A commit that takes Nomad's place, to tell a regression from a difference between machines. */
 const COMMIT = process.env.BENCH_AGAINST;
-const OTHER: System = COMMIT
-  ? { ...STEPPE, name: COMMIT, launch: (file) => agentFrom(commandOf(COMMIT), file) }
-  : NOMAD;
+/** Or Steppe with this value of `server.durability` does. */
+const DURABILITY = process.env.BENCH_DURABILITY;
+const OTHER: System = otherSystem();
+
+function otherSystem(): System {
+  if (COMMIT) return { ...STEPPE, name: COMMIT, launch: (file) => agentFrom(commandOf(COMMIT), file) };
+  return DURABILITY ? { ...STEPPE, name: DURABILITY, hcl: `server { durability = "${DURABILITY}" }` } : NOMAD;
+}
 
 export const nomad: Scenario = {
   name: "nomad",
-  summary: `in turns with Nomad ${NOMAD_VERSION} or the commit BENCH_AGAINST, one server and three; BENCH_CASE (a regular expression) chooses rows`,
+  summary: `in turns with Nomad ${NOMAD_VERSION}, the commit BENCH_AGAINST or the setting BENCH_DURABILITY, one server and three; BENCH_CASE (a regular expression) chooses rows`,
   async run() {
     if (OTHER === NOMAD) needNomad();
     needWrk();
@@ -36,7 +41,11 @@ async function sideBySide(): Promise<Table> {
     if (cases.length > 0) rows.push(...(await compare({ name, prepare, cases })));
   }
   const title = `Steppe beside ${OTHER.name}; ${CONNECTIONS} connections unless one client is named`;
-  return { title, columns: ["what", COMMIT || `Nomad ${NOMAD_VERSION}`, "Steppe", `Steppe ÷ ${OTHER.name}`], rows };
+  return {
+    title,
+    columns: ["what", OTHER === NOMAD ? `Nomad ${NOMAD_VERSION}` : OTHER.name, "Steppe", `Steppe ÷ ${OTHER.name}`],
+    rows,
+  };
 }
 
 async function compare(stage: Stage): Promise<Table["rows"]> {

@@ -27,6 +27,8 @@ const BUSY_SHARE = 0.2;
 export interface System {
   readonly name: string;
   readonly launch: Launch;
+  /** More configuration for three servers. */
+  readonly hcl?: string;
   /** The port by which regions join. */
   readonly joinAt: "rpc" | "serf";
   /** Registers nodes that neither send heartbeats nor fetch their allocations. */
@@ -55,7 +57,8 @@ export class Region implements AsyncDisposable {
   }
 
   async start(size: 1 | 3): Promise<void> {
-    this.servers.push(...(size === 3 ? await this.#machines.three(REGION, SERVER) : [await this.#lone(REGION)]));
+    const hcl = `${SERVER}\n${this.system.hcl ?? ""}`;
+    this.servers.push(...(size === 3 ? await this.#machines.three(REGION, hcl) : [await this.#lone(REGION)]));
     await Promise.all(this.servers.map((it) => it.start()));
     await evaluate(await this.leader(), mockTaskJob(JOB, { count: 0 }));
   }
