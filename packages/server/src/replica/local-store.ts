@@ -13,6 +13,7 @@ import {
 } from "@steppe/log";
 import type { Files, Logger } from "@steppe/model";
 import { Entry } from "@steppe/proto";
+import { isExhaustion } from "@steppe/runtime/spawn";
 import { apply, decodeSnapshot, encodeSnapshot, State } from "@steppe/state";
 import { aboutOf, decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 import {
@@ -82,6 +83,7 @@ export class LocalStore {
       if (log !== undefined) for await (const _ of readJournal(this.#options.files, journal.folder, { log, from, to }));
       return undefined;
     } catch (error) {
+      if (isExhaustion(error)) throw error;
       return (error as Error).message;
     }
   }

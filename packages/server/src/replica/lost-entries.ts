@@ -1,7 +1,7 @@
 // The record of log entries that a rebuild has discarded: one file in `<data_dir>/server/lost` for each loss. The file's
 // name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming its file.
 import { type LogRecord, replaceFile } from "@steppe/log";
-import { type Files, formatTime, type Logger } from "@steppe/model";
+import { type Files, formatTime, type Logger, own } from "@steppe/model";
 import { type Command, Entry } from "@steppe/proto";
 import type { State } from "@steppe/state";
 
@@ -88,6 +88,6 @@ function changesData(kind: Command["Kind"]): boolean {
 
 /** Reads `this`, because a Buffer has already been converted when `value` arrives. */
 function bytesAsBase64(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  const original = this[key];
+  const original = own(this, key);
   return original instanceof Uint8Array ? Buffer.from(original).toString("base64") : value;
 }
