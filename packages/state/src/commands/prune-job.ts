@@ -1,3 +1,4 @@
+import { recordOf } from "@steppe/model";
 import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import type { Step } from "../step.ts";
@@ -10,9 +11,10 @@ import type { JobState } from "../tables/jobs.ts";
 export function pruneJob(state: State, step: Step, job: JobState): void {
   job.pruneVersions(state.logVersion);
   if (!logSupports(state.logVersion, "jobHistory")) return;
-  for (const group of job.formerGroups()) {
-    job.forgetGroup(group);
-    // Name counts are not in snapshots, so they alone must not change the summary's index.
-    if (Object.hasOwn(job.summary.Summary, group)) delete state.changeSummary(step, job).Summary[group];
-  }
+  const former = job.formerGroups();
+  for (const group of former) job.forgetGroup(group);
+  // Name counts are not in snapshots, so they alone must not change the summary's index.
+  if (![...former].some((group) => Object.hasOwn(job.summary.Summary, group))) return;
+  const summary = state.changeSummary(step, job);
+  summary.Summary = recordOf(Object.entries(summary.Summary).filter(([group]) => !former.has(group)));
 }
