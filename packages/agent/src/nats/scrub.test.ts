@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { findDamage } from "./scrub.ts";
 
@@ -34,6 +34,13 @@ test("a flipped bit is found in any byte of a record that NATS protects", async 
     writeFileSync(path, block.with(at, block.readUInt8(at) ^ 0x10));
     expect(await findDamage(store), `byte ${at}`).toBe(`${path} is damaged at byte 0`);
   }
+});
+
+test("a stream that NATS was deleting is no damage", async () => {
+  const { store, path } = recordedStore();
+  const stream = dirname(dirname(path));
+  renameSync(stream, join(dirname(stream), `.${basename(stream)}`));
+  expect(await findDamage(store)).toBeUndefined();
 });
 
 test("a store in which no record has the known format is not called damaged", async () => {

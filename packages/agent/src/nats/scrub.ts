@@ -6,12 +6,15 @@ import { join } from "node:path";
 import { isExhaustion } from "@steppe/runtime/spawn";
 import { BLOCK, orIfGone, readBlock } from "./blocks.ts";
 
+/** NATS puts a dot before a directory's name to delete it. A power loss can leave it there, under the wrong checksum key. */
+const DELETED = /(^|\/)\./;
+
 /** Resolves with where the first damage is, or with undefined. Rejects if descriptors or memory do not suffice. */
 export async function findDamage(folder: string): Promise<string | undefined> {
   let damage: string | undefined;
   let isKnownFormat = false;
   for (const file of await readdir(folder, { recursive: true }).catch(orIfGone([]))) {
-    if (!BLOCK.test(file)) continue;
+    if (!BLOCK.test(file) || DELETED.test(file)) continue;
     const path = join(folder, file);
     const verify = async () => {
       for (const part of await readBlock(path)) {

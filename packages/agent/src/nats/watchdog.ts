@@ -275,7 +275,9 @@ function hasStopped({ isEnabled, failure }: NodeState): boolean {
   return !isEnabled || (failure?.text.includes("write error") ?? false);
 }
 
-function holeIn({ streams }: NodeState): string | undefined {
+function holeIn({ streams, failure }: NodeState): string | undefined {
+  // After a power loss, a replica has holes until NATS has replayed its Raft log. If that never ends, the node is stalled.
+  if (failure !== undefined) return undefined;
   const stream = streams.find(({ missing }) => missing > 0);
   return stream && `the replica of ${stream.name} lacks ${stream.missing} records`;
 }
