@@ -6,7 +6,7 @@ import { call, type Json } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
 import { runSteppe } from "../support/steppe.ts";
 import { LossyRegion } from "./lossy-region.ts";
-import { health, put, startAll, untilHealthy } from "./replicated.ts";
+import { health, logged, put, startAll, untilHealthy } from "./replicated.ts";
 
 export const UNSYNCED = 'server { durability = "journal" }';
 
@@ -58,6 +58,11 @@ export async function divergeJournals(counts: { readonly alone: number; readonly
     const variables = commands.filter(({ Kind }) => Kind === "WriteVariable");
     expect(variables.map(({ Index, Command }) => [Command.Variable.Path, Index])).toEqual([...lost]);
 
+    if (losers.length === 1) {
+      await loser.stop();
+      await loser.start();
+      await logged(loser, "were lost, and no operator has acknowledged that");
+    }
     await eventually(`the health of ${alone.name} shows the loss of ${loser.name}`, async () => {
       const { Healthy, FailureTolerance, Servers } = await health(alone);
       const { Problem } = Servers.find(({ Name }: Json) => Name === `${loser.name}.global`);

@@ -17,6 +17,7 @@ import type { Compact } from "../compaction/compactor.ts";
 import { syncsOwnNats } from "../settings.ts";
 import { refuseOtherRegion } from "./check-folder.ts";
 import { type LocalStore, openLocalStore } from "./local-store.ts";
+import { describeLoss } from "./lost-entries.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
@@ -45,6 +46,9 @@ export async function selectAndFollowLog(
   const { region } = config;
   const store = await openLocalStore({ files, folder: serverFolder(config.dataDir), region, logger });
   refuseOtherRegion(region, store.about?.region, await store.journal.read(store.journal.first));
+  for (const loss of await store.lostEntries.unacknowledged()) {
+    logger.error(loss, `${describeLoss(loss)}, and no operator has acknowledged that`);
+  }
   const name = `${config.name}.${region}`;
   const { logs, bus, openLog, kind, compact, upload, obstacle, close } = await connect(store);
   const held = async () => {

@@ -23,8 +23,8 @@ export function describeLoss({ from, to }: Pick<Loss, "from" | "to">): string {
 export class LostEntries {
   readonly #files: Files;
   readonly #folder: string;
-  /** Spares health checks the disk, which may hang, while nothing is lost. */
-  #isKnownEmpty = false;
+  /** While it is empty, health checks do not touch the disk, which may hang. */
+  #known: RecordedLoss[] | undefined;
 
   /** `folder`: the server's. */
   constructor(files: Files, folder: string) {
@@ -32,15 +32,11 @@ export class LostEntries {
     this.#folder = `${folder}/lost`;
   }
 
+  /** Only the first call can reject. If the disk fails later, the losses that were last seen stand. */
   async unacknowledged(): Promise<RecordedLoss[]> {
-    if (this.#isKnownEmpty) return [];
-    const losses = (await this.#files.list(this.#folder)).flatMap((name) => {
-      const [, epoch, from, to] = UNACKNOWLEDGED.exec(name) ?? [];
-      const path = `${this.#folder}/${name}`;
-      return epoch === undefined ? [] : [{ epoch: Number(epoch), from: Number(from), to: Number(to), path }];
-    });
-    this.#isKnownEmpty = losses.length === 0;
-    return losses;
+    if (this.#known?.length === 0) return [];
+    this.#known = await this.#list().catch((error: unknown) => this.#known ?? Promise.reject(error));
+    return this.#known;
   }
 
   /** Resolves with the losses under their new paths. */
@@ -60,9 +56,17 @@ export class LostEntries {
     const path = `${this.#folder}/epoch-${loss.epoch}-indexes-${loss.from}-to-${loss.to}.jsonl`;
     await this.#files.makeFolder(this.#folder);
     await replaceFile(this.#files, path, Buffer.concat(commands.map((line) => Buffer.from(`${line}\n`))));
-    this.#isKnownEmpty = false;
+    this.#known = await this.#list();
     const text = `${describeLoss(loss)} when the region's log was rebuilt`;
     logger.error({ ...loss, commands: commands.length, path }, `${text}; see "steppe operator log status"`);
+  }
+
+  async #list(): Promise<RecordedLoss[]> {
+    return (await this.#files.list(this.#folder)).flatMap((name) => {
+      const [, epoch, from, to] = UNACKNOWLEDGED.exec(name) ?? [];
+      const path = `${this.#folder}/${name}`;
+      return epoch === undefined ? [] : [{ epoch: Number(epoch), from: Number(from), to: Number(to), path }];
+    });
   }
 }
 
