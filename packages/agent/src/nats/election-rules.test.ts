@@ -97,6 +97,11 @@ test.each<[string, Step[]]>([
   expect(elected([...ALL_ASK, ...steps])).toEqual([]);
 });
 
+test("rule 2, without one server's request, an election waits for NATS's shortest timeout", () => {
+  const after = (ms: number, view = UNLED) => elected([asks("a"), asks("b"), view, ms, ...agree("ab"), view]);
+  expect([after(3999), after(4000), after(4000, LED)]).toEqual([[], ["log"], []]);
+});
+
 test("rule 1, an election waits until the last granted lease has expired", () => {
   const after = (ms: number) => elected([...ALL_ASK, GONE, ms, ...agree("ab"), LED], 550);
   expect([after(549), after(550)]).toEqual([[], ["log"]]);

@@ -6,7 +6,8 @@
  * say which groups they find leaderless. A server starts an election in such a group when:
  *
  * 1. The leases that it granted have expired. It grants none while any of its groups is leaderless.
- * 2. The server of every node has asked it for a lease. Those of earlier releases do not, and trust a leader without one.
+ * 2. The server of every node has asked it for a lease. Those of earlier releases do not, and trust a leader without one. Or
+ *    its own node has known no leader for NATS's shortest timeout, as when only a majority returns from a power loss.
  * 3. A quorum of the group agrees. So a node that is cut off itself disturbs nobody.
  * 4. The leader's node is lost, or any campaign has had time to end.
  *
@@ -25,6 +26,8 @@ const SILENT_ROUNDS = 6;
 const ALERT_MS = 5000;
 /** A node campaigns within 800 ms of being made to. */
 const CAMPAIGN_MS = 1000;
+/** No server trusts a leader for so long, since NATS may then campaign by itself. */
+const TIMEOUT_MIN_MS = 4000;
 /** An older answer says nothing about the present. */
 const ANSWER_MS = 3 * ROUND_MS;
 /** A restart also disturbs the election that NATS's timeout would bring. */
@@ -185,9 +188,11 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
     return { state: { ...state, leaderless: [], bootstraps: state.bootstraps + 1 }, actions: [{ kind: "bootstrap" }] };
   // Every node is a member of the metadata group.
   const haveAllAsked = views.every(({ members }) => members.every((node) => state.peers.has(node)));
-  if (self.nowMs < self.grantedUntilMs || !haveAllAsked) return { state, actions: [] };
+  if (self.nowMs < self.grantedUntilMs) return { state, actions: [] };
+  const isAllowed = ({ leader, sinceMs }: Leaderless) =>
+    haveAllAsked || (leader === undefined && self.nowMs - sinceMs >= TIMEOUT_MIN_MS);
   // Nodes without entries would grant the vote, instead of campaigning.
-  const due = state.leaderless.filter((view) => view.hasEntries && isDue(state, view, self));
+  const due = state.leaderless.filter((view) => view.hasEntries && isAllowed(view) && isDue(state, view, self));
   return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
 }
 
