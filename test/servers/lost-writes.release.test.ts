@@ -7,7 +7,7 @@ import { expectVariables, logged, putMany, untilHealthy } from "./replicated.ts"
 test("a server whose journal is the shorter one reports its lost writes until they are acknowledged", () =>
   divergeJournals({ alone: 3, majority: 60 }));
 
-test("without a third server, a rebuild is refused at once, and the third server's return loses nothing", async () => {
+test("without a third server, a rebuild is refused before it deletes the log, and the third server's return loses nothing", async () => {
   await using region = await LossyRegion.start(UNSYNCED);
   const [first, second, third] = region.servers;
   await region.sync();

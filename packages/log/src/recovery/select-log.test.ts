@@ -137,11 +137,13 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     expect(a.settled?.verdict).toEqual({ kind: "adopt", orphans: 15 });
   });
 
-  test("without the nodes for a new log, a request is refused at once, and nothing is sealed", async () => {
+  test("without the nodes for a new log, a request gets the reason at once and is then refused, and nothing is sealed", async () => {
     const { clock, logs, server } = world(90);
     let obstacle: string | undefined = "a node is missing";
     const a = server("a", held(100), { quorum: 1, isAsked: true, obstacle: async () => obstacle });
     await clock.advance(1);
+    expect([a.said, a.refusal]).toEqual([["a node is missing"], undefined]);
+    await clock.advance(16_000);
     expect(a.refusal).toBe("a node is missing");
     await clock.advance(60_000);
     expect([a.said.at(-1), logs.found.map(({ sealed }) => sealed)]).toEqual([

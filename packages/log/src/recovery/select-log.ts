@@ -13,7 +13,8 @@
  * 4. The other servers wait for the new log. Without a quorum, all servers wait for an operator. Clients may have seen
  *    later indexes on the absent servers, so an operator's rebuild skips `INDEX_GAP` indexes. An operator's request
  *    also deletes a log that elects no leader, since such a log can be neither read nor sealed.
- * 5. Nothing is sealed or deleted while the new log could not be created. An operator's request is then refused at once.
+ * 5. Nothing is sealed or deleted while the new log could not be created. An operator learns that at once, and the
+ *    request is refused unless the missing nodes come soon.
  * 6. A server that migrates its embedded log to a region without a log needs no quorum: no other server has its data.
  *
  * A rebuild is safe for these reasons:
@@ -86,6 +87,8 @@ const ROUND_MS = 500;
 const REPORT_MS = 5 * ROUND_MS;
 /** NATS elects a leader within 9 s if it can. */
 const LEADERLESS_MS = 10_000;
+/** An operator may have started the missing nodes just before asking for a rebuild. */
+const OBSTACLE_MS = 15_000;
 
 /** Resolves with the log to follow; until then nothing may be served. Rejects when the signal aborts. */
 export async function selectLog(deps: SelectLogDeps, signal: AbortSignal): Promise<SelectedLog> {
@@ -106,6 +109,8 @@ class LogSelection {
   #leaderlessSince: number | undefined;
   /** Whether an operator's rebuild request has been consumed but not yet acted on. */
   #isAsked = false;
+  /** What holds up a pending request. */
+  #obstacle: { readonly why: string; readonly sinceMs: number } | undefined;
   #lastWarning = "";
   #pauseMs = ROUND_MIN_MS;
 
@@ -173,10 +178,13 @@ class LogSelection {
 
   /** Resolves with whether an operator's request is pending and can be carried out. */
   async #screenRequest(): Promise<boolean> {
-    if (!(await this.#deps.isRebuildAsked())) return false;
-    const obstacle = await this.#deps.obstacle();
-    if (obstacle !== undefined) await this.#deps.takeRequest(obstacle);
-    return obstacle === undefined;
+    const isPending = await this.#deps.isRebuildAsked();
+    const why = isPending ? await this.#deps.obstacle() : undefined;
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#obstacle = why === undefined ? undefined : { why, sinceMs: this.#obstacle?.sinceMs ?? nowMs };
+    if (this.#obstacle !== undefined && nowMs - this.#obstacle.sinceMs >= OBSTACLE_MS)
+      await this.#deps.takeRequest(why);
+    return isPending && why === undefined;
   }
 
   async #list(isPending: boolean): Promise<FoundLog[]> {
@@ -262,7 +270,8 @@ class LogSelection {
     this.#deps.bus.publish(REPORTS, encodeReport(report));
   }
 
-  #wait(text: string): void {
+  #wait(reason: string): void {
+    const text = this.#obstacle?.why ?? reason;
     this.#deps.waiting(text);
     if (text === this.#lastWarning) return;
     this.#lastWarning = text;
