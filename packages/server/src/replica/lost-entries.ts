@@ -35,7 +35,11 @@ export class LostEntries {
   /** Only the first call can reject. If the disk fails later, the losses that were last seen stand. */
   async unacknowledged(): Promise<RecordedLoss[]> {
     if (this.#known?.length === 0) return [];
-    this.#known = await this.#list().catch((error: unknown) => this.#known ?? Promise.reject(error));
+    try {
+      this.#known = await this.#list();
+    } catch (error) {
+      if (this.#known === undefined) throw error;
+    }
     return this.#known;
   }
 
