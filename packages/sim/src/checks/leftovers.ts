@@ -18,6 +18,8 @@ const NOT_OF_JOBS_OR_NODES = new Set([
   "longOutcomes",
   "outcomes",
   "queuedWrites",
+  // Of the last three rebuilds of the log.
+  "rebuildSources",
   // One number for each table.
   "indexes",
   // One value for each slot, which a later node uses again.
