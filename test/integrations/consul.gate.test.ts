@@ -76,7 +76,9 @@ test.concurrent("Consul has no service of a task that shuts down for a restart, 
   const JobHCL = jobFile({ id: "slow", script, task: 'kill_timeout = "30s"\nservice { name = "slow" }' });
   const { body: Job } = await call("PUT", `${agent.http}/v1/jobs/parse`, { JobHCL });
   await call("PUT", `${agent.http}/v1/jobs`, { Job });
-  const [{ ID }] = (await watchUntil(`${agent.http}/v1/job/slow/allocations`, (all) => all.length > 0)).body;
+  // Consul can learn of the task's start before the servers do.
+  const isRunning = ([first]: Json[]) => first?.ClientStatus === "running";
+  const [{ ID }] = (await watchUntil(`${agent.http}/v1/job/slow/allocations`, isRunning)).body;
   const isListed = async () =>
     Object.values<Json>(await consul.api("GET", "agent/services")).some((it) => it.Service === "slow");
   const printed = async (word: string) =>
