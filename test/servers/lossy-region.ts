@@ -4,7 +4,7 @@ import { until } from "@steppe/runtime/internal";
 import { DiskServer } from "../../packages/cluster/src/disks/disk-server.ts";
 import type { Disk } from "../../packages/cluster/src/disks/disks.ts";
 import { type Machine, Machines } from "../support/machines.ts";
-import { startAll, untilHealthy } from "./replicated.ts";
+import { put, startAll, untilHealthy } from "./replicated.ts";
 
 export class LossyRegion implements AsyncDisposable {
   readonly servers: readonly [Machine, Machine, Machine];
@@ -16,7 +16,7 @@ export class LossyRegion implements AsyncDisposable {
     this.servers = servers;
   }
 
-  /** Resolves once the region is healthy. */
+  /** Resolves once the region is healthy, and has the variable `before`. */
   static async start(hcl = ""): Promise<LossyRegion> {
     const machines = new Machines();
     const region = new LossyRegion(machines, await machines.three("global", hcl));
@@ -24,6 +24,8 @@ export class LossyRegion implements AsyncDisposable {
       await region.#disks.change(region.servers.map(diskOf), { kind: "mount" });
       await startAll(region.servers);
       await untilHealthy(region.servers);
+      // A new keyring reaches only the servers that run, so no fault may come before it.
+      for (const server of region.servers) await put(server, "before");
       return region;
     } catch (error) {
       await region[Symbol.asyncDispose]();

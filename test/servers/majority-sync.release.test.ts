@@ -16,7 +16,6 @@ test.each(["majority", "journal"])(
   async (durability) => {
     await using region = await LossyRegion.start(`server { durability = "${durability}" }`);
     const { servers } = region;
-    await put(servers[0], "before");
     await region.sync();
     const snapshot = join(servers[0].dataDir, "../region.snapshot");
     for (const verb of ["save", "restore"]) {
