@@ -68,7 +68,9 @@ export async function divergeJournals(counts: { readonly alone: number; readonly
       const { Problem } = Servers.find(({ Name }: Json) => Name === `${loser.name}.global`);
       expect([Healthy, FailureTolerance, Problem]).toEqual([false, 1, `log entries ${from} to ${to} were lost`]);
     });
-    expect((await call("GET", `${loser.http}/v1/agent/health`)).text).toContain(`${from} to ${to} were lost`);
+    await eventually("the region has a leader again, and the agent's health names the loss", async () => {
+      expect((await call("GET", `${loser.http}/v1/agent/health`)).text).toContain(`${from} to ${to} were lost`);
+    });
     expect((await operatorLog("status", loser)).output).toContain(`${from} to ${to}, listed in ${path}`);
     expect(await operatorLog("acknowledge", loser)).toMatchObject({ code: 0 });
   }
