@@ -79,6 +79,8 @@ export interface Region extends ApiDeps, GuardDeps, QueueDeps {
   readonly allRegions: RegionsAsked;
   /** Whether the log is embedded and replayed: then this replica has applied every write before acknowledging it. */
   hasAllWrites(): boolean;
+  /** Resolves once this replica has caught up with the log since the server started. Rejects with `no-quorum`. */
+  replayed(): Promise<void>;
   /** Whether another region is known not to answer, so that nobody need wait for it. */
   isUnreachable(region: string): boolean;
   /** Runs an encoded write that another region queued, as the caller whose token is in `options`. */
@@ -97,6 +99,7 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
   const isReachable = (name: string) => regions.reachable().includes(name);
   // The vote is about the direct link only.
   const isCutOff = (name: string) => !!view.regions.get(name)?.Unreachable && !deps.hasRelay?.(name);
+  let hasReplayed = false;
   return {
     ...deps,
     view,
@@ -112,6 +115,10 @@ export function createRegion(deps: ApiDeps, services: RegionServices, runQueued:
     isReachable,
     isUnreachable: (name) => name !== config.region && (!isReachable(name) || isCutOff(name)),
     hasAllWrites: () => view.index >= ownLogEnd,
+    async replayed() {
+      if (!hasReplayed) await upToDate(TRY_CATCH_UP_MS);
+      hasReplayed = true;
+    },
     catchUp: upToDate,
     tryCatchUp: () => upToDate(TRY_CATCH_UP_MS).catch(() => undefined),
     asServer,

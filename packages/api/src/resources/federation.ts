@@ -42,7 +42,7 @@ export const federation: Methods<"federation"> = {
     merged: false,
     fromReplica: false,
     http: false,
-    async handle(request, call, { config, replica, view, clock, nodes, forward, singletons }) {
+    async handle(request, call, { config, replica, view, clock, nodes, forward, singletons, replayed }) {
       if (request.RelayTo !== "") {
         const relayed = RegionReportRequest.create({ ...request, Query: { AllowStale: true }, RelayTo: "" });
         const { signal, timeoutMs } = call;
@@ -52,6 +52,8 @@ export const federation: Methods<"federation"> = {
         });
       }
       refuseIfCutOff(replica.log);
+      // A half-replayed state would show this region before a turn that it has begun, or with earlier counts.
+      await replayed();
       return regionReportOf(config.region, view, { now: clock.wallNs(), nodes }, request, singletons);
     },
   },

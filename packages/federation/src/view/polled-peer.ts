@@ -163,6 +163,11 @@ export class PolledPeer implements Peer {
     }
     this.#heard = { report, isRelayed };
     this.#lastHeardMs = nowMs;
+    // Without a current lease, the report may come from a replica that lags, or from 0.3.0 while it replays its log.
+    if (!report.Deciding && logSupports(report.LogVersion, "failover")) {
+      this.#forgetProgress();
+      return;
+    }
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
     if (!report.Deciding) this.#jobs.interrupt();
     // No failback over a broken link: a flapping one would move the allocations back and forth.
@@ -181,6 +186,10 @@ export class PolledPeer implements Peer {
 
   #lose(): void {
     this.#heard = undefined;
+    this.#forgetProgress();
+  }
+
+  #forgetProgress(): void {
     this.#progress = new Map();
     this.#jobs.interrupt();
   }
