@@ -63,7 +63,7 @@ function advanceDatabase(path: string): string {
 }
 
 test("log entries", () => {
-  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("16: 0b423c879740");
+  expect(fingerprint(LOG_VERSION, fieldsOf("Entry"))).toBe("17: 2db653414271");
 });
 
 test("snapshot records", () => {

@@ -8,10 +8,10 @@ import { Alarm } from "@steppe/control";
 import { pause } from "@steppe/model";
 import { type Command, UpdateRegion } from "@steppe/proto";
 import { settled } from "@steppe/server";
-import { type JobKey, logSupports } from "@steppe/state";
+import { type JobKey, jobKey, logSupports } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
 import { Convergence, withdrawals } from "./convergence.ts";
-import { changedDecisions } from "./failover/decisions.ts";
+import { changedDecisions, jobsWithMovedCounts, restorations } from "./failover/decisions.ts";
 import { sendJob } from "./outbox/send-job.ts";
 import type { Plan } from "./plan/plan.ts";
 import { Planner, type PlannerContext } from "./planner.ts";
@@ -52,11 +52,12 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     const others = context.knownRegions().filter((name) => name !== region);
     for (const name of peers.keys()) if (!others.includes(name)) peers.delete(name);
     const asked = { singletons: singletonKeys(state), hasRegistrations: state.registrations.size > 0, signal };
+    const moving = jobsWithMovedCounts(state);
     for (const name of others) {
       const peer = peers.get(name) ?? new PolledPeer(name, { ...context, onProgress: () => alarm.ring() });
       peers.set(name, peer);
       const relays = witnessesOf(viewNow(), name).filter((it) => !isOlderRelease(peers.get(it)?.report));
-      peer.poll({ ...asked, rollouts: rollouts.jobs(name), relays });
+      peer.poll({ ...asked, rollouts: [...new Set([...rollouts.jobs(name), ...moving])], relays });
     }
   };
   const vote = async () => {
@@ -69,9 +70,15 @@ export async function runFederation(Term: number, context: LoopContext, signal: 
     // A new leader would take a region that it has not polled yet for one that runs nothing.
     if (!logSupports(state.logVersion, "failover") || [...peers.values()].some(({ isPolled }) => !isPolled)) return;
     const [Index, changed] = [state.index, changedDecisions(state, view, plans)];
+    const restoring = restorations(state, plans);
     if (changed.length > 0) logger.info({ jobs: changed.length }, "failover decisions changed");
+    for (const { Namespace, JobID, Extra } of changed) {
+      const job = jobKey(Namespace, JobID);
+      logger.debug({ job, extra: Extra, versions: [...(plans.get(job)?.versions ?? [])] }, "planned extra instances");
+    }
     while (changed.length > 0)
       await write({ $case: "SetFailovers", value: { Term, Index, Jobs: changed.splice(0, JOBS_PER_COMMAND) } });
+    await Promise.all(restoring.map((it) => write({ $case: "RestoreCounts", value: { ...it, Term } })));
   };
   const converge = async () => {
     const withdraw = withdrawals(state).map(({ Namespace, JobID, Rollout, Regions }) =>

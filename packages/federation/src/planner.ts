@@ -1,11 +1,12 @@
 // Reads each job that needs a plan from this region's state, and plans it. Lives for one term.
 import type { NodeLiveness } from "@steppe/control";
 import { failoverPolicyOf, regionsOf, singletonPolicyOf } from "@steppe/model";
-import { isSingleton, type JobKey, type JobView, provedVersions, renamed } from "@steppe/state";
+import { isSingleton, type JobKey, type JobView, provedVersions, spansRegions, startVersionOf } from "@steppe/state";
 import type { LeaderContext } from "./context.ts";
+import { countsToRestore } from "./failover/undone-move.ts";
 import type { Plan, planJob } from "./plan/plan.ts";
 import type { NamedRegion, WholeJob } from "./plan/whole-job.ts";
-import { ownCounts, standbyWeightOf } from "./regional-jobs/counts.ts";
+import { type Counts, ownCounts, standbyWeightOf } from "./regional-jobs/counts.ts";
 import { revertedRollouts, rolloutInForce } from "./regional-jobs/differences.ts";
 import { jobsInForce } from "./regional-jobs/registrations.ts";
 import type { Rollouts } from "./rollouts/rollouts.ts";
@@ -34,7 +35,7 @@ export class Planner {
     this.#singletons = singletons;
   }
 
-  /** Of the jobs that have failover, are singletons or are being rolled out, and of those that had failover. */
+  /** Of the jobs that have failover, are singletons or are being rolled out, and of those that have extra instances. */
   plans(view: FederationView): Map<JobKey, Plan> {
     const { state, nodes, clock, planJob } = this.#context;
     const moves = ({ job }: JobView) => failoverPolicyOf(job) !== undefined || isSingleton(state, job);
@@ -54,18 +55,23 @@ export class Planner {
   #wholeJob(view: FederationView, entry: JobView): WholeJob {
     const { state } = this.#context;
     const { job, key } = entry;
-    const proved = provedVersions(entry);
-    const fallback = proved.findLast((it) => it !== job);
+    const restored = countsToRestore(state, view, entry);
+    const versions = job.TaskGroups.flatMap((group) => {
+      const version = startVersionOf(state, entry, group)?.version;
+      return version ? [[group.Name, { version: version.Version, isEarlier: version !== job }] as const] : [];
+    });
     const policy = isSingleton(state, job) ? singletonPolicyOf(job) : undefined;
     const here = this.#here.get(key) as ObservedJob;
     return {
       key,
-      regions: this.#regionsOf(entry),
+      regions: this.#regionsOf(entry, restored),
       submitTime: job.SubmitTime,
       here,
       inForce: rolloutInForce(state, entry),
-      isProved: proved.includes(job),
-      fallbackGroups: fallback?.TaskGroups.map(({ Name }) => renamed(Name, fallback.TaskGroups, job.TaskGroups)) ?? [],
+      isProved: provedVersions(entry).includes(job),
+      versions: new Map(versions),
+      needsProof: spansRegions(state, job),
+      restored,
       reverted: revertedRollouts(state, entry),
       failover: failoverPolicyOf(job),
       decided: state.failovers.get(key) ?? NOTHING_DECIDED,
@@ -74,13 +80,13 @@ export class Planner {
     };
   }
 
-  #regionsOf(entry: JobView): NamedRegion[] {
+  #regionsOf(entry: JobView, restored: Counts): NamedRegion[] {
     const { state, membershipOf } = this.#context;
     const versions = jobsInForce(state, entry);
     return [...new Set(versions.flatMap(regionsOf))].map((name) => ({
       name,
       membership: membershipOf(name),
-      own: ownCounts(state, entry, name),
+      own: new Map([...ownCounts(state, entry, name), ...(name === entry.job.Region ? restored : [])]),
       weight: standbyWeightOf(versions.find((it) => regionsOf(it).includes(name)) ?? entry.job, name),
     }));
   }

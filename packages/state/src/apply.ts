@@ -36,7 +36,7 @@ import { raiseLogVersion } from "./commands/raise-log-version.ts";
 import { registerJob } from "./commands/register-job.ts";
 import { oweAgain, registerCopy, settleCopies, stopCopy } from "./commands/rollouts.ts";
 import { changeKeys } from "./commands/root-keys.ts";
-import { scaleJob } from "./commands/scale-job.ts";
+import { restoreCounts, scaleJob } from "./commands/scale-job.ts";
 import { setSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 import { admitAllocation, updateLease } from "./commands/singleton-leases.ts";
 import { castVote } from "./commands/singleton-votes.ts";
@@ -180,6 +180,8 @@ function dispatch(state: State, step: Step, { Kind: kind }: Command): Outcome {
       return deleteNodePools(state, step, kind.value);
     case "DispatchJob":
       return dispatchJob(state, step, kind.value);
+    case "RestoreCounts":
+      return restoreCounts(state, step, kind.value);
     case "ScaleJob":
       return scaleJob(state, step, kind.value);
     case "DeregisterService":

@@ -2,12 +2,13 @@ export { type Applied, apply } from "./apply.ts";
 export { Changes, type JobKey, jobKey, splitJobKey, type TableName, variableKey } from "./changes.ts";
 export { defaultAutopilotConfiguration } from "./commands/autopilot-configuration.ts";
 export { isCollectable } from "./commands/collect-garbage.ts";
-export { rollbackVersion, runningDescription } from "./commands/deployment-lifecycle.ts";
+export { rollbackVersion, runningDescription, waitsForRegions } from "./commands/deployment-lifecycle.ts";
 export { DigestMismatchError } from "./commands/lease.ts";
 export { isOver, KEY_REUSED } from "./commands/queued-writes.ts";
 export { missingPlace, singletonElsewhere, transitionConflict } from "./commands/register-job.ts";
 export { stopCovers } from "./commands/rollouts.ts";
 export { blanks } from "./commands/root-keys.ts";
+export { COUNTS_RESTORED, hasRestoredCounts, mayScale } from "./commands/scale-job.ts";
 export { defaultSchedulerConfiguration } from "./commands/scheduler-configuration.ts";
 export { admissionProblem, leaseAdmitting } from "./commands/singleton-leases.ts";
 export { sameLease, sameVoters } from "./commands/singleton-votes.ts";
@@ -19,6 +20,15 @@ export { deploysRegistration, provedVersions, provesVersion } from "./proof.ts";
 export { groupNameIn, renamed } from "./renamed-groups.ts";
 export { SnapshotRecords } from "./snapshot-records.ts";
 export { readIndexOf, withReadIndex } from "./stale-read.ts";
+export {
+  currentDeployment,
+  hasFoundNoNode,
+  lastGoodVersion,
+  movesCounts,
+  type StartVersion,
+  spansRegions,
+  startVersionOf,
+} from "./start-version.ts";
 export { State } from "./state.ts";
 export { tableDigests } from "./table-digests.ts";
 export { AllocationState, type Ask, askOf, groupOf } from "./tables/allocations.ts";

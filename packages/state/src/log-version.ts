@@ -2,7 +2,7 @@
  * The newest version of log entries that this build reads. Raise it with any change to a command or to its effect, and
  * use the change only where `logSupports` allows it. docs/development/formats.md lists the versions.
  */
-export const LOG_VERSION = 16;
+export const LOG_VERSION = 17;
 
 /** The first log version that has each feature. */
 export const LOG_FEATURES = {
@@ -78,6 +78,12 @@ export const LOG_FEATURES = {
   readIndex: 16,
   /** Garbage collection can delete expired one-time tokens. */
   oneTimeTokenGc: 16,
+  /** Every multiregion job has start versions and keeps moved counts. An update that fits no node has a deadline. */
+  startVersions: 17,
+  /** Added `RestoreCounts`. A multiregion job's rollback keeps its total, and takes turns. */
+  regionalRollback: 17,
+  /** A job can be scaled while its deployment waits for other regions. */
+  scalingInRollout: 17,
 } as const;
 
 export function logSupports(version: number, feature: keyof typeof LOG_FEATURES): boolean {

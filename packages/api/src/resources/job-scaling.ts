@@ -70,7 +70,7 @@ function checkedGroup({ Write, JobID, Target, Count, Error: isError }: JobScaleR
   return Group;
 }
 
-function statusOf(view: StateView, { job, scalingEvents, allocations }: JobView): JobScaleStatus {
+function statusOf(view: StateView, { key, job, scalingEvents, allocations }: JobView): JobScaleStatus {
   const groups = new Map<string, TaskGroupScaleStatus>();
   for (const { Name, Count = 1 } of job.TaskGroups) {
     const Events = [...(scalingEvents.get(Name) ?? [])];
@@ -85,7 +85,8 @@ function statusOf(view: StateView, { job, scalingEvents, allocations }: JobView)
     if (health?.Healthy === true) group.Healthy += 1;
     if (health?.Healthy === false) group.Unhealthy += 1;
   }
-  for (const group of failoverPolicyOf(job) === undefined || job.Stop ? [] : job.TaskGroups) {
+  const mayHaveExtras = failoverPolicyOf(job) !== undefined || view.failovers.has(key);
+  for (const group of mayHaveExtras && !job.Stop ? job.TaskGroups : []) {
     const status = groups.get(group.Name);
     if (status !== undefined) groups.set(group.Name, inOwnCounts(status, wantedCount(view, job, group)));
   }

@@ -134,3 +134,18 @@ describe("deployment watcher decides", () => {
     expect(of({ Status: "canceled", CreateIndex: 7, SnapshotIndex: 8 })).toBe(0);
   });
 });
+
+test.each<[string, Partial<DeploymentState>, Given[], string]>([
+  ["blocked", { HealthyAllocs: 3 }, [{ healthy: true }], "wait"],
+  ["blocked", { HealthyAllocs: 3 }, [{ healthy: true }, {}], "fail"],
+  ["running", { HealthyAllocs: 1, DesiredCanaries: 1 }, [], "wait"],
+  ["running", { HealthyAllocs: 0, DesiredCanaries: 1 }, [], "fail"],
+])(
+  "past its deadline, a %s multiregion deployment fails only for what was never healthy (%#)",
+  (status, state, left, kind) => {
+    const entry = deployment({ ...state, RequireProgressBy: NOW - 1 }, left, status);
+    expect(decide({ ...entry, active: true, deployment: { ...entry.deployment, IsMultiregion: true } }).kind).toBe(
+      kind,
+    );
+  },
+);

@@ -140,13 +140,18 @@ function fail({ deployment }: DeploymentView, description: string, groups: Reado
 }
 
 /** Groups that have to make progress. One whose canaries are all healthy waits for a person instead. */
-function laggards(entry: DeploymentView, { groups }: Census): [string, DeploymentState][] {
+function laggards(entry: DeploymentView, { groups, unhealthy }: Census): [string, DeploymentState][] {
   // Allocations that are placed or turn healthy during a pause set a deadline too. Resuming renews it.
   if (entry.deployment.Status === "paused") return [];
   return Object.entries(entry.deployment.TaskGroups).filter(([name, state]) => {
     if (state.RequireProgressBy === 0) return false;
-    const { healthy, canaries } = groups.get(name) ?? NOBODY;
+    const { live, healthy, canaries } = groups.get(name) ?? NOBODY;
     const waitsForPromotion = state.DesiredCanaries > 0 && !state.Promoted;
+    // A multiregion deployment can wait long past its deadline. An allocation that is lost meanwhile is no failure of it.
+    const isWaiting = waitsForPromotion
+      ? state.HealthyAllocs >= state.DesiredCanaries
+      : entry.deployment.Status === "blocked";
+    if (entry.deployment.IsMultiregion && isWaiting && live === healthy && unhealthy.length === 0) return false;
     return waitsForPromotion ? canaries < state.DesiredCanaries : healthy < state.DesiredTotal;
   });
 }

@@ -1,7 +1,15 @@
 // What nothing needs any more. Pure: looks at a view and a time.
-import { failoverPolicyOf, singletonPolicyOf } from "@steppe/model";
+import { hasDeployments, isRegionalJob } from "@steppe/model";
 import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
-import { type AllocationView, groupOf, isCollectable, isOpen, type JobView, type StateView } from "@steppe/state";
+import {
+  type AllocationView,
+  deploysRegistration,
+  groupOf,
+  isCollectable,
+  isOpen,
+  type JobView,
+  type StateView,
+} from "@steppe/state";
 
 /** What changed last at or before these times is old enough. Unix nanoseconds. */
 export interface Cutoffs {
@@ -36,7 +44,7 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
   for (const { deployment, active, allocations } of view.deployments.byId.values()) {
     const isGarbage =
       !active && deployment.ModifyTime <= cutoffs.deployments && ![...allocations].some((it) => !it.terminal);
-    yield isGarbage && !isNeededForFailover(view, deployment)
+    yield isGarbage && !decidesStartVersion(view, deployment)
       ? { ...noGarbage(), DeploymentIDs: [deployment.ID] }
       : noGarbage();
   }
@@ -46,13 +54,18 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
   }
 }
 
-/** Without it, a takeover would begin the rollout of the version again, even of one that failed. */
-function isNeededForFailover({ jobs }: GcView, { Namespace, JobID, JobVersion, JobCreateIndex }: Deployment): boolean {
-  const job = jobs.get(Namespace, JobID)?.job;
+/** Without it, a takeover or a replacement would begin the rollout of the version again, even of one that failed. */
+function decidesStartVersion({ jobs, deployments }: GcView, deployment: Deployment): boolean {
+  const { Namespace, JobID, JobVersion, JobCreateIndex } = deployment;
+  const entry = jobs.get(Namespace, JobID);
+  if (entry?.job.CreateIndex !== JobCreateIndex || !isRegionalJob(entry.job) || !hasDeployments(entry.job.Type))
+    return false;
+  if (entry.job.Version === JobVersion) return true;
+  // After a scaling, only the last failed deployment says that the registration has failed here.
+  const all = [...(deployments.ofJob(Namespace, JobID)?.entries ?? [])].map((it) => it.deployment);
   return (
-    job?.Version === JobVersion &&
-    job.CreateIndex === JobCreateIndex &&
-    (failoverPolicyOf(job) ?? singletonPolicyOf(job)) !== undefined
+    entry.job.Rollout === entry.rollout &&
+    deployment === all.findLast((it) => it.Status === "failed" && deploysRegistration(entry, it))
   );
 }
 

@@ -64,6 +64,16 @@ describe("find garbage", () => {
     expect([...findGarbage(state, cutoffs)].flatMap((it) => [...it.Jobs, ...it.DeploymentIDs])).toEqual([first]);
   });
 
+  test("a multiregion job keeps the deployment that has rejected its version, also after a scaling", () => {
+    const region = new FailoverWorld(0);
+    region.meta = {};
+    region.raiseLogVersion();
+    const first = region.submit().finish().deployment(region.job).ID;
+    const { state, now } = region.submit().fail().scale(1);
+    const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
+    expect([...findGarbage(state, cutoffs)].flatMap((it) => it.DeploymentIDs)).toEqual([first]);
+  });
+
   test("a running service job, has none", () => {
     const { run, report, garbage } = world();
     report(run(mockJob({ ID: "web" })).ids, "running");

@@ -1,18 +1,19 @@
 // What the leader records of the plans' counts: those that differ from the recorded ones, with their history.
 import { failoverPolicyOf, sameMessage } from "@steppe/model";
-import { JobFailover, type ScaledRegion } from "@steppe/proto";
-import { type JobKey, type JobView, logSupports, renamed, type StateView } from "@steppe/state";
+import { JobFailover, type RestoreCounts, type ScaledRegion } from "@steppe/proto";
+import { type JobKey, type JobView, logSupports, mayScale, renamed, type StateView } from "@steppe/state";
 import type { Plan } from "../plan/plan.ts";
 import { declaredCounts } from "../regional-jobs/counts.ts";
 import { isReverted, rolloutInForce } from "../regional-jobs/differences.ts";
 import { isRegistration } from "../regional-jobs/registrations.ts";
 import { type FederationView, hasPurged } from "../view/view.ts";
 import { historyOf } from "./history.ts";
+import { countsBeforeMove } from "./undone-move.ts";
 
 export function changedDecisions(
   state: StateView,
   view: FederationView,
-  plans: ReadonlyMap<JobKey, Plan>,
+  plans: ReadonlyMap<JobKey, Pick<Plan, "counts">>,
 ): JobFailover[] {
   return [...plans].flatMap(([key, { counts }]) => {
     const entry = state.jobs.byKey.get(key);
@@ -20,7 +21,7 @@ export function changedDecisions(
     const { job } = entry;
     const none = JobFailover.create({ Namespace: job.Namespace, JobID: job.ID });
     const recorded = state.failovers.get(key) ?? none;
-    if (failoverPolicyOf(job) === undefined) return recorded === none ? [] : none;
+    if (failoverPolicyOf(job) === undefined && counts.Extra.length === 0) return recorded === none ? [] : none;
     // A stopped job keeps the other regions' counts for its next start.
     const decision = {
       ...none,
@@ -35,10 +36,27 @@ export function changedDecisions(
   });
 }
 
+/** A region that is in its turn restores its counts afterwards. Until then, its plan keeps the instances. */
+export function restorations(state: StateView, plans: ReadonlyMap<JobKey, Plan>): Omit<RestoreCounts, "Term">[] {
+  return [...(logSupports(state.logVersion, "regionalRollback") ? plans : [])].flatMap(([key, { restored }]) => {
+    const entry = state.jobs.byKey.get(key);
+    if (restored.size === 0 || entry === undefined || !mayScale(state, entry)) return [];
+    const { Namespace, ID: JobID, JobModifyIndex } = entry.job;
+    return { Namespace, JobID, JobModifyIndex, Counts: [...restored].map(([Name, Count]) => ({ Name, Count })) };
+  });
+}
+
+/** The jobs without failover that keep instances here until other regions run the counts that were moved there. */
+export function jobsWithMovedCounts({ failovers, jobs }: StateView): JobKey[] {
+  const entries = [...failovers.keys()].flatMap((key) => jobs.byKey.get(key) ?? []);
+  return entries.flatMap(({ key, job }) => (failoverPolicyOf(job) === undefined ? key : []));
+}
+
 /** The regions that report other counts than the job gives them. */
 function scaledRegions(state: StateView, entry: JobView, view: FederationView, recorded: JobFailover): ScaledRegion[] {
   const { key, job, rollout: Rollout } = entry;
   const inForce = rolloutInForce(state, entry);
+  const beforeMove = countsBeforeMove(state, view, entry);
   const removed = recorded.Scaled.filter(({ Region }) => !view.peers.has(Region));
   const known = [...view.peers].flatMap(([Region, peer]) => {
     const declared = declaredCounts(state, entry, Region);
@@ -52,16 +70,24 @@ function scaledRegions(state: StateView, entry: JobView, view: FederationView, r
       const Stopped = logSupports(state.logVersion, "localChanges") && (report?.Stopped ?? true);
       return isAsDeclared ? [] : { Region, Rollout, Counts, Stopped };
     };
-    if (hasPurged(peer, key, inForce)) return ifDiffering([]);
+    // A job without failover is reported only on request.
+    const isAsked = failoverPolicyOf(job) !== undefined || peer.progress(key) !== undefined;
+    if (isAsked && hasPurged(peer, key, inForce)) return ifDiffering([]);
     // A stop under a number of its own is a global one, which keeps the counts for the next start.
     const isStop = report?.Stopped && report.Rollout !== Rollout && !isRegistration(state, key, report.Rollout);
     // A region that lacks a reverted registration will not get it from here, and keeps the counts that it has.
-    const isBehind = report !== undefined && report.Rollout < Rollout && !isReverted(entry);
+    const isBehind =
+      report !== undefined && report.Rollout < Rollout && !isReverted(entry) && !beforeMove.get(Region)?.size;
     // `ownCounts` knows whether an earlier report still holds, unless the region has since lost its data.
     if (report === undefined || isStop || isBehind)
       return recorded.Scaled.filter((it) => it.Region === Region && it.Rollout <= (report?.Rollout ?? Infinity));
+    // The region restores its counts too, once it hears of the rollback.
+    const restored = report.Changed || report.Rollout > Rollout ? undefined : beforeMove.get(Region);
     return ifDiffering(
-      report.Groups.map(({ Name, Own }) => ({ Name: renamed(Name, report.Groups, job.TaskGroups), Count: Own })),
+      report.Groups.map((group) => {
+        const Name = renamed(group.Name, report.Groups, job.TaskGroups);
+        return { Name, Count: restored?.get(Name) ?? group.Own };
+      }),
     );
   });
   return [...removed, ...known];

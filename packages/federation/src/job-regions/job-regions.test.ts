@@ -1,5 +1,12 @@
 import { type Clock, SteppeError } from "@steppe/model";
-import { type GroupReport, JobPart, JobPartsResponse, QueryOptions, UndeliveredWrite } from "@steppe/proto";
+import {
+  type GroupReport,
+  JobPart,
+  JobPartsResponse,
+  QueryOptions,
+  RegionalJob,
+  UndeliveredWrite,
+} from "@steppe/proto";
 import { expect, test } from "vitest";
 import { gatherStatuses, type StatusSources } from "./gather.ts";
 import { joinStatuses } from "./join.ts";
@@ -111,4 +118,42 @@ test("a region that is short of instances is made up for by healthy ones only", 
   const covering = (Healthy: number) => status({ Wanted: 4, Running: 4, Healthy });
   expect(await viewOf({ us: covering(3), eu })).toMatchObject({ Status: "degraded", Total: 4, Running: 6 });
   expect(await viewOf({ us: covering(4), eu })).toMatchObject({ Status: "healthy", Total: 4, Healthy: 4 });
+});
+
+const job = (fields: Partial<RegionalJob>) => ({
+  Job: RegionalJob.create({ Status: "running", Version: 1, StartVersions: [0], DeploymentID: "abc", ...fields }),
+});
+
+test.each<[string, JobPart | Error, string[], string]>([
+  ["is still lost", LOST, [], "unreachable"],
+  ["cannot be reached by the covering region", status(), ["eu"], "unreachable"],
+  ["is back without nodes", status({ Healthy: 0 }, { NoNodes: true }), [], "no-nodes"],
+  ["is back and healthy", status(), [], "recovering"],
+])("a cover names what is true now of a region that %s", async (_, eu, Unreachable, Reason) => {
+  const Covers = [{ Region: "eu", Reason: "unreachable", Since: 1, Drain: 0 }];
+  expect(await viewOf({ us: status({}, { Covers, Unreachable }), eu })).toMatchObject({ us: { Covers: [{ Reason }] } });
+});
+
+test.each<[Partial<JobPart>, Partial<JobPart>, string, RegExp]>([
+  [job({ DeploymentStatus: "blocked" }), {}, "healthy", /^$/],
+  [job({ Unplaceable: true }), {}, "degraded", /fits no node, and new allocations run version 0/],
+  [job({ DeploymentStatus: "failed" }), {}, "healthy", /has failed.*job revert -global/],
+  [job({ DeploymentStatus: "paused" }), {}, "healthy", /deployment resume -region=us abc/],
+  [{ ...job({}), Awaits: "unblock" }, {}, "healthy", /is held.*deployment unblock -region=us abc/],
+  [
+    job({ DeploymentStatus: "blocked", StartVersions: [1] }),
+    { GivenUpBy: "rollback" },
+    "healthy",
+    /failed in eu.*unblock/,
+  ],
+  [job({ DeploymentStatus: "blocked" }), { GivenUpBy: "rollback" }, "healthy", /failed in eu: register/],
+])("a state that will not end by itself has a remedy (%#)", async (us, eu, Status, remedy) => {
+  const [inUs, inEu] = [status({}, { ...us, Namespace: "default" }), status({}, { ...eu, Namespace: "default" })];
+  expect(await viewOf({ us: inUs, eu: inEu })).toMatchObject({ Status, us: { Remedy: expect.stringMatching(remedy) } });
+});
+
+test("a loss that no majority can confirm has a remedy", async () => {
+  expect(await viewOf({ us: status({}, { Failover: true }), eu: LOST })).toMatchObject({
+    eu: { Remedy: expect.stringContaining("steppe region fail eu") },
+  });
 });

@@ -1,11 +1,20 @@
 // Joins what each region knows of a job into one view. Pure.
 // The own count of a region that did not respond is the largest that any other region knows for it.
 
-import { GroupReport, type JobPart, type JobRegion, type JobRegions, type UndeliveredWrite } from "@steppe/proto";
+import {
+  type CoveredRegion,
+  GroupReport,
+  type JobPart,
+  type JobRegion,
+  type JobRegions,
+  type UndeliveredWrite,
+} from "@steppe/proto";
 import { jobKey, renamed } from "@steppe/state";
 import { joinHistories } from "../failover/history.ts";
 import { singletonStatusOf } from "../singleton/status.ts";
 import { extrasOf } from "../view/observed-jobs.ts";
+import { majorityOf } from "../view/view.ts";
+import { remedyOf, remedyWithoutMajority } from "./remedy.ts";
 
 export interface RegionJobs extends Pick<JobRegion, "Region" | "ContactDescription" | "CopyAge" | "Draining"> {
   readonly Contact: "reachable" | "unreachable" | "unreadable" | "unknown";
@@ -64,7 +73,13 @@ function joinJob(sources: readonly RegionJobs[], job: JobStatuses): JobRegions {
       active !== undefined && Region !== active,
     ),
   );
-  const Regions = rows.map(({ region }) => region);
+  const lacksMajority = sources.filter(({ Contact }) => Contact !== "unreachable").length < majorityOf(sources.length);
+  const covered = rows.flatMap(({ region }) => region.Covers.map(({ Region }) => Region));
+  const Regions = rows.map(({ region }) => {
+    const isStuck = Failover && lacksMajority && region.Reason === "unreachable" && !covered.includes(region.Region);
+    const Remedy = isStuck ? remedyWithoutMajority(region.Region) : region.Remedy;
+    return { ...region, Covers: coversNow(region, rows, job), Remedy };
+  });
   const counts = { Total: sum(Regions, "Own"), Running: sum(Regions, "Running"), Healthy: sum(Regions, "Healthy") };
   const status = statusOf(rows, job);
   // A periodic singleton wants no instance between its launches, and still needs a node for the next.
@@ -98,6 +113,8 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
     // After a rollback, regions can have different names for one group.
     return GroupReport.create({ ...running, Name: renamed(Name, own, job.naming.Groups), Own: isPassive ? 0 : Own });
   });
+  const Reason = reasonOf(source, local, groups);
+  const others = job.all.filter((it) => it !== local && it.Rollout === local?.Rollout);
   const region: JobRegion = {
     ...about,
     Job: local?.Job,
@@ -112,9 +129,28 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
     Blocked: reported.some(({ Blocked }) => Blocked),
     Differences: jobs === undefined ? [] : differences(local, named !== undefined, job.newest),
     Undelivered: undelivered(source, local?.Rollout ?? 0, job),
-    Reason: reasonOf(source, local, groups),
+    Reason,
+    Remedy:
+      local && isReachable
+        ? remedyOf({ ...about, Reason }, local, new Map(others.map((it) => [it.source.Region, it])))
+        : "",
   };
   return { region, groups };
+}
+
+/** A cover outlasts its cause until the failback, so the recorded reason may no longer be true. */
+function coversNow({ Region, Covers }: JobRegion, rows: readonly Row[], { all }: JobStatuses): CoveredRegion[] {
+  const unreachable = all.find(({ source }) => source.Region === Region)?.Unreachable ?? [];
+  return Covers.map((cover) => {
+    const covered = rows.find(({ region }) => region.Region === cover.Region)?.region;
+    if (covered?.Contact !== "reachable" || unreachable.includes(cover.Region)) return cover;
+    const reasons: [string, boolean][] = [
+      ["draining", covered.Draining],
+      [covered.Reason, ["no-job", "no-nodes", "unhealthy"].includes(covered.Reason)],
+      ["unhealthy", covered.Reason === "no-capacity"],
+    ];
+    return { ...cover, Reason: reasons.find(([, holds]) => holds)?.[0] ?? "recovering" };
+  });
 }
 
 /** Why a region has fewer healthy instances than the plan gives it. The first reason that holds is the one to act on. */
@@ -170,6 +206,7 @@ function statusOf(rows: readonly Row[], { newest }: JobStatuses): string {
   const allAre = (...statuses: string[]) =>
     rows.every(({ region: { Job, Own } }) => (Job ? statuses.includes(Job.Status) : Own === 0));
   if (newest.StoppedGlobally || allAre("stopped")) return "stopped";
+  if (rows.some(({ region }) => region.Contact === "reachable" && region.Job?.Unplaceable)) return "degraded";
   if (isShort(rows)) return isShort(rows.filter((it) => it.region.Contact !== "unreadable")) ? "degraded" : "unknown";
   return allAre("dead", "stopped") ? "complete" : "healthy";
 }

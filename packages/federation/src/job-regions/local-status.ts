@@ -1,15 +1,35 @@
 // One region's status of its multiregion jobs. A read replica can give it too, but observes no node.
 
 import { failoverPolicyOf, namesRegions, own, regionsOf, singletonPolicyOf } from "@steppe/model";
-import { type GroupReport, JobPart, type RegionalJob, type SingletonReport, UndeliveredWrite } from "@steppe/proto";
-import { isSingleton, type JobKey, type JobView, jobKey, type StateView, splitJobKey } from "@steppe/state";
+import {
+  type Deployment,
+  type GroupReport,
+  type Job,
+  JobPart,
+  type RegionalJob,
+  type SingletonReport,
+  type TaskGroup,
+  UndeliveredWrite,
+} from "@steppe/proto";
+import {
+  currentDeployment,
+  hasFoundNoNode,
+  isSingleton,
+  type JobKey,
+  type JobView,
+  jobKey,
+  type StateView,
+  splitJobKey,
+  startVersionOf,
+} from "@steppe/state";
 import { historyOf } from "../failover/history.ts";
 import { rejectionOf } from "../outbox/rejections.ts";
 import { ownCounts } from "../regional-jobs/counts.ts";
-import { localDifferences } from "../regional-jobs/differences.ts";
+import { isReverted, isRolledBack, localDifferences } from "../regional-jobs/differences.ts";
 import { jobsInForce } from "../regional-jobs/registrations.ts";
 import type { Observation } from "../view/health.ts";
-import { jobReportOf } from "../view/job-report.ts";
+import { jobReportOf, placementFailure, suitsNoNode } from "../view/job-report.ts";
+import { isVote } from "../view/view.ts";
 
 interface JobName {
   readonly Namespace: string;
@@ -63,7 +83,9 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   const versions = job.ParentID === "" ? jobsInForce(view, entry) : [];
   const regions = namesRegions(job) ? [...new Set(versions.flatMap(regionsOf))] : [];
   return {
-    Job: regionalJob(view, entry),
+    Job: regionalJob(view, entry, Groups),
+    GivenUpBy: isRolledBack(view, entry) ? "rollback" : isReverted(entry) ? "revert" : "",
+    Awaits: awaitedCommand(currentDeployment(view, job)),
     Failover: policy !== undefined,
     Voters: isSingleton(view, job) ? [...(singletonPolicyOf(job)?.voters ?? [])] : [],
     Named: regions.map((Region) => ({
@@ -74,6 +96,7 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
     Groups: job.Type === "service" || job.Stop ? Groups : Groups.map((group) => withWorkLeft(entry, group)),
     NoNodes,
     Covers: decision?.Covers ?? [],
+    Unreachable: (decision?.Covers ?? []).flatMap(({ Region }) => (isVote(view.regions.get(Region)) ? Region : [])),
     FailoverHistory: decision
       ? historyOf(decision, { region: job.Region, records: view.regions, now: observed.now })
       : [],
@@ -81,16 +104,44 @@ function describeJob(view: StateView, entry: JobView, observed: Observation): Pa
   };
 }
 
-function regionalJob({ deployments }: StateView, { job }: JobView): RegionalJob {
-  const latest = deployments.latest(job.Namespace, job.ID)?.deployment;
-  const deployment = latest?.JobVersion === job.Version ? latest : undefined;
+function regionalJob(view: StateView, entry: JobView, groups: readonly GroupReport[]): RegionalJob {
+  const { job } = entry;
+  const deployment = currentDeployment(view, job);
+  const running = [...entry.allocations].filter((it) => !it.terminal && !it.isCanary && it.ClientStatus === "running");
+  const starting = job.Stop ? [] : job.TaskGroups.flatMap((it) => startVersionOf(view, entry, it)?.version ?? []);
+  const fitsNoNode = (group: TaskGroup, at: number) => {
+    const { Wanted = 0, Placed = 0 } = groups[at] ?? {};
+    const failsToReplace =
+      job.Type === "service" &&
+      Placed >= Wanted &&
+      placementFailure(view, job, group.Name) !== undefined &&
+      !own(deployment?.TaskGroups, group.Name)?.PlacedAllocs;
+    return Wanted > 0 && (failsToReplace || hasFoundNoNode(deployment, group) || suitsNoNode(view, job, group));
+  };
   return {
+    RunningVersions: numbersOf(running.map(({ Job }) => Job)),
+    StartVersions: numbersOf(starting),
+    Unplaceable: running.some(({ Job }) => Job.Version !== job.Version) && job.TaskGroups.some(fitsNoNode),
     Version: job.Version,
     Status: job.Stop ? "stopped" : job.Status,
     DeploymentID: deployment?.ID ?? "",
     DeploymentStatus: deployment?.Status ?? "",
     DeploymentDescription: deployment?.StatusDescription ?? "",
   };
+}
+
+function numbersOf(versions: readonly Job[]): number[] {
+  return [...new Set(versions.map(({ Version }) => Version))].sort((a, b) => a - b);
+}
+
+function awaitedCommand(deployment: Deployment | undefined): string {
+  const { Status, IsMultiregion, Holds = [], TaskGroups = {} } = deployment ?? {};
+  if (Status === "pending") return IsMultiregion ? (Holds.length > 0 ? "unblock" : "") : "resume";
+  if (Status !== "running") return "";
+  const canarying = Object.values(TaskGroups).filter((it) => it.DesiredCanaries > 0 && !it.Promoted);
+  const isReady = canarying.every((it) => it.HealthyAllocs >= it.DesiredCanaries);
+  if (isReady && canarying.some((it) => !it.AutoPromote)) return "promote";
+  return Object.values(TaskGroups).some((it) => it.UnhealthyAllocs > it.HealthyAllocs) ? "fail" : "";
 }
 
 /** Only a service runs its `count` at all times. Other jobs want what is placed, queued, or failed and not replaced. */

@@ -26,11 +26,12 @@ export interface JobRegion extends NamedRegion {
 
 type Seen = Omit<JobRegion, "cover" | "isDown">;
 
-export function regionsIn(view: FederationView, job: WholeJob, policy: FailoverPolicy): JobRegion[] {
+export function regionsIn(view: FederationView, job: WholeJob, policy: FailoverPolicy | undefined): JobRegion[] {
   return job.regions.map((named) => {
     const [isHere, peer] = [named.name === view.region, view.peers.get(named.name)];
     const isHeard = isHere || peer?.report !== undefined;
     const seen = { ...named, isHere, isHeard, job: isHere ? job.here : peer?.job(job.key) };
+    if (policy === undefined) return { ...seen, cover: undefined, isDown: false };
     const covered = job.decided.Covers.find(({ Region }) => Region === named.name);
     const Since = covered?.Since ?? view.now;
     const coverFor = (Reason: string, Drain = 0) => ({ Region: named.name, Reason, Since, Drain });
@@ -83,7 +84,7 @@ export function mayGrow(
       there?.report.Rollout === Rollout && !!there.report.Reverted === !!Reverted && groupIn(job, there, Name)?.Current
     );
   };
-  return job.isProved || job.fallbackGroups.includes(Name) || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
+  return job.isProved || job.versions.get(Name)?.isEarlier || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
 }
 
 /** A region on another version may have another name for the group. */

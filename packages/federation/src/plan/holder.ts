@@ -8,7 +8,7 @@
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
-import type { Singleton, WholeJob } from "./whole-job.ts";
+import { type Singleton, startsEarlier, type WholeJob } from "./whole-job.ts";
 
 export interface HolderPlan {
   /** The regions that can take a free lease, in their order. */
@@ -85,10 +85,12 @@ function handoverOf(
     successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
   // While an update is tried, the version is the likelier cause, and its deployment decides.
-  const isTrying = job.fallbackGroups.length > 0 && !job.isProved && job.rollout?.deployment.Status === "running";
+  const isTrying = startsEarlier(job) && !job.isProved && job.rollout?.deployment.Status === "running";
   const isUnhealthy =
     policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
-  return isUnhealthy ? because("cannot keep the job healthy", true, better) : undefined;
+  // An unplaced instance is missing a moment before its placement fails, so this timer can be the first to end.
+  const why = Groups.some(({ Blocked }) => Blocked) ? "cannot place the job" : "cannot keep the job healthy";
+  return isUnhealthy ? because(why, true, better) : undefined;
 }
 
 /** The region that a handover goes to, unless the operator names one. */

@@ -35,6 +35,8 @@ const situation = (given: Partial<Situation>): Situation => ({
   isCovered: false,
   isOrderNew: false,
   needsProof: true,
+  failedHere: undefined,
+  resumesAs: "running",
   awaitsLease: false,
   lacksNodes: false,
   before: [],
@@ -171,4 +173,14 @@ test("an unproved version does not go on from a region that stopped the job in i
   });
   expect(nextStep(situation({ before: [idle] }))).toMatchObject({ status: "running" });
   expect(nextStep(situation({ before: [heard("ap", "blocked"), stopped] }))).toMatchObject({ status: "running" });
+});
+
+test("a region that is covered after its turn does not fail with a region that came later", () => {
+  const given = situation({
+    deployment: Deployment.create({ Status: "blocked" }),
+    progress: RolloutProgress.create({ Placed: true, Proved: true }),
+    before: [heard("eu", "failed")],
+  });
+  expect(nextStep({ ...given, isCovered: true })).toMatchObject({ status: "blocked" });
+  expect(nextStep(given).kind).toBe("fail");
 });

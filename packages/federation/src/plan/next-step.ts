@@ -4,7 +4,7 @@
 // 2. the version starts nowhere else once a region has given it up;
 // 3. a region that had nothing to run does not finish, and takes another turn after the others if it has by then.
 //
-// A turn begins with its first placement. Until then, the running deployment of a job with failover returns to `pending`
+// A turn begins with its first placement. Until then, the running deployment returns to `pending`
 // if rule 2 applies or its region is covered. A region in which no node responds begins no turn with an unproved version.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
@@ -27,6 +27,7 @@ const WHY_SKIPPED = {
 /** By `RolloutHold.Reason`, for people. Nothing reads these texts back. */
 const WHY_HELD = {
   lost: (name) => `region "${name}" was lost during its turn`,
+  drained: (name) => `region "${name}" was drained during its turn`,
   unheard: (name) => `region "${name}" cannot be reached from here, and no majority has lost it`,
   failed: (name) => `it has failed in region "${name}"`,
   reverted: (name) => `region "${name}" has reverted it`,
@@ -68,8 +69,10 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   readonly isCovered: boolean;
   /** The covers, and so the order of turns, have just changed. Another region may be starting by the old order. */
   readonly isOrderNew: boolean;
-  /** The job's instances move between regions, and it has any. */
+  /** The job has deployments, and instances to run. */
   readonly needsProof: boolean;
+  /** This region, if the version has failed here, and a scaling or a local start has made another deployment of it. */
+  readonly failedHere: string | undefined;
   readonly awaitsLease: boolean;
   /** It has instances to run, and no node responds. Its scheduler may not have given up on those nodes yet. */
   readonly lacksNodes: boolean;
@@ -83,6 +86,11 @@ export function nextStep(situation: Situation): RolloutStep {
   const others = [...before, ...after];
   const isProved = isProvedIn(situation);
   const vetoes = others.flatMap((it) => vetoOf(it, situation, isProved) ?? []);
+  if (situation.failedHere !== undefined) vetoes.push({ Region: situation.failedHere, Reason: "failed" });
+  const isCoveredAfterTurn = deployment.Status === "blocked" && situation.progress.Placed && situation.isCovered;
+  // The other regions have kept the turn for this one, which a drain had left nothing to run.
+  if (isCoveredAfterTurn && situation.isOutdated && !isProved)
+    return { kind: "move", status: situation.resumesAs, description: DEPLOYMENT_DESCRIPTIONS.pendingForPeer };
   const isPending = awaitsTurn(situation, isProved, vetoes);
   const holders = isPending ? turnHolders(situation) : [];
   const phaseFor = (it: OtherRegion): Phase => {
@@ -94,7 +102,8 @@ export function nextStep(situation: Situation): RolloutStep {
   const step = decideTurn({
     status: isPending ? "pending" : deployment.Status,
     maxParallel: strategy?.MaxParallel ?? 0,
-    onFailure: strategy?.OnFailure ?? "",
+    // A cover puts the region last, but a turn that it has had does not come after a failure for that.
+    onFailure: strategy?.OnFailure || (isCoveredAfterTurn ? "fail_local" : ""),
     before: before.map(phaseFor),
     after: after.map(phaseFor),
   });
@@ -163,6 +172,7 @@ function isSkipped(region: OtherRegion, isProved: boolean, situation: Situation)
 export function turnHolders(situation: Situation): Hold[] {
   const { before, after } = situation;
   return (isProvedIn(situation) ? [] : [...before, ...after]).flatMap((it): Hold[] => {
+    if (it.cover && it.phase === "done" && it.last?.Placed) return [{ Region: it.name, Reason: "drained" }];
     if (wasLostInTurn(it, situation)) return [{ Region: it.name, Reason: "lost" }];
     return it.phase === "away" && it.mayBeRunning && before.includes(it)
       ? [{ Region: it.name, Reason: "unheard" }]

@@ -13,7 +13,7 @@ import { type FederationView, isDraining, isFailed, isOlderRelease, lostForMs, w
 import { awaitedForMs, DELIVERED_WITHIN_MS } from "./able.ts";
 import type { OtherRegion, Situation } from "./next-step.ts";
 import { phaseOf } from "./turns.ts";
-import type { NamedRegion, Rollout, WholeJob } from "./whole-job.ts";
+import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./whole-job.ts";
 
 /** A region that has been silent for so long is no longer waited for. */
 const AWAY_AFTER_MS = 15_000;
@@ -35,23 +35,35 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
   const { before = [], after = [] } = Object.groupBy(others, ({ name }, position) =>
     position < turn || skippers.includes(name) ? "before" : "after",
   );
-  // Until some region holds a singleton, none would have anything to try.
-  const { Vote, Lease } = job.singleton?.report ?? {};
-  const { Released = true, Holder } = Vote?.Ballot ?? {};
-  const isUnheld = job.singleton !== undefined && (Released || (Holder === view.region && Lease?.Status !== "held"));
   const observed = [job.here, ...job.regions.map(({ name }) => view.peers.get(name)?.job(job.key))];
-  const needsProof = isWanted && (job.failover ?? job.singleton) !== undefined;
   return {
     ...rollout,
     submitTime: job.submitTime,
     isCovered: covered.has(view.region),
     isOrderNew: observed.some((it) => (it?.sameCoversForMs ?? Infinity) < ORDER_KNOWN_AFTER_MS),
-    needsProof,
-    awaitsLease: isWanted && isUnheld,
+    needsProof: isWanted && job.needsProof,
+    failedHere: rollout.progress.Status === "failed" && startsEarlier(job) ? view.region : undefined,
+    awaitsLease: isWanted && awaitsHolder(view, job),
     lacksNodes: job.failover !== undefined && job.here.report.NoNodes && !rollout.progress.Idle,
     before,
     after,
   };
+}
+
+/**
+ * Until some region holds a singleton, none would have anything to try. A new holder first gets the job running with its
+ * start version, for one TTL at most: the update may be the fix for that version.
+ */
+function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
+  if (job.singleton === undefined) return false;
+  const { Vote, Lease } = job.singleton.report;
+  const { Released = true, Holder } = Vote?.Ballot ?? {};
+  if (Lease?.Status !== "held") return Released || Holder === region;
+  const isStarting = job.here.report.Groups.some(
+    ({ Name, Blocked, Healthy, Wanted }) =>
+      job.versions.get(Name)?.isEarlier && !Blocked && Healthy < Math.min(Wanted, 1),
+  );
+  return isStarting && now - Lease.Since < job.singleton.policy.ttl;
 }
 
 /**

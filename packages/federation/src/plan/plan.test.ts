@@ -122,7 +122,9 @@ function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, other
       inForce: us.rollout ?? 2,
       isProved: !world.unproved,
       reverted: us.reverted && !world.rolledBack ? [us.rollout ?? 2] : [],
-      fallbackGroups: world.hasFallback ? ["web"] : [],
+      versions: new Map([["web", { version: 0, isEarlier: !!world.hasFallback }]]),
+      needsProof: true,
+      restored: new Map(),
       failover: { afterMs: 10_000, failbackMs: 30_000, standbys: [standby], movesUnhealthy },
       decided: {
         Covers: (us.covers ?? []).map((Region) => ({ Region, Reason, Since, Drain: 0 })),

@@ -4,7 +4,7 @@
 // 1. Able (`able.ts`, `shares.ts`). One test says how many instances a region can be counted on for. What regions
 //    cannot run is divided afresh among those that can. A singleton goes whole to one of them (`holder.ts`).
 // 2. Proved (`next-step.ts`). An unproved version starts only in the region whose turn it is, or where there is no other.
-//    The scheduler starts a proved one everywhere else.
+//    Everywhere else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads too.
 // 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
 // 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
 // 5. Status is the plan beside what is observed (`../job-regions/join.ts`).
@@ -17,6 +17,7 @@ import { regionsIn } from "./able.ts";
 import { type HolderPlan, planHolder } from "./holder.ts";
 import { nextStep } from "./next-step.ts";
 import { situationOf } from "./other-regions.ts";
+import { rollbackStep } from "./rollback.ts";
 import { countOf, sum } from "./shares.ts";
 import type { RolloutStep } from "./turns.ts";
 import type { WholeJob } from "./whole-job.ts";
@@ -24,6 +25,10 @@ import type { WholeJob } from "./whole-job.ts";
 export interface Plan {
   /** The regions whose instances run elsewhere, and what that adds to each group's count here. */
   readonly counts: Counts;
+  /** By group, the version that new instances start with here. */
+  readonly versions: WholeJob["versions"];
+  /** The own counts that this region has to return to. */
+  readonly restored: WholeJob["restored"];
   /** What becomes of this region's deployment, if one is active. */
   readonly step: RolloutStep | undefined;
   /** Only for a singleton. */
@@ -39,12 +44,15 @@ export function planJob(view: FederationView, job: WholeJob): Plan {
   const holder = job.singleton && planHolder(view, job, job.singleton);
   const isWanted = !holder?.isPaused && sum(job.regions.flatMap(({ own }) => [...own.values()])) > 0;
   const situation = job.rollout && situationOf(view, job, job.rollout, isWanted);
-  return { counts, holder, step: situation && nextStep(situation) };
+  const step = situation && (situation.deployment.IsMultiregion ? nextStep(situation) : rollbackStep(situation));
+  return { counts, versions: job.versions, restored: job.restored, holder, step };
 }
 
 function planCounts(view: FederationView, job: WholeJob): Counts {
   const { failover, here, decided } = job;
-  if (failover === undefined || here.report.Stopped) return OWN_COUNTS;
+  // Without failover, only a move of counts makes extras. A job that has turned failover off ends its covers at once.
+  const hasMovedCounts = job.needsProof && !job.singleton && decided.Covers.length === 0;
+  if (here.report.Stopped || !(failover ?? hasMovedCounts)) return OWN_COUNTS;
   if (!hasMajority(view)) return unchanged(view, decided);
   const regions = regionsIn(view, job, failover);
   const Covers = regions.flatMap(({ cover }) => cover ?? []);

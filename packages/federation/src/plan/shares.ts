@@ -29,7 +29,7 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   const covers = regions.flatMap(({ cover }) => cover ?? []);
   const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
   // While a region is covered, the instances that wait for a turn are missed too, and a proved version stands in.
-  const missesHeld = covers.length > 0 && job.fallbackGroups.includes(Name) && !isSettling;
+  const missesHeld = covers.length > 0 && job.versions.get(Name)?.isEarlier && !isSettling;
   const parts = regions.map((region): Part => {
     const own = ownOf(job, region, Name);
     const able = ableOf(job, region, Name, isSettling);

@@ -27,13 +27,23 @@ export interface WholeJob {
   readonly reverted: readonly number[];
   /** Of the newest version here. */
   readonly isProved: boolean;
-  /** The groups that an earlier, proved version can start in place of the newest. An added group is not among them. */
-  readonly fallbackGroups: readonly string[];
+  /** By group, the version that this region would start now. A group that only an unaccepted update has is missing. */
+  readonly versions: ReadonlyMap<string, GroupVersion>;
+  /** The job has deployments, whose versions have to be proved. */
+  readonly needsProof: boolean;
+  /** This region's counts from before a move that another region has rolled back. Empty once they are restored. */
+  readonly restored: Counts;
   readonly failover: FailoverPolicy | undefined;
   /** The last plan's counts. They delay a failback, and decide no share. */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;
   readonly rollout: Rollout | undefined;
   readonly singleton: Singleton | undefined;
+}
+
+export interface GroupVersion {
+  readonly version: number;
+  /** It is a last good version, in place of the newest. */
+  readonly isEarlier: boolean;
 }
 
 export interface NamedRegion {
@@ -45,7 +55,7 @@ export interface NamedRegion {
   readonly weight: number | undefined;
 }
 
-/** This region's active deployment of the newest registration. */
+/** This region's active deployment of the newest registration, or of a rollback that waits for its turn. */
 export interface Rollout {
   readonly deployment: Deployment;
   readonly strategy: MultiregionStrategy | undefined;
@@ -56,9 +66,11 @@ export interface Rollout {
   readonly storesHolds: boolean;
   /** The command that starts a held deployment. */
   readonly release: "unblock" | "resume";
+  /** The status with which a drained region takes up its turn. Before log version 17, it waits for another. */
+  readonly resumesAs: "running" | "pending";
   /** The region that received the registration, if that is known. */
   readonly origin: string | undefined;
-  /** Allocations of another version run here. */
+  /** Allocations of another version of a service job run here. */
   readonly isOutdated: boolean;
   /** By region: the last that this leader has heard about the registration. */
   readonly lastSeen: ReadonlyMap<string, RolloutProgress>;
@@ -73,4 +85,8 @@ export interface Singleton {
   readonly hasNoNode: boolean;
   /** For how long this region has held the lease with an allocation that it cannot place, or that no node asks to start. */
   readonly stuckForMs: number;
+}
+
+export function startsEarlier({ versions }: WholeJob): boolean {
+  return [...versions.values()].some(({ isEarlier }) => isEarlier);
 }

@@ -1,10 +1,15 @@
 import { specChanged } from "@steppe/model";
 import type { Job } from "@steppe/proto";
-import type { JobView, StateView } from "@steppe/state";
+import { COUNTS_RESTORED, hasRestoredCounts, type JobView, type StateView } from "@steppe/state";
 
 /** Whether this region has gone back from the newest registration to an earlier version, by a revert or a rollback. */
 export function isReverted(entry: JobView): boolean {
   return localChange(entry) === "reverted or changed";
+}
+
+/** Whether `auto_revert`, and no operator, has taken this region back from the newest registration. */
+export function isRolledBack(view: StateView, entry: JobView): boolean {
+  return isReverted(entry) && revertedRollouts(view, entry).length === 0;
 }
 
 /**
@@ -31,8 +36,8 @@ export function rolloutInForce({ registrations }: StateView, entry: JobView): nu
 /** How this region's job was changed by writes that reached no other region. These are shown, and never undone. */
 export function localDifferences(view: StateView, entry: JobView): string[] {
   // The other regions may have rolled back too.
-  if (isReverted(entry) && revertedRollouts(view, entry).length === 0)
-    return ["was rolled back after a failed deployment"];
+  if (isRolledBack(view, entry)) return ["was rolled back after a failed deployment"];
+  if (hasRestoredCounts(entry, entry.job)) return [COUNTS_RESTORED];
   const change = localChange(entry);
   const isGlobalStop = change === "stopped" && view.registrations.get(entry.key)?.Write?.Job === undefined;
   return change === undefined || isGlobalStop ? [] : [`was ${change} in this region alone`];

@@ -1,7 +1,15 @@
 // Finds the submitted job behind a regional one, among the registrations that this region has stored.
 import { regionsOf } from "@steppe/model";
 import type { Job, OwedCopies } from "@steppe/proto";
-import { failsOver, isSingleton, type JobKey, type JobView, provedVersions, type StateView } from "@steppe/state";
+import {
+  failsOver,
+  isSingleton,
+  type JobKey,
+  type JobView,
+  lastGoodVersion,
+  provedVersions,
+  type StateView,
+} from "@steppe/state";
 import { isReverted } from "./differences.ts";
 
 /** A stored write that brings a job, as opposed to a global stop. */
@@ -49,10 +57,16 @@ export function lastGoodRegistration(view: StateView, key: JobKey, region: strin
   const entry = view.jobs.byKey.get(key);
   if (entry === undefined) return undefined;
   const proved = provedVersions(entry);
+  const lastGood = lastGoodVersion(entry);
   const moves = failsOver(view, entry.job) || isSingleton(view, entry.job);
   // The receiver would hold an unproved version, since this region has a later one. Without deployments nothing is held.
   const mayStart = proved.includes(entry.job) || entry.job.TaskGroups.every(({ Update }) => !Update?.MaxParallel);
-  const version = isReverted(entry) && mayStart ? entry.job : moves ? proved.at(-1) : undefined;
+  const version =
+    isReverted(entry) && mayStart
+      ? entry.job
+      : moves
+        ? proved.findLast((it) => it === entry.job || it === lastGood)
+        : undefined;
   const registration = version && registrationOf(view, entry, version);
   if (version === undefined || registration === undefined || !regionsOf(registration.Job).includes(region))
     return undefined;

@@ -12,6 +12,7 @@ import {
   type RegionReportRequest,
   RegisterJob,
   RevertJob,
+  ScaleJob,
 } from "@steppe/proto";
 import { schedule } from "@steppe/scheduler";
 import { LOG_VERSION } from "@steppe/state";
@@ -147,6 +148,23 @@ describe("a rollout over three regions", () => {
     expect(it.seen.some(([us, eu]) => us === "blocked" && eu === "running")).toBe(true);
     expect(it.of("us").client.view.owed.byJob.size).toBe(0);
     for (const name of NAMES) expect(it.of(name).live("web")).toBe(2);
+  });
+
+  test("a scaling does not try a version again that has failed in the region alone", async () => {
+    const it = await world((region, version) => region !== "asia" || version === "a");
+    const update = job("b", "fail_local");
+    for (const { Update } of update.TaskGroups) Object.assign(Update ?? {}, { AutoRevert: false });
+    for (const given of [job("a"), update]) {
+      await it.register("us", given);
+      await it.pass(30);
+    }
+    const value = ScaleJob.create({ Namespace: "default", JobID: "web", Group: "web", Count: 3 });
+    await it.of("asia").write({ $case: "ScaleJob", value });
+    await it.pass(10);
+    expect([it.statuses(), it.versions()]).toEqual([
+      ["blocked", "blocked", "pending"],
+      ["bb", "bb", "aaa"],
+    ]);
   });
 
   test("a region is cut off: held back alone, owed its copy, which it gets when it is back", async () => {

@@ -33,7 +33,8 @@ export class Rollouts {
 
   /** Takes note of deployments that have changed. Returns whether any is of a multiregion job. */
   follow(changed: Iterable<Deployment>): boolean {
-    const multiregion = [...changed].filter(({ IsMultiregion }) => IsMultiregion);
+    // Of the other deployments, only that of a rollback is ever pending.
+    const multiregion = [...changed].filter(({ IsMultiregion, Status }) => IsMultiregion || Status === "pending");
     for (const { ID: id, Namespace, JobID } of multiregion) {
       const key = jobKey(Namespace, JobID);
       if (this.#context.state.deployments.get(id)?.active && this.#open.get(key)?.id !== id)
@@ -66,13 +67,15 @@ export class Rollouts {
     const registration = { Namespace: job.Namespace, JobID: job.ID, Rollout: entry.rollout };
     return {
       deployment,
-      strategy: job.Multiregion?.Strategy,
+      strategy: (entry.version(entry.rolloutVersion) ?? job).Multiregion?.Strategy,
       progress: progressOf(state, key),
       holds: deployment.Holds.length > 0 ? deployment.Holds : holdsOfOlderLog(deployment),
       storesHolds: logSupports(state.logVersion, "plan"),
       release: logSupports(state.logVersion, "failover") ? "unblock" : "resume",
+      resumesAs: logSupports(state.logVersion, "startVersions") ? "running" : "pending",
       origin: state.registrations.get(key)?.Write?.Job?.Region,
-      isOutdated: [...entry.allocations].some((it) => !it.terminal && it.Job.Version !== job.Version),
+      isOutdated:
+        job.Type === "service" && [...entry.allocations].some((it) => !it.terminal && it.Job.Version !== job.Version),
       lastSeen: open.lastSeen,
       rejectionBy: (region) => rejectionOf(state, registration, region)?.StatusDescription,
     };

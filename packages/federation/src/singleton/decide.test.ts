@@ -46,7 +46,7 @@ function decide(region: string, heard: Record<string, Report>, more: More = {}) 
   const peers = new Map([...others].map(([name, it]) => [name, { report: { Singletons: [it] } }]));
   const job = {
     here: { report: { Groups: [{ Own: 1, Healthy }] }, shortfall: () => short },
-    fallbackGroups: hasFallback ? ["web"] : [],
+    versions: new Map([["web", { isEarlier: hasFallback }]]),
     rollout: { deployment: { Status: "running" } },
   };
   const plan = planHolder({ region, peers } as never, job as never, { policy, report: here, hasNoNode, stuckForMs });

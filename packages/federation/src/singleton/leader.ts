@@ -19,7 +19,7 @@ import type { LeaderContext } from "../context.ts";
 import { allOf, newestBallot, reportsIn } from "../plan/holder.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Singleton } from "../plan/whole-job.ts";
-import { hasFeasibleNode, placementFailure } from "../view/job-report.ts";
+import { hasNodeToStart, placementFailure } from "../view/job-report.ts";
 import type { FederationView } from "../view/view.ts";
 import {
   decideSingleton,
@@ -95,7 +95,7 @@ export class SingletonLeader {
     return {
       policy,
       report: singletons.report(key),
-      hasNoNode: job.TaskGroups.some((group) => group.Count !== 0 && !hasFeasibleNode(state, job, group, mayReturn)),
+      hasNoNode: job.TaskGroups.some((group) => group.Count !== 0 && !hasNodeToStart(state, entry, group, mayReturn)),
       stuckForMs: nowMs - (memory?.stuckSince ?? nowMs),
     };
   }

@@ -5,7 +5,7 @@ import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonT
 import type { Ballot, Node, SingletonReport } from "@steppe/proto";
 import { type AllocationView, isSingleton, type JobKey, type JobView, type StateView, sameVoters } from "@steppe/state";
 import { newestRegistration } from "../regional-jobs/registrations.ts";
-import { hasFeasibleNode } from "../view/job-report.ts";
+import { hasNodeToStart } from "../view/job-report.ts";
 import { isVote } from "../view/view.ts";
 import type { LeaseRules } from "./rules.ts";
 
@@ -87,7 +87,7 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;
   const isAlive = (id: string) =>
     !nodes.isSilent(id) && !(Allocations.some(({ NodeID }) => NodeID === id) && isQuiet(id));
-  const unplaceable = groups.find((group) => !hasFeasibleNode(state, job, group, isAlive));
+  const unplaceable = groups.find((group) => !hasNodeToStart(state, entry, group, isAlive));
   return unplaceable && `it has no node that can run group "${unplaceable.Name}" under a lease`;
 }
 

@@ -3,8 +3,18 @@
 import { own, specChanged } from "@steppe/model";
 import type { AllocMetric, GroupReport, Job, JobReport, TaskGroup } from "@steppe/proto";
 import { FEASIBLE, VerdictCache } from "@steppe/scheduler";
-import { type AllocationView, groupNameIn, isOpen, type JobView, type StateView, wantedCount } from "@steppe/state";
-import { isReverted } from "../regional-jobs/differences.ts";
+import {
+  type AllocationView,
+  currentDeployment,
+  groupNameIn,
+  isOpen,
+  type JobView,
+  type StartVersion,
+  type StateView,
+  startVersionOf,
+  wantedCount,
+} from "@steppe/state";
+import { isReverted, isRolledBack } from "../regional-jobs/differences.ts";
 import { healthOf, type Observation } from "./health.ts";
 import { heldIn } from "./progress.ts";
 
@@ -12,6 +22,7 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
   const { job } = entry;
   const live = Map.groupBy([...entry.allocations].filter(isPlaced), (it) => groupNameIn(job, it));
   const isStandby = !job.Stop && job.TaskGroups.every(({ Count }) => Count === 0);
+  const isBlocked = currentDeployment(view, job)?.Status === "blocked";
   let NoNodes = false;
   const Groups = job.TaskGroups.map((group): GroupReport => {
     const placed = live.get(group.Name) ?? [];
@@ -21,12 +32,16 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const Own = job.Stop ? 0 : (group.Count ?? 1);
     const Wanted = job.Stop ? 0 : wantedCount(view, job, group);
     const failure = placed.length < Math.max(Wanted, 1) ? placementFailure(view, job, group.Name) : undefined;
-    if (Own > 0 && present.length === 0) {
-      NoNodes ||= (placed.length === 0 && failure?.NodesExhausted === 0) || !hasNodeFor(view, job, group, observed);
-    }
+    const start = startVersionOf(view, entry, group);
+    const startsNewest = start?.version === job;
+    const lacksLiveNode = () => !canStart(view, entry, group, (it) => hasNodeFor(view, it, observed));
+    if (Own > 0 && present.length === 0)
+      NoNodes ||= (startsNewest && placed.length === 0 && failure?.NodesExhausted === 0) || lacksLiveNode();
     // A standby needs no node, but its scheduler would place its share on a silent one.
-    NoNodes ||= isStandby && !hasNodeFor(view, job, group, observed) && hasFeasibleNode(view, job, group, () => true);
-    const Blocked = placed.length < Wanted && failure !== undefined;
+    NoNodes ||= isStandby && lacksLiveNode() && hasNodeToStart(view, entry, group, () => true);
+    // If no node suits an added group, the update is at fault, and not the region.
+    const Blocked =
+      placed.length < Wanted && failure !== undefined && (start !== undefined || failure.NodesExhausted > 0);
     return {
       Name: group.Name,
       Own,
@@ -34,10 +49,11 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
       Placed: placed.length,
       Running: running.length,
       Healthy: healthy.length,
-      Current: healthy.filter((it) => hasSpecification(it.Job, job)).length,
+      Current: healthy.filter((it) => !startsNewest || isBlocked || hasSpecification(it.Job, job)).length,
       Starting: starting.length,
       Held: Blocked ? 0 : heldIn(view, entry, group.Name, Wanted - placed.length),
       Blocked,
+      Added: start === undefined,
     };
   });
   const covers = view.failovers.get(entry.key)?.Covers ?? [];
@@ -47,6 +63,8 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     Rollout: entry.rollout,
     Stopped: job.Stop,
     Reverted: isReverted(entry),
+    RolledBackTo: isRolledBack(view, entry) ? job.Rollout : 0,
+    Changed: job.Version !== entry.rolloutVersion,
     NoNodes,
     Covers: covers.map(({ Region }) => Region),
     Groups,
@@ -74,8 +92,31 @@ function hasSpecification(version: Job, current: Job): boolean {
 const suitability = new WeakMap<StateView, VerdictCache>();
 const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly hasNode: boolean }>();
 
+/** Whether the region has a node for the group's start version. */
+export function hasNodeToStart(
+  view: StateView,
+  entry: JobView,
+  group: TaskGroup,
+  isAlive: (id: string) => boolean,
+): boolean {
+  return canStart(view, entry, group, (it) => hasFeasibleNode(view, it.version, it.group, isAlive));
+}
+
+/** An update that may still get its turn counts too, since it may be the fix for nodes that have changed. */
+function canStart(view: StateView, entry: JobView, group: TaskGroup, fits: (it: StartVersion) => boolean): boolean {
+  const start = startVersionOf(view, entry, group);
+  if (start === undefined || fits(start)) return true;
+  return currentDeployment(view, entry.job)?.Status !== "failed" && fits({ version: entry.job, group });
+}
+
+/** Whether no node could run the group, even if all nodes were up, eligible and empty. */
+export function suitsNoNode(view: StateView, job: Job, group: TaskGroup): boolean {
+  const { codes } = verdictsOf(view, job, group);
+  return !view.nodes.nodes.some((node, at) => node !== undefined && codes[at] === FEASIBLE);
+}
+
 /** A node that is merely full is one that could run the group: the region is not lost. */
-function hasNodeFor(view: StateView, job: Job, group: TaskGroup, observed: Observation): boolean {
+function hasNodeFor(view: StateView, { version: job, group }: StartVersion, observed: Observation): boolean {
   const verdicts = verdictsOf(view, job, group);
   // Jobs that ask alike share their verdicts, and so one pass over the nodes.
   const last = lastLooks.get(verdicts);
@@ -85,12 +126,7 @@ function hasNodeFor(view: StateView, job: Job, group: TaskGroup, observed: Obser
   return hasNode;
 }
 
-export function hasFeasibleNode(
-  view: StateView,
-  job: Job,
-  group: TaskGroup,
-  isAlive: (id: string) => boolean,
-): boolean {
+function hasFeasibleNode(view: StateView, job: Job, group: TaskGroup, isAlive: (id: string) => boolean): boolean {
   const { ids, usable } = view.nodes;
   const { codes } = verdictsOf(view, job, group);
   return ids.some((id, at) => usable[at] === 1 && codes[at] === FEASIBLE && isAlive(id));

@@ -7,7 +7,7 @@ export interface ObservedJob {
   readonly report: JobReport;
   /** For how long it has had no node without a break; undefined if it has one now, or is not heard. */
   readonly noNodesForMs: number | undefined;
-  /** The same for running its own count, healthy, on the registration that it reports. */
+  /** The same for running its own count, healthy, since it got the registration that it reports. */
   readonly healthyForMs: number | undefined;
   /** For how long it has covered the same regions; undefined if it has covered none since it is heard. */
   readonly sameCoversForMs?: number | undefined;
@@ -72,7 +72,8 @@ export class ObservedJobs {
 }
 
 function continued(last: Streaks | undefined, report: JobReport, isDraining: boolean, nowMs: number): Streaks {
-  const isHealthy = !isDraining && !report.NoNodes && report.Groups.every(({ Own, Current }) => Current >= Own);
+  const isHealthy =
+    !isDraining && !report.NoNodes && report.Groups.every(({ Own, Current, Added }) => Added || Current >= Own);
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;

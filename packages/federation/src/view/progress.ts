@@ -3,6 +3,7 @@ import { hash } from "node:crypto";
 import { own } from "@steppe/model";
 import { type Deployment, RolloutProgress, type RolloutsResponse } from "@steppe/proto";
 import {
+  currentDeployment,
   type DeploymentView,
   deploysRegistration,
   groupNameIn,
@@ -49,6 +50,7 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
     Placed: false,
     LostInTurn: [],
     Proved,
+    LocalStatus: localStatusOf(state, entry),
     ...lastRegistrations(entry),
   };
   if (own !== undefined) {
@@ -70,7 +72,7 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
 
 /**
  * The last deployment of the newest registration. A scaling or a start that waits for another turn does not hide that the
- * unproved version has failed here, or was stopped.
+ * version has failed here, or was stopped while it was unproved.
  */
 function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
   const { Namespace, ID, Proved } = entry.job;
@@ -78,9 +80,16 @@ function reportedDeployment({ deployments }: StateView, entry: JobView): Deploym
     deploysRegistration(entry, it.deployment),
   );
   const last = all.at(-1);
-  return last?.deployment.Status === "pending" && !Proved
-    ? (all.findLast((it) => it.allocations.size > 0) ?? last)
-    : last;
+  const isOutcome = (it: DeploymentView) => it.deployment.Status === "failed" || (!Proved && it.allocations.size > 0);
+  return last?.deployment.Status === "pending" ? (all.findLast(isOutcome) ?? last) : last;
+}
+
+/** A deployment with no allocation to run, as in a region without nodes, keeps no other region waiting. */
+function localStatusOf(state: StateView, entry: JobView): string {
+  const { IsMultiregion, Status } = currentDeployment(state, entry.job) ?? {};
+  if (entry.job.Version === entry.rolloutVersion || IsMultiregion) return "";
+  if (Status === undefined) return hasPendingEvaluation(state, entry) ? "running" : "";
+  return Status === "pending" || (Status === "running" && entry.liveAllocations > 0) ? Status : "";
 }
 
 function lastRegistrations({ allocations, versions }: JobView): Pick<RolloutProgress, "LastPlaced" | "LastStable"> {

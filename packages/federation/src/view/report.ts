@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
 import type { RegionReport, RegionReportRequest, SingletonReport } from "@steppe/proto";
-import { type JobKey, type JobView, logSupports, type StateView } from "@steppe/state";
+import { isSingleton, type JobKey, type JobView, logSupports, movesCounts, type StateView } from "@steppe/state";
 import type { Observation } from "./health.ts";
 import { jobReportOf } from "./job-report.ts";
 import { progressOf, registrationsOf } from "./progress.ts";
@@ -15,7 +15,7 @@ export function regionReportOf(
   { JobsDigest: knownDigest, Rollouts, RegistrationsDigest, Singletons }: RegionReportRequest,
   singletons: { report(key: JobKey): SingletonReport },
 ): RegionReport {
-  const Jobs = failoverJobs(state).map((entry) => jobReportOf(state, entry, observation));
+  const Jobs = reportedJobs(state, new Set(Rollouts)).map((entry) => jobReportOf(state, entry, observation));
   const JobsDigest = hash("sha256", JSON.stringify(Jobs), "base64");
   const isUpgraded = logSupports(state.logVersion, "failover");
   return {
@@ -35,8 +35,14 @@ export function regionReportOf(
   };
 }
 
-/** Those that ask for failover, stopped ones too. Oldest first, so that all replicas' reports have the same digest. */
-export function failoverJobs({ jobs }: StateView): JobView[] {
-  const found = [...jobs.multiregion].filter(({ job }) => failoverPolicyOf(job) !== undefined);
+/**
+ * Those that ask for failover, stopped ones too, and those whose counts the caller may be moving. Oldest first, so that all
+ * replicas' reports have the same digest.
+ */
+function reportedJobs(state: StateView, asked: ReadonlySet<JobKey>): JobView[] {
+  const found = [...state.jobs.multiregion].filter(
+    ({ job, key }) =>
+      failoverPolicyOf(job) !== undefined || (asked.has(key) && movesCounts(state, job) && !isSingleton(state, job)),
+  );
   return found.sort((a, b) => a.job.CreateIndex - b.job.CreateIndex);
 }

@@ -49,9 +49,9 @@ export interface Peer {
   readonly report: RegionReport | undefined;
   /** The newest list of its registrations, since it was last silent or without a leader. Each response makes a new map. */
   readonly registrations: ReadonlyMap<JobKey, number> | undefined;
-  /** Only for jobs with failover. */
+  /** Only for jobs with failover, and for the service jobs that `progress` is known of. */
   job(key: JobKey): ObservedJob | undefined;
-  /** Only while it is heard, and for jobs that this region is rolling out. */
+  /** Only while it is heard, and for jobs that this region is rolling out or keeps moved counts of. */
   progress(key: JobKey): RolloutProgress | undefined;
 }
 

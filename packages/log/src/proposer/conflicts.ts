@@ -26,6 +26,7 @@ export function conflictsOf(kind: NonNullable<Command["Kind"]>): Conflicts {
     case "RegisterCopy":
       return job(kind.value.Register?.Job?.Namespace, kind.value.Register?.Job?.ID);
     case "DeregisterJob":
+    case "RestoreCounts":
     case "RevertJob":
     case "ScaleJob":
       return job(kind.value.Namespace, kind.value.JobID);

@@ -55,6 +55,7 @@ export class Draft {
   #note = "";
   readonly #deploymentUpdates: DeploymentStatusUpdate[] = [];
   #deployment: Deployment | undefined = undefined;
+  #isDetached = false;
   #deploymentId = "";
 
   constructor(
@@ -101,6 +102,11 @@ export class Draft {
   /** Makes the plan's placements and in-place updates join an existing deployment. */
   partOf(deploymentId: string): void {
     this.#deploymentId = deploymentId;
+  }
+
+  /** Keeps the deployment out of the evaluation's result, so that a client that monitors the evaluation does not wait for it. */
+  detachEvaluation(): void {
+    this.#isDetached = true;
   }
 
   updateDeployment(update: DeploymentStatusUpdate): void {
@@ -204,7 +210,7 @@ export class Draft {
       ...PlanResult.create(),
       Status: "complete",
       StatusDescription: this.#note,
-      DeploymentID: this.#deploymentId,
+      DeploymentID: this.#isDetached ? "" : this.#deploymentId,
       Annotations: { ...PlanAnnotations.create(), DesiredTGUpdates: recordOf(this.#desired) },
       QueuedAllocations: recordOf(this.#queued),
       FailedTGAllocs: recordOf([...this.#shortfalls].map(([group, { metric }]) => [group, metric])),

@@ -2,6 +2,7 @@ import { type NextReschedule, nextReschedule } from "@steppe/model";
 import type { Evaluation, Job, Node, TaskGroup } from "@steppe/proto";
 import type { AllocationView, StateView } from "@steppe/state";
 import { disconnectOf } from "./disconnect.ts";
+import type { GroupFailover } from "./failover.ts";
 import { failureTime } from "./failure-time.ts";
 import type { GroupRollout } from "./rollout.ts";
 import type { Updates } from "./updates.ts";
@@ -15,6 +16,8 @@ export interface GroupCase {
   readonly group: TaskGroup | undefined;
   readonly updates: Updates;
   readonly rollout: GroupRollout;
+  /** Set only for a multiregion service job. */
+  readonly failover?: GroupFailover | undefined;
   /** Unix nanoseconds. */
   readonly now: number;
 }

@@ -1,5 +1,5 @@
 import { SECOND } from "@steppe/model";
-import { RegisterCopy, ScaleJob } from "@steppe/proto";
+import { RegisterCopy } from "@steppe/proto";
 import { describe, expect, it } from "vitest";
 import { FailoverWorld } from "../testing/failover-world.ts";
 
@@ -149,12 +149,7 @@ describe("proof", () => {
   });
 
   it("a scaling does not take a failed version past its turn, and starts the proved one", () => {
-    const world = updated(2).fail();
-    world.run({
-      $case: "ScaleJob",
-      value: ScaleJob.create({ Namespace: "default", JobID: world.job.ID, Group: "web", Count: 3 }),
-    });
-    world.settle();
+    const world = updated(2).fail().scale(3);
     expect([world.status, world.versions]).toEqual(["pending", [0, 0, 0]]);
   });
 

@@ -7,7 +7,7 @@ import { isCanarying } from "./rollout.ts";
 /**
  * Fast path of `compareGroup` for a group without allocations, by far the most frequent case. It avoids creating two
  * dozen empty lists. Returns undefined if the full comparison is needed: the group has an active deployment, or the job
- * uses failover.
+ * is a multiregion service.
  */
 export function firstPlacements(given: GroupOptions): GroupChanges | undefined {
   const { group, rollout } = given.rollout.pending ? asPaused(given) : given;

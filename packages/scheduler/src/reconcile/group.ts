@@ -6,7 +6,7 @@ import type { GroupCase } from "./case.ts";
 import type { GroupChanges, Later, Stop, Wanted } from "./changes.ts";
 import { desiredUpdates } from "./desired-updates.ts";
 import { awaitingReplacement, disconnectOf, present, stopsOnClient, survivor } from "./disconnect.ts";
-import { type GroupFailover, missingInstance } from "./failover.ts";
+import { missingInstance } from "./failover.ts";
 import { firstPlacements } from "./first-placements.ts";
 import { NameIndexes } from "./names.ts";
 import { isComplete, type Pace, paceOf } from "./pace.ts";
@@ -20,8 +20,6 @@ export interface GroupOptions extends GroupCase {
   readonly group: TaskGroup;
   /** The group's count, plus the instances taken over from other regions, minus the instances drained to them. */
   readonly count: number;
-  /** Set only for a job with regional failover. */
-  readonly failover?: GroupFailover | undefined;
   /** Whether an outdated allocation may stay on its node for an in-place update. */
   readonly mayStay: (allocation: AllocationView) => boolean;
 }
@@ -49,12 +47,13 @@ export function compareGroup(allocations: readonly AllocationView[], given: Grou
   const kept = options.rollout.pending ? holdAll(divided) : divided;
   const pace = paceOf(options, sorted, begun);
   const added = [...moves(sorted, pace, options), ...additions(sorted, pace, options)];
-  const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - added.filter((it) => !it.extra).length));
+  const tried = added.filter((it) => !it.extra && it.version === undefined);
+  const replaced = kept.destructive.slice(0, Math.max(0, pace.destructiveMax - tried.length));
   const waiting = kept.destructive.slice(replaced.length);
-  const { abandoned = [], held = [] } = Object.groupBy(waiting, (it) =>
-    pace.held && options.failover?.isAbandoned(it) ? "abandoned" : "held",
-  );
-  const staying = [...kept.current, ...kept.inPlace, ...held, ...canaries.keep];
+  const isAbandoned = (it: AllocationView) => pace.held && options.failover?.isAbandoned(it);
+  const abandoned = [...kept.current, ...waiting].filter(isAbandoned);
+  const held = waiting.filter((it) => !isAbandoned(it));
+  const staying = [...kept.current.filter((it) => !isAbandoned(it)), ...kept.inPlace, ...held, ...canaries.keep];
   const stay = new Set(staying);
   const changes = {
     group: options.group,
@@ -272,16 +271,17 @@ function additions(sorted: Sorted, pace: Pace, options: GroupOptions): Wanted[] 
 }
 
 /**
- * The job version for the replacement of `previous`; empty for the current version. While canaries await promotion or
- * the rollout waits for other regions, a replacement keeps its predecessor's version. With failover, a held rollout
- * replaces an unproved version with the fallback.
+ * The job version for the replacement of `previous`; empty for the current version. A multiregion job gets its start
+ * version, unless a deployment is trying the current one. Without a proved version, as in other jobs, a replacement keeps
+ * its predecessor's version while canaries await promotion or the rollout waits for other regions.
  */
 function versionFor(
   previous: AllocationView,
   pace: Pace,
-  { view, updates, rollout, failover }: GroupOptions,
+  { view, job, updates, rollout, failover }: GroupOptions,
 ): Pick<Wanted, "version"> {
-  if (pace.held && failover?.fallback && !failover.isProved(previous)) return { version: failover.fallback };
+  if (failover?.fallback) return pace.held || failover.isUnplaceable ? { version: failover.fallback } : {};
+  if (failover && job.Proved && !isCanarying(pace.state)) return {};
   const update = updates.of(previous);
   if (rollout.pending ? update === "none" : !isCanarying(pace.state) || update !== "destructive") return {};
   const { Namespace, JobID, Job } = previous;

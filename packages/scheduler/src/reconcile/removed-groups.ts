@@ -1,7 +1,7 @@
 import { type AllocationView, groupNameIn, groupOf, isSingleton } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { GroupChanges } from "./changes.ts";
-import { isHealthy } from "./failover.ts";
+import { fitsNoNode, isHealthy } from "./failover.ts";
 import type { JobRollout } from "./rollout.ts";
 import { isDown } from "./rules.ts";
 
@@ -10,8 +10,8 @@ const NONE: ReadonlySet<never> = new Set();
 /**
  * The name of the group that an allocation is reconciled under. An allocation of a renamed group moves to the new name,
  * but is treated as part of a removed group in two cases:
- * - the group was split, and the allocation's index is beyond the successor's count
- * - the job is a singleton whose turn has come, so all old allocations must end before any new allocation starts
+ * - the group was split, and the allocation is one of the region's own with an index beyond the successor's count
+ * - the job is a singleton whose turn has come and whose update fits, so all old allocations must end first
  */
 export function groupFor(pass: Pass, rollout: JobRollout, allocation: AllocationView): string {
   const { view, job } = pass;
@@ -19,8 +19,10 @@ export function groupFor(pass: Pass, rollout: JobRollout, allocation: Allocation
   const name = groupNameIn(job, allocation);
   const successor = name === TaskGroup ? undefined : groupOf(job, name);
   if (successor === undefined) return TaskGroup;
-  const isSurplus = job.TaskGroups.length > Job.TaskGroups.length && NameIndex >= pass.countOf(successor);
-  return isSurplus || (isSingleton(view, job) && !rollout.of(successor).pending) ? TaskGroup : name;
+  const wasOwn = NameIndex < (groupOf(Job, TaskGroup)?.Count ?? 1);
+  const isSurplus = job.TaskGroups.length > Job.TaskGroups.length && wasOwn && NameIndex >= pass.countOf(successor);
+  const isDue = isSingleton(view, job) && !rollout.of(successor).pending && !fitsNoNode(pass, rollout, successor);
+  return isSurplus || isDue ? TaskGroup : name;
 }
 
 /**
@@ -34,7 +36,7 @@ export function sparedOfRemoved(
   changes: readonly GroupChanges[],
   removed: readonly AllocationView[],
 ): ReadonlySet<AllocationView> {
-  if (removed.length === 0 || !(rollout.regional || rollout.failsOver)) return NONE;
+  if (removed.length === 0 || !(rollout.regional || rollout.movesCounts)) return NONE;
   const wanted = changes.filter(({ group }) => rollout.of(group).deploys && pass.countOf(group) > 0);
   const live = removed.filter((it) => !it.terminal && !it.Migrate && !isDown(pass.view.nodes.get(it.NodeID)));
   if (wanted.some(({ group }) => rollout.of(group).pending)) return new Set(live);

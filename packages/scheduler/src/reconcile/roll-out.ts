@@ -7,17 +7,21 @@ import { beginDeployment, type JobRollout } from "./rollout.ts";
 /** Attaches the plan to the job's active deployment, or drafts a new deployment if one is needed. */
 export function rollOut(
   pass: Pass,
-  { active, regional, status, takesTurns }: JobRollout,
+  rollout: JobRollout,
   changes: readonly Pick<GroupChanges, "group" | "begun">[],
 ): void {
+  const { active, status, takesTurns } = rollout;
+  // A scaling takes effect at once, while the deployment may wait for another region for hours.
+  if (pass.evaluation.TriggeredBy === "job-scaling" && (rollout.waits || rollout.isStalled))
+    pass.draft.detachEvaluation();
   if (takesTurns) {
-    if (status === "none") pass.draft.begin(beginDeployment(pass, {}, true));
+    if (status === "none") pass.draft.begin(beginDeployment(pass, {}, rollout));
     return;
   }
   if (active === undefined) {
     const begun = changes.flatMap(({ group, begun }) => (begun === undefined ? [] : [[group.Name, begun] as const]));
     const groups: Record<string, DeploymentState> = recordOf(begun);
-    if (begun.length > 0) pass.draft.begin(beginDeployment(pass, groups, regional && status === "none"));
+    if (begun.length > 0) pass.draft.begin(beginDeployment(pass, groups, rollout));
     return;
   }
   pass.draft.partOf(active.ID);

@@ -1,9 +1,19 @@
 // Derives each group's rollout status from the job's deployment. Nothing here modifies the state.
 import { DEPLOYMENT_DESCRIPTIONS, failoverPolicyOf, hasDeployments, own, regionsOf } from "@steppe/model";
 import { Deployment, DeploymentState, type TaskGroup } from "@steppe/proto";
-import { type AllocationView, type DeploymentView, failsOver, type JobView, logSupports } from "@steppe/state";
+import {
+  type AllocationView,
+  currentDeployment,
+  type DeploymentView,
+  type JobView,
+  logSupports,
+  movesCounts,
+  type StateView,
+  spansRegions,
+} from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import { isRunnable } from "./runnable.ts";
+import { Updates } from "./updates.ts";
 
 /**
  * The rollout status of a job version:
@@ -22,7 +32,7 @@ export interface GroupRollout {
   readonly state: DeploymentState | undefined;
   /** The group's updates go through deployments. */
   readonly deploys: boolean;
-  /** No allocation is updated: other regions come first, or the job has failover and its deployment is not running. */
+  /** No allocation is updated: other regions come first, or a multiregion service's deployment is not running. */
   readonly pending: boolean;
 }
 
@@ -50,31 +60,36 @@ export class JobRollout {
   readonly takesTurns: boolean;
   /** The rollout waits for earlier regions, or another region failed before this region placed anything. */
   readonly waits: boolean;
-  readonly failsOver: boolean;
+  readonly movesCounts: boolean;
   /** This region has no turn ahead: its deployment has failed, is held, or has already had its turn. */
   readonly isStalled: boolean;
-  /** With failover, only a running deployment moves allocations to its version. */
+  /** In a multiregion service job, only a running deployment moves allocations to its version. */
   readonly #isFrozen: boolean;
 
   constructor({ view, job, jobView }: Pass) {
-    this.failsOver = failoverPolicyOf(job) !== undefined || failsOver(view, job);
-    // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
-    // roll out the unproved registration early.
-    const isUnproved =
-      this.failsOver && logSupports(view.logVersion, "plan") && job.Rollout === jobView.rollout && !job.Proved;
-    this.regional =
-      jobView.rollout !== 0 && (jobView.rolloutVersion === job.Version || isUnproved) && regionsOf(job).length > 1;
-    this.#deploys = hasDeployments(job.Type);
+    this.movesCounts = failoverPolicyOf(job) !== undefined || movesCounts(view, job);
     const latest = view.deployments.latest(job.Namespace, job.ID);
-    const own = latest?.deployment.JobVersion === job.Version && latest.deployment.JobCreateIndex === job.CreateIndex;
+    const own = latest !== undefined && latest.deployment === currentDeployment(view, job);
+    const failed = latest?.deployment.IsMultiregion && latest.deployment.Status === "failed" ? latest : undefined;
+    // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
+    // roll out an unproved or rejected registration.
+    const isInDoubt =
+      spansRegions(view, job) &&
+      logSupports(view.logVersion, "plan") &&
+      job.Rollout === jobView.rollout &&
+      (!job.Proved || failed !== undefined);
+    const isRegistered =
+      jobView.rolloutVersion === job.Version || isInDoubt || (own && latest.deployment.IsMultiregion);
+    this.regional = jobView.rollout !== 0 && isRegistered && regionsOf(job).length > 1;
+    this.#deploys = hasDeployments(job.Type);
     this.active = own && latest.active ? latest.deployment : undefined;
     this.status = own ? statusOf(latest) : "none";
-    this.waits = own ? isHeldByOthers(latest) : this.regional;
+    this.waits = own ? isHeldByOthers(latest) : this.regional || rollsBackInTurn(view, jobView, failed);
     this.isStalled =
       this.status === "failed" ||
       this.active?.Status === "blocked" ||
       (this.active?.Status === "pending" && this.active.Holds.length > 0);
-    this.#isFrozen = this.failsOver && own && this.status !== "done" && latest.deployment.Status !== "running";
+    this.#isFrozen = this.movesCounts && own && this.status !== "done" && latest.deployment.Status !== "running";
     this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
   }
 
@@ -95,6 +110,16 @@ const BEFORE_ITS_TURN: GroupRollout = { ...NO_ROLLOUT, status: "paused", deploys
 
 function isHeldByOthers({ deployment: { IsMultiregion, Status }, allocations }: DeploymentView): boolean {
   return Status === "pending" || (IsMultiregion && Status === "failed" && allocations.size === 0);
+}
+
+/** A rollback needs a turn only to replace healthy allocations, and only if the job limits the regions at a time. */
+function rollsBackInTurn({ logVersion }: StateView, { job }: JobView, failed: DeploymentView | undefined): boolean {
+  if (failed?.deployment.ModifyIndex !== job.JobModifyIndex || !logSupports(logVersion, "regionalRollback"))
+    return false;
+  const updates = new Updates(job);
+  const isAtStake = (it: AllocationView) =>
+    !it.terminal && !it.isCanary && it.isHealthy && updates.of(it) === "destructive";
+  return [...failed.allocations].some((it) => it.Job.Multiregion?.Strategy?.MaxParallel && isAtStake(it));
 }
 
 /** A version with allocations has had its turn, even if its deployment has since been garbage-collected. */
@@ -136,7 +161,7 @@ export function beginGroup({ Update }: TaskGroup, total: number, canaries: numbe
 export function beginDeployment(
   { job, evaluation, context }: Pass,
   groups: Record<string, DeploymentState>,
-  IsMultiregion: boolean,
+  { regional, status, waits }: JobRollout,
 ): Deployment {
   const canarying = Object.values(groups).filter(isCanarying);
   return Deployment.create({
@@ -144,9 +169,9 @@ export function beginDeployment(
     Namespace: job.Namespace,
     JobID: job.ID,
     TaskGroups: groups,
-    IsMultiregion,
-    Status: IsMultiregion ? "pending" : "running",
-    StatusDescription: IsMultiregion ? DEPLOYMENT_DESCRIPTIONS.pendingForPeer : describe(canarying),
+    IsMultiregion: regional && status === "none",
+    Status: waits ? "pending" : "running",
+    StatusDescription: waits ? DEPLOYMENT_DESCRIPTIONS.pendingForPeer : describe(canarying),
     EvalPriority: evaluation.Priority,
   });
 }

@@ -141,11 +141,16 @@ function isOldBatch(it: Case): boolean {
   return it.allocation.clientTerminal && it.isBatch && !it.isCurrent;
 }
 
-/** False while canaries await promotion or the rollout is paused or failed: the older version should still run then. */
-function isOldFailure(it: Case): boolean {
-  const { state, status } = it.of.rollout;
-  if (isCanarying(state) || status === "paused" || status === "failed") return false;
-  return it.hasFailed && it.of.updates.of(it.allocation) === "destructive";
+/**
+ * While canaries await promotion, the rollout is paused or failed, or the update fits no node, the older version should
+ * still run. Then only a version that was abandoned gives way.
+ */
+function isOldFailure({ hasFailed, allocation, of: { rollout, failover, updates } }: Case): boolean {
+  if (!hasFailed) return false;
+  const { state, status } = rollout;
+  if (isCanarying(state) || status === "paused" || status === "failed" || failover?.isUnplaceable)
+    return failover?.isAbandoned(allocation) ?? false;
+  return updates.of(allocation) === "destructive";
 }
 
 function isFollowedUp(it: Case): boolean {
@@ -209,12 +214,13 @@ function isLeftCanary(it: Case): boolean {
 
 /**
  * Whether a deployment prevents rescheduling a failed allocation. In an active deployment, the deployment watcher
- * decides for allocations that are not marked healthy. In a failed deployment, allocations are not rescheduled.
+ * decides for allocations that are not marked healthy. In a failed deployment, allocations are rescheduled only with an
+ * earlier start version.
  */
 function isHeldByDeployment(it: Case): boolean {
-  const { rollout } = it.of;
+  const { rollout, failover } = it.of;
   const { DeploymentID, isHealthy, Reschedule } = it.allocation;
   if (!it.hasFailed || DeploymentID === "") return false;
   if (rollout.deploymentId === DeploymentID) return !Reschedule && isHealthy !== true;
-  return rollout.status === "failed" && it.isCurrent;
+  return rollout.status === "failed" && it.isCurrent && failover?.fallback === undefined;
 }

@@ -59,7 +59,7 @@ function reconcile(
     job: pass.job,
     group,
     count: pass.countOf(group),
-    failover: rollout.failsOver ? failoverOf(pass, group, rollout, allocations, updates) : undefined,
+    failover: rollout.movesCounts ? failoverOf(pass, group, rollout, allocations, updates) : undefined,
     updates,
     rollout: rollout.of(group),
     now: pass.context.now,

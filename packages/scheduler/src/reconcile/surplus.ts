@@ -5,11 +5,11 @@ import type { GroupOptions, Sorted } from "./group.ts";
 
 /**
  * Removes the allocations beyond the group's count from the buckets, and returns them. They are chosen in this order:
- * 1. failed allocations (only with failover)
+ * 1. failed allocations (only in a multiregion service)
  * 2. migrating allocations
  * 3. unknown allocations
  * 4. outdated allocations that share their name with a promoted canary
- * 5. unhealthy allocations (only with failover)
+ * 5. unhealthy allocations (only in a multiregion service)
  * 6. the allocations with the highest name indexes
  */
 export function takeSurplus(sorted: Sorted, options: GroupOptions): AllocationView[] {

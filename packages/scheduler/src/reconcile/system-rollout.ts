@@ -1,6 +1,6 @@
 // Rolling updates of system jobs, which use deployments just as service jobs do.
 import type { DeploymentState, TaskGroup } from "@steppe/proto";
-import type { AllocationView } from "@steppe/state";
+import type { AllocationView, StartVersion } from "@steppe/state";
 import { beginGroup, type GroupRollout, isCanarying } from "./rollout.ts";
 
 /**
@@ -9,6 +9,8 @@ import { beginGroup, type GroupRollout, isCanarying } from "./rollout.ts";
  */
 export class GroupOnNodes {
   readonly group: TaskGroup;
+  /** In a multiregion job, the earlier version to place while the current one is held, has failed, or fits no node. */
+  readonly fallback: StartVersion | undefined;
   /** Slots that need no further allocation. */
   readonly served: Set<number> = new Set();
   /** By slot: the running allocation that this pass replaces. */
@@ -33,7 +35,8 @@ export class GroupOnNodes {
   open = 0;
   readonly #rollout: GroupRollout;
 
-  constructor(group: TaskGroup, rollout: GroupRollout) {
+  constructor(group: TaskGroup, rollout: GroupRollout, fallback: StartVersion | undefined) {
+    this.fallback = fallback;
     this.group = group;
     this.#rollout = rollout;
   }
@@ -44,7 +47,7 @@ export class GroupOnNodes {
   }
 
   /**
-   * Whether an existing or new deployment waits for other regions, so that nothing is placed. Valid after
+   * Whether an existing or new deployment waits for other regions, so that its version is not placed. Valid after
    * `chooseReplacements`.
    */
   get isHeld(): boolean {
@@ -60,6 +63,15 @@ export class GroupOnNodes {
     if (isNewest && allocation.NextAllocation === "") this.vacated.set(slot, allocation);
   }
 
+  /** Whether a failed deployment has left the allocation unhealthy, so that the allocation goes back to the fallback. */
+  isRejected({ Job, isHealthy }: AllocationView): boolean {
+    return (
+      this.#rollout.status === "failed" &&
+      isHealthy === false &&
+      Job.Version > (this.fallback?.version.Version ?? Infinity)
+    );
+  }
+
   isPart({ DeploymentID }: AllocationView): boolean {
     return this.#rollout.deploymentId !== "" && DeploymentID === this.#rollout.deploymentId;
   }
@@ -73,7 +85,7 @@ export class GroupOnNodes {
     const state = this.begun ?? this.#rollout.state;
     const most = this.#most(state);
     for (const [slot, allocation] of this.outdated) {
-      if (this.replaced.size >= most) {
+      if (this.replaced.size >= most && !this.isRejected(allocation)) {
         this.served.add(slot);
         continue;
       }
@@ -93,7 +105,9 @@ export class GroupOnNodes {
   /** For a system job, `canary` is a percentage of the nodes. Each canary needs an outdated allocation to replace. */
   #begin(nodes: number): DeploymentState | undefined {
     const { status, deploys } = this.#rollout;
-    if (!deploys || status !== "none" || nodes === 0) return undefined;
+    if (!deploys || status !== "none") return undefined;
+    // Allocations that the update would only stop wait for a deployment too.
+    if (nodes === 0 && (this.fallback === undefined || this.served.size === 0)) return undefined;
     if (this.hasCurrent && this.inPlace + this.outdated.size === 0) return undefined;
     const canaries = Math.ceil(((this.group.Update?.Canary ?? 0) * nodes) / 100);
     return beginGroup(this.group, nodes, Math.min(canaries, this.outdated.size));

@@ -1,6 +1,6 @@
 import type { Steps } from "@steppe/model";
-import type { AllocMetric, Evaluation } from "@steppe/proto";
-import { type AllocationView, askOf } from "@steppe/state";
+import type { AllocMetric, Evaluation, TaskGroup } from "@steppe/proto";
+import { type AllocationView, askOf, type StartVersion, startVersionOf } from "@steppe/state";
 import type { Claimant } from "../claims/claimant.ts";
 import { scheduleTimeouts } from "../follow-ups.ts";
 import type { Pass } from "../pass.ts";
@@ -10,6 +10,7 @@ import { NodeFit } from "../preempt/node-fit.ts";
 import { preemptionScore } from "../preempt/preemption-score.ts";
 import { BinPack } from "../rank/bin-pack.ts";
 import { disconnectOf } from "./disconnect.ts";
+import { fitsNoNode } from "./failover.ts";
 import { completeRollout, rollOut } from "./roll-out.ts";
 import { JobRollout } from "./rollout.ts";
 import { isRunnable } from "./runnable.ts";
@@ -21,13 +22,16 @@ import { Updates } from "./updates.ts";
 export function* scheduleSystem(pass: Pass): Steps<void> {
   const groups = isRunnable(pass.job) ? pass.job.TaskGroups : [];
   const rollout = new JobRollout(pass);
-  const compared = new Map(groups.map((group) => [group.Name, new GroupOnNodes(group, rollout.of(group))]));
+  const compared = new Map(
+    groups.map((group) => [group.Name, new GroupOnNodes(group, rollout.of(group), fallbackOf(pass, rollout, group))]),
+  );
   const updates = new Updates(pass.job);
   const awaitsTurn = [...compared.values()].some(({ isPending }) => isPending);
   for (const allocation of [...pass.jobView.allocations].sort(byId)) {
     const on = compared.get(allocation.TaskGroup);
     // A group that the new version lacks runs until the region's turn.
-    const belongs = on === undefined ? awaitsTurn : pass.isFeasible(on.group, allocation.NodeID);
+    const belongs =
+      on === undefined ? awaitsTurn : on.fallback !== undefined || pass.isFeasible(on.group, allocation.NodeID);
     compare(pass, allocation, on, updates, belongs);
   }
   for (const on of compared.values()) roll(pass, on);
@@ -37,11 +41,19 @@ export function* scheduleSystem(pass: Pass): Steps<void> {
   }
   const launchIndex = launchIndexOf(pass, updates);
   for (const group of compared.values()) {
-    if (!group.isHeld) place(pass, group, launchIndex);
+    if (group.fallback || !group.isHeld) place(pass, group, launchIndex);
     yield;
   }
   rollOut(pass, rollout, [...compared.values()]);
   completeRollout(pass, rollout, [...compared.values()]);
+}
+
+/** The group's start version, if that is an earlier one and no deployment can try the current one now. */
+function fallbackOf(pass: Pass, rollout: JobRollout, group: TaskGroup): StartVersion | undefined {
+  const start = startVersionOf(pass.view, pass.jobView, group);
+  if (start?.version === pass.job || rollout.status === "done") return undefined;
+  const isHalted = rollout.waits || rollout.status === "paused" || rollout.status === "failed";
+  return isHalted || (rollout.regional && fitsNoNode(pass, rollout, group)) ? start : undefined;
 }
 
 /**
@@ -119,21 +131,22 @@ function count(
 
 function keep(pass: Pass, allocation: AllocationView, on: GroupOnNodes, updates: Updates, runs: boolean): void {
   const slot = pass.view.nodes.slot(allocation.NodeID);
-  const update = runs ? updates.of(allocation) : "none";
-  if (update === "destructive" && pass.view.nodes.usable[slot] === 1) {
+  const isSpared = on.fallback !== undefined && !pass.isFeasible(on.group, allocation.NodeID);
+  const update = runs && !isSpared ? updates.of(allocation) : "none";
+  if ((update === "destructive" || (runs && on.isRejected(allocation))) && pass.view.nodes.usable[slot] === 1) {
     on.outdated.set(slot, allocation);
     return;
   }
   if (update === "in-place") on.inPlace += 1;
-  const takesOver = update === "in-place" && !on.isPending;
+  const takesOver = update === "in-place" && !on.isPending && on.fallback === undefined;
   if (takesOver) pass.draft.updateInPlace(allocation);
   count(pass, allocation.TaskGroup, takesOver ? "InPlaceUpdate" : "Ignore");
   on.served.add(slot);
 }
 
 function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
-  const { group } = on;
-  const candidates = pass.candidates(group);
+  const { group = on.group, version } = on.fallback ?? {};
+  const candidates = pass.candidates(group, version);
   const rules = pass.distinct.of(group.Name);
   const ask = askOf(group);
   const claimant = pass.claimant(group);
@@ -141,10 +154,10 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
   const open = candidates.slots.filter(
     (slot) => !on.served.has(slot) && (on.replaced.has(slot) || (rules.allows(slot) && !isNew(slot))),
   );
-  on.open = open.length;
+  on.open = version === undefined ? open.length : 0;
   if (open.length === 0) return;
   pass.beginGroups();
-  const rows = pass.draft.rows(group);
+  const rows = pass.draft.rows(group, version);
   const stopwatch = pass.stopwatch();
   const explain = (): AllocMetric => ({
     ...candidates.metric(ask, pass.room, rules, claimant),
@@ -156,7 +169,7 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
   if (fresh > 0) count(pass, group.Name, "Place", fresh);
   if (unplaced.length === 0) return;
   candidates.restrict(unplaced);
-  pass.draft.recordUnplaced(group.Name, unplaced.length, explain(), pass.verdicts(group));
+  pass.draft.recordUnplaced(group.Name, unplaced.length, explain(), pass.verdicts(group, version));
 }
 
 /**
@@ -165,7 +178,7 @@ function place(pass: Pass, on: GroupOnNodes, launchIndex: number): void {
  * counts as a success.
  */
 function placeOn(pass: Pass, on: GroupOnNodes, rows: Rows, slot: number, claimant: Claimant): boolean {
-  const ask = askOf(on.group);
+  const ask = askOf(on.fallback?.group ?? on.group);
   const rules = pass.distinct.of(on.group.Name);
   const before = on.replaced.get(slot);
   if (before !== undefined) {

@@ -6,6 +6,7 @@ import {
   MoveDeployment,
   Multiregion,
   RegisterCopy,
+  ScaleJob,
   type UpdateStrategy,
 } from "@steppe/proto";
 import { LOG_FEATURES } from "@steppe/state";
@@ -15,10 +16,13 @@ import { World } from "./world.ts";
  * One region of a job with failover. The test plays the other regions. Each step also processes all due evaluations.
  */
 export class FailoverWorld extends World {
-  readonly job: Job = mockJob();
+  readonly job: Job;
+  /** Empty for a multiregion job without failover. */
+  meta: Job["Meta"] = { steppe_failover_after: "10s" };
 
-  constructor(count: number, update: Partial<UpdateStrategy> = {}, seed = 1) {
+  constructor(count: number, update: Partial<UpdateStrategy> = {}, seed = 1, job: Job = mockJob()) {
     super(seed);
+    this.job = job;
     this.run({ $case: "RaiseLogVersion", value: { Version: LOG_FEATURES.failover } });
     this.addNodes(...Array.from({ length: 4 }, (_, i) => mockNode({}, i)));
     this.job.Multiregion = Multiregion.create({ Regions: [{ Name: "us" }, { Name: "eu" }] });
@@ -43,9 +47,16 @@ export class FailoverWorld extends World {
 
   /** Registers a version that replaces every allocation. */
   submit(): this {
-    const Job = { ...this.job, Meta: { steppe_failover_after: "10s", build: String(this.state.index) } };
+    const Job = { ...this.job, Meta: { ...this.meta, build: String(this.state.index) } };
     const value = RegisterCopy.create({ Register: { Job }, Rollout: this.state.index, First: true });
     this.run({ $case: "RegisterCopy", value });
+    return this.#settled();
+  }
+
+  scale(Count: number): this {
+    const value = ScaleJob.create({ Namespace: "default", JobID: this.job.ID, Group: "web", Count });
+    const { Refusal } = this.run({ $case: "ScaleJob", value });
+    if (Refusal !== undefined) throw new Error(Refusal.Message);
     return this.#settled();
   }
 

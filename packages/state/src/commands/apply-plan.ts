@@ -1,6 +1,7 @@
 import { ALLOCATION_DESCRIPTIONS, evaluationSuccessful, own, sameMessage } from "@steppe/model";
 import type { Outcome, Placements, Plan, PlanResult } from "@steppe/proto";
 import { groupSummary } from "../job-summary.ts";
+import { movesCounts } from "../start-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { AllocationState, askOf, groupOf, type Origin } from "../tables/allocations.ts";
@@ -8,7 +9,6 @@ import type { DeploymentEntry } from "../tables/deployments.ts";
 import { isOpen } from "../tables/evaluations.ts";
 import type { JobState } from "../tables/jobs.ts";
 import { compactMetrics } from "../tables/metrics.ts";
-import { failsOver } from "../wanted-count.ts";
 import { cancelBlocked, supersedeBlocked } from "./blocked-evaluations.ts";
 import { checkPlan, nameCheck, type Row } from "./check-plan.ts";
 import { activeDeployment, countJoined, decide, type Joined, joinDeployment, succeed } from "./deployment-lifecycle.ts";
@@ -16,6 +16,7 @@ import { followPlacements } from "./deployment-totals.ts";
 import { loseIfAbandoned } from "./lost-allocations.ts";
 import { evaluatePreempted, preempt } from "./preempt.ts";
 import { withPromotion } from "./promote-registration.ts";
+import { followUnplacedUpdate } from "./unplaced-update.ts";
 
 /**
  * Commits the placements of a plan that still fit, and ends the plan's evaluation if all of them do. Otherwise the
@@ -286,7 +287,9 @@ function finish(state: State, step: Step, plan: Plan, job: JobState | undefined)
   for (const group of job.job.TaskGroups) {
     groupSummary(summary, group.Name).Queued = own(plan.Result.QueuedAllocations, group.Name) ?? 0;
   }
-  if (failsOver(state, job.job)) followPlacements(state, step, job);
+  if (!movesCounts(state, job.job)) return;
+  followPlacements(state, step, job);
+  followUnplacedUpdate(state, step, job, plan);
 }
 
 /** The plan's placement failures. Reuses the blocked evaluation's object if it is equal, to save memory. */

@@ -89,17 +89,27 @@ export function joinDeployment(entry: DeploymentEntry, allocation: AllocationSta
 }
 
 export function countJoined(state: State, step: Step, entry: DeploymentEntry, joined: Joined): void {
+  // A multiregion deployment waits for a promotion or for other regions beyond its deadline. A replacement needs a new one.
+  const mayWait = entry.deployment.IsMultiregion && logSupports(state.logVersion, "startVersions");
+  const hasWaited = ({ HealthyAllocs, PlacedAllocs, RequireProgressBy }: DeploymentState) =>
+    mayWait && (HealthyAllocs >= PlacedAllocs || (HealthyAllocs > 0 && RequireProgressBy < step.time));
   amendGroups(state, step, entry, joined, (group, { placed, canaries }) => ({
     PlacedAllocs: group.PlacedAllocs + placed,
     PlacedCanaries: [...group.PlacedCanaries, ...canaries],
     // The group's first allocation starts its progress deadline.
-    RequireProgressBy: group.RequireProgressBy || deadlineFrom(group, step.time),
+    RequireProgressBy:
+      group.RequireProgressBy === 0 || hasWaited(group) ? deadlineFrom(group, step.time) : group.RequireProgressBy,
   }));
 }
 
 /** The group's progress deadline, counted from `time`; 0, the API's unset time, if the group has none. */
 export function deadlineFrom({ ProgressDeadline }: DeploymentState, time: number): number {
   return ProgressDeadline === 0 ? 0 : time + ProgressDeadline;
+}
+
+/** Whether the deployment is before its region's turn or after it, and so updates no allocation. */
+export function waitsForRegions({ Status }: Deployment): boolean {
+  return ["pending", "blocked", "unblocking"].includes(Status);
 }
 
 export function awaitsPromotion(deployment: Deployment): boolean {

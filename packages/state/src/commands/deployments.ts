@@ -13,17 +13,22 @@ import type {
   AdvanceDeployments,
   Deployment,
   FailDeployment,
+  Job,
   MoveDeployment,
   Outcome,
   PauseDeployment,
   PromoteDeployment,
   SetAllocationHealth,
+  TaskGroup,
   UnblockDeployment,
 } from "@steppe/proto";
 import { logSupports } from "../log-version.ts";
+import { groupNameIn } from "../renamed-groups.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
+import { groupOf } from "../tables/allocations.ts";
 import type { DeploymentEntry } from "../tables/deployments.ts";
+import type { JobState } from "../tables/jobs.ts";
 import { overrideHealth } from "./deployment-health.ts";
 import {
   awaitsPromotion,
@@ -37,9 +42,12 @@ import {
 } from "./deployment-lifecycle.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
+import { keepLoweredCounts } from "./failover.ts";
 import { termPassed } from "./lease.ts";
 import { isRegisteredVersion, promoteRegistration } from "./promote-registration.ts";
 import { carrySource, putJob } from "./register-job.ts";
+import { withCounts } from "./scale-job.ts";
+import { withdrawDeadlines } from "./unplaced-update.ts";
 
 /** Promotes the canaries if enough are healthy. The next evaluation replaces the old version's allocations. */
 export function promoteDeployment(state: State, step: Step, command: PromoteDeployment): Outcome {
@@ -155,7 +163,9 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
     return evaluated(state, step, entry);
   }
   const stable = rollbackVersion(state, job);
-  const differs = stable !== undefined && specChanged(stable, job.job);
+  const isRegional = entry.deployment.IsMultiregion && logSupports(state.logVersion, "regionalRollback");
+  const target = stable && isRegional ? withCounts(stable, scaledSinceRegistration(job, stable)) : stable;
+  const differs = target !== undefined && specChanged(target, job.job);
   decide(state, step, entry, {
     Status: "failed",
     StatusDescription: rollbackText(description, stable?.Version, differs),
@@ -163,8 +173,20 @@ function fail(state: State, step: Step, entry: DeploymentEntry, description: str
   if (stable === undefined || !differs) return evaluated(state, step, entry);
   markGivenUp(state, job, entry);
   const source = job.sourceOf(stable.Version);
-  carrySource(state, putJob(state, step, stable, job), source);
+  const failed = job.job;
+  carrySource(state, putJob(state, step, target, job), source);
+  if (isRegional) keepLoweredCounts(state, step, job, failed);
   return { ...evaluated(state, step, entry), RevertedJobVersion: stable.Version };
+}
+
+/** A rollback undoes the registration, and not a scaling while the region waited. The groups are named as in `target`. */
+function scaledSinceRegistration(entry: JobState, target: Job): Pick<TaskGroup, "Name" | "Count">[] {
+  const { job, rolloutVersion } = entry;
+  // An autoscaler's versions can push the registered one out of the history.
+  const registered = entry.version(rolloutVersion);
+  return job.TaskGroups.filter(({ Name, Count }) => !registered || groupOf(registered, Name)?.Count !== Count).map(
+    ({ Name, Count }) => ({ Name: groupNameIn(target, { Job: job, TaskGroup: Name }), Count }),
+  );
 }
 
 function rollbackText(description: string, version: number | undefined, differs: boolean): string {
@@ -186,7 +208,9 @@ export function moveDeployment(state: State, step: Step, command: MoveDeployment
   else decide(state, step, entry, { Status, StatusDescription, Holds: storesPlan ? command.Holds : [] });
   const job = state.jobs.get(entry.deployment.Namespace, entry.deployment.JobID);
   // The deployment was blocked with nothing to run, and now has instances to run, so its targets change.
-  if (storesPlan && job !== undefined && From === "blocked" && Status === "pending") followCounts(state, step, job);
+  if (storesPlan && job !== undefined && From === "blocked" && ["pending", "running"].includes(Status))
+    followCounts(state, step, job);
+  if (From === "running" && Status === "pending") withdrawDeadlines(state, step, entry);
   return evaluated(state, step, entry);
 }
 

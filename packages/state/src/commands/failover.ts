@@ -12,11 +12,12 @@ import {
 } from "@steppe/proto";
 import { logSupports } from "../log-version.ts";
 import { groupNameIn } from "../renamed-groups.ts";
+import { movesCounts } from "../start-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { groupOf } from "../tables/allocations.ts";
 import type { JobState } from "../tables/jobs.ts";
-import { failsOver, wantedCount } from "../wanted-count.ts";
+import { wantedCount } from "../wanted-count.ts";
 import { followCounts } from "./deployment-totals.ts";
 import { createEvaluation } from "./evaluations.ts";
 import { termPassed } from "./lease.ts";
@@ -79,9 +80,8 @@ export function carryExtras(state: State, step: Step, job: JobState, next: Job):
  */
 export function keepMovedCounts(state: State, step: Step, job: JobState, before: Job, registration: OwedCopies): void {
   const { Write: previous, Earlier = [] } = state.registrations.get(job.key) ?? {};
-  if (!logSupports(state.logVersion, "countMove") || !previous || before.Stop || !failsOver(state, job.job)) return;
-  const decision =
-    state.failovers.get(job.key) ?? JobFailover.create({ Namespace: before.Namespace, JobID: before.ID });
+  if (!logSupports(state.logVersion, "countMove") || !previous || before.Stop || !movesCounts(state, job.job)) return;
+  const decision = decisionOf(state, job);
   const nameIn = (version: Job | undefined, TaskGroup: string) =>
     version && logSupports(state.logVersion, "plan") ? groupNameIn(version, { Job: job.job, TaskGroup }) : TaskGroup;
   // After a local revert, other regions may run the counts of the previous registration or of the revert's target.
@@ -106,7 +106,32 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
     const moved = Math.max(-kept, Math.min((groupOf(before, nameIn(before, Name))?.Count ?? 0) - Count, raised));
     return moved === 0 ? [] : { Name, moved };
   });
+  addExtras(state, step, job, moves);
+}
+
+/** The healthy instances beyond a lowered count stay as extras, until the job has its total without them. */
+export function keepLoweredCounts(state: State, step: Step, job: JobState, before: Job): void {
+  if (!movesCounts(state, job.job)) return;
+  const running = [...job.allocations].filter((it) => !it.terminal && !it.isCanary && it.isHealthy !== false);
+  const moves = job.job.TaskGroups.flatMap((group) => {
+    const { Name, Count = 1 } = group;
+    const lowered = (groupOf(before, groupNameIn(before, { Job: job.job, TaskGroup: Name }))?.Count ?? 0) - Count;
+    const surplus =
+      running.filter((it) => groupNameIn(job.job, it) === Name).length - wantedCount(state, job.job, group);
+    const moved = Math.min(lowered, surplus);
+    return moved > 0 ? { Name, moved } : [];
+  });
+  addExtras(state, step, job, moves);
+}
+
+function decisionOf({ failovers }: State, { key, job }: JobState): JobFailover {
+  return failovers.get(key) ?? JobFailover.create({ Namespace: job.Namespace, JobID: job.ID });
+}
+
+function addExtras(state: State, step: Step, job: JobState, moves: readonly { Name: string; moved: number }[]): void {
   if (moves.length === 0) return;
+  const decision = decisionOf(state, job);
+  const extras = new Map(decision.Extra.map(({ Name, Count }) => [Name, Count]));
   for (const { Name, moved } of moves) extras.set(Name, (extras.get(Name) ?? 0) + moved);
   const Extra = [...extras].flatMap(([Name, Count]) => (Count === 0 ? [] : { Name, Count }));
   record(state, step, job, { ...decision, Extra });

@@ -7,10 +7,11 @@ import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
 import { deregisterJob } from "./deregister-job.ts";
-import { keepMovedCounts } from "./failover.ts";
+import { keepLoweredCounts, keepMovedCounts } from "./failover.ts";
 import { termPassed } from "./lease.ts";
 import { promoteRegistration } from "./promote-registration.ts";
 import { registerJob } from "./register-job.ts";
+import { hasRestoredCounts } from "./scale-job.ts";
 
 /** The increment of rollout numbers. They are Unix nanoseconds in a double, where adding 1 would round away. */
 const ROLLOUT_STEP = 1024;
@@ -37,6 +38,9 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
   if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
+  // A move that was undone may be registered again, and then differs in no count from the registration before it.
+  if (replaced && logSupports(state.logVersion, "regionalRollback") && hasRestoredCounts(job, replaced))
+    keepLoweredCounts(state, step, job, replaced);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
   if (logSupports(state.logVersion, "regionalJobs")) job.amend({ Rollout });
