@@ -21,6 +21,7 @@ export {
   tokenHeader,
 } from "./http.ts";
 export type { Route, Routes, StreamRoute } from "./routes.ts";
+export { runningVersions } from "./running-versions.ts";
 export { fetchTransport, nodeTransport, type Transport } from "./transports.ts";
 export {
   allocationReasons,

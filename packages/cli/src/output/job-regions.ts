@@ -1,4 +1,4 @@
-import type { JobRegion, JobRegions } from "@steppe/api-client";
+import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
 import { facts, styled, tableOf } from "./print.ts";
 import { leaseSummary } from "./singleton.ts";
 import { formatSpan, formatWhen } from "./time.ts";
@@ -15,9 +15,10 @@ export function overallHealth({ Status, Total, Running, Healthy, Regions, Single
   return `${Status}${counts}${lease}${troubles.length === 0 ? "" : ` (${troubles.join(", ")})`}`;
 }
 
-function troubleOf({ Contact, Draining, Undelivered, Differences }: JobRegion): string | undefined {
+function troubleOf({ Contact, Draining, Undelivered, Differences, Job }: JobRegion): string | undefined {
   if (Contact !== "reachable") return Contact;
   if (Undelivered?.some(({ Status }) => Status === "refused")) return "refused";
+  if (Job?.Unplaceable) return "cannot place the update";
   if (Differences?.length) return "differs";
   return Draining ? "draining" : undefined;
 }
@@ -34,7 +35,7 @@ export function regionsTable({ Regions }: JobRegions): string {
   const table = tableOf(Regions ?? [], [
     ["Region", (it) => it.Region],
     ["Status", regionStatus],
-    ["Version", (it) => it.Job?.Version ?? "-"],
+    ["Version", (it) => runningVersions(it) || "-"],
     ["Deployment", (it) => it.Job?.DeploymentStatus || "-"],
     ["Own", (it) => it.Own],
     ["Taken Over", (it) => it.TakenOver],
@@ -67,13 +68,16 @@ function* notesOn(region: JobRegion): Generator<string> {
   }
   if (TakenOver > 0) {
     const covered = (Covers ?? []).map((it) => ` for ${it.Region} (${it.Reason}, ${formatWhen(it.Since)})`);
-    yield `took over ${TakenOver}${covered.join(",")}`;
+    yield covered.length > 0
+      ? `took over ${TakenOver}${covered.join(",")}`
+      : `keeps ${TakenOver} until the other regions run the job's total`;
   }
   if (region.Blocked) yield "cannot place all wanted allocations";
   if (region.Reason === "no-nodes") yield "has no node that can run the job";
   if (region.Reason === "unhealthy") yield "has allocations that are not healthy";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
+  if (region.Remedy) yield region.Remedy;
   for (const { Kind, From, Status, Reason, QueuedWriteID } of region.Undelivered ?? []) {
     const what = QueuedWriteID === "" ? Kind : `queued write ${QueuedWriteID} (${Kind})`;
     yield `${what} from ${From} is ${Status === "waiting" ? "undelivered" : Status}${Reason && `: ${Reason}`}`;

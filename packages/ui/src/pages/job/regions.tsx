@@ -1,4 +1,4 @@
-import type { JobRegion, JobRegions } from "@steppe/api-client";
+import { type JobRegion, type JobRegions, runningVersions } from "@steppe/api-client";
 import { type JobName, toJob } from "../../address.ts";
 import { counted } from "../../counted.ts";
 import { roleOf } from "../../job-health.ts";
@@ -49,7 +49,7 @@ function Row({ name, region }: { readonly name: JobName; readonly region: JobReg
       <td class="right">{Wanted}</td>
       <td class="right">{Own}</td>
       <td class="right">{TakenOver}</td>
-      <td class="right">{Job?.Version ?? "–"}</td>
+      <td class="right">{runningVersions(region) || "–"}</td>
       <td>{(Contact === "reachable" && Job?.DeploymentStatus) || "–"}</td>
     </tr>
   );
@@ -98,4 +98,5 @@ function* warningsOf(region: JobRegion): Generator<string> {
   if (region.Reason === "unhealthy") yield "some allocations are not healthy";
   if (Job && ["pending", "blocked", "paused", "failed"].includes(Job.DeploymentStatus)) yield Job.DeploymentDescription;
   yield* region.Differences ?? [];
+  if (region.Remedy) yield region.Remedy;
 }
