@@ -1,6 +1,7 @@
 /** One run: a world, its faults and its clients follow from the seed; the judges tell what was wrong. */
 
 import { judge, unserved, unsettled } from "./checks/end.ts";
+import { differences, type Ends, withoutUpdate } from "./checks/same-end.ts";
 import type { Scenario } from "./failover/plan.ts";
 import { playFailover } from "./failover/play.ts";
 import { drawFaults, type Fault, Faults } from "./faults/faults.ts";
@@ -41,10 +42,12 @@ export interface RunResult {
   readonly rebuilds: number;
   /** Of each copy of a region, the last moment at which it was behind. */
   readonly copiesBehindAtMs: readonly number[];
+  /** Only of a failover or singleton run. */
+  readonly ends?: Ends;
   readonly trace: readonly string[];
 }
 
-export type Played = Pick<RunResult, "operations" | "copiesBehindAtMs">;
+export type Played = Pick<RunResult, "operations" | "copiesBehindAtMs" | "ends">;
 
 export interface RunOptions {
   readonly parts?: Parts;
@@ -92,7 +95,15 @@ export function planOf(seed: number): Plan {
   };
 }
 
-export async function run(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunOptions = {}): Promise<RunResult> {
+export async function run(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
+  const result = await runOnce(plan, options);
+  const controlPlan = withoutUpdate(plan);
+  if (controlPlan === undefined || result.failures.length > 0) return result;
+  const control = await runOnce(controlPlan, options);
+  return control.failures.length > 0 ? control : { ...result, failures: differences(result, control) };
+}
+
+async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunOptions): Promise<RunResult> {
   const world = new World({ ...plan.world, parts, verbose });
   const faults = new Faults(world, plan.faults);
   const { kernel } = world;

@@ -8,9 +8,10 @@ import {
   JobRevertRequest,
   JobScaleRequest,
 } from "@steppe/proto";
+import { demandsOf, MISFITS } from "../workload/misfits.ts";
 import { FLAWS } from "../world/task-node.ts";
-import { JOB_ID, revisionOf, type Spec, specOf } from "./job.ts";
-import type { Effect } from "./model.ts";
+import { JOB_ID, revisionOf, type Spec, specOf, TASK_CPU } from "./job.ts";
+import { countsOf, type Effect } from "./model.ts";
 import type { Session } from "./operator.ts";
 
 type JobCommand = (at: Session) => Promise<void>;
@@ -18,6 +19,7 @@ type JobCommand = (at: Session) => Promise<void>;
 export const JOB_COMMANDS = {
   update: (at) => runFile(at, { revision: at.nextRevision(), flaw: "" }),
   "bad update": (at) => runFile(at, { revision: at.nextRevision(), flaw: at.random.pick(FLAWS) }),
+  "unplaceable update": (at) => runFile(at, { revision: at.nextRevision(), flaw: at.random.pick(MISFITS) }),
   "change failback": (at) => runFile(at, { failbackMs: at.asked.spec.failbackMs + 1000 }),
 
   "rename a group": (at) => rename(at, ""),
@@ -49,7 +51,9 @@ export const JOB_COMMANDS = {
   async "GET, edit and PUT"(at) {
     const [job] = await at.versions();
     const Env = { REVISION: String(at.nextRevision()), FLAW: "" };
-    for (const task of job?.TaskGroups.flatMap(({ Tasks }) => Tasks) ?? []) task.Env = Env;
+    const { Constraints, Resources } = demandsOf("", TASK_CPU);
+    for (const task of job?.TaskGroups.flatMap(({ Tasks }) => Tasks) ?? [])
+      Object.assign(task, { Env, Constraints, Resources: { ...task.Resources, ...Resources } });
     await putBack(at, job);
   },
 
@@ -115,9 +119,10 @@ async function putBack(at: Session, job: Job | undefined): Promise<void> {
 
 /** Every region gets the spec, and keeps its count. One that has missed a write, has other counts, or has purged the job may not. */
 function keepCounts({ asked }: Session, spec: Spec): Effect {
-  return ({ write, scaled, isPurged = false, spec: { counts, groups } }, region) => ({
+  return ({ write, scaled, scaledSide, isPurged = false, spec: { counts, groups } }, region) => ({
     spec,
     scaled,
+    scaledSide,
     isCountOpen:
       isPurged ||
       write !== asked.write ||
@@ -132,7 +137,7 @@ async function revert(at: Session, Global: boolean): Promise<void> {
   const { revision } = at.asked.spec;
   const job = (await at.versions()).find((it) => !it.Stop && revisionOf(it) < revision && specOf(it).flaw === "");
   if (job === undefined) return;
-  const locally: Effect = () => ({ spec: specOf(job), scaled: job.TaskGroups[0]?.Count, revertedFrom: revision });
+  const locally: Effect = () => ({ spec: specOf(job), ...countsOf(job), revertedFrom: revision });
   const request = JobRevertRequest.create({ JobID: JOB_ID, JobVersion: job.Version, Global });
   await at.ask(Global ? keepCounts(at, specOf(job)) : locally, () => at.write("jobs", "revert", request));
 }

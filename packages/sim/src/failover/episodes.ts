@@ -7,12 +7,14 @@ import {
   cutLink,
   down,
   type Episode as EpisodeOf,
+  faultAfter,
   flapping,
   isolate,
   lasting,
   later,
   next,
   noNodes,
+  oneOf,
   others,
   partialCut,
   REGION_NAMES,
@@ -42,6 +44,43 @@ const drain: Episode = ([{ name: region }], { atMs, forMs }) => [
 const fail: Episode = ([victim, { name }], { atMs }) => [{ kind: "fail", region: name, other: victim.name, atMs }];
 const remove: Episode = ([victim, { name }], { atMs }) => [{ kind: "remove", region: name, other: victim.name, atMs }];
 
+const lostNode: Episode = ([{ name }], when) => [{ kind: "crash", machine: `${name}-node0`, ...when }];
+const anyFault = oneOf(crash, isolate, drain, noNodes, lostNode, lasting(20_000, crash));
+const shortLoss = lasting(20_000, oneOf(crash, noNodes));
+/** Before the update's progress deadline, and after it. */
+const ANY_TIME = [4000, 9000, 35_000];
+const reject = later(6000, inRegion(0, give("fail the deployment")));
+/** The regions before it have had their turns, or are in them. */
+const failLater: Episode = (regions, when, random) =>
+  later(1000 + random.below(9000), inRegion(1 + random.below(2), give("fail the deployment")))(regions, when, random);
+/** Its servers return with empty disks, and take requests while they still read the log. */
+const slowRestart: Episode = ([region], { atMs }) => [
+  ...down(region, "server", { atMs, forMs: 25_000 }).map((it) => ({ ...it, kind: "disk-loss" }) as Fault),
+  { kind: "bad-log", region: region.name, recordMs: 400, atMs: atMs + 25_000, forMs: 45_000 },
+];
+
+/** Each is played alone, and once more without its update. */
+export const AFTER_UPDATE = {
+  "fault after a crashing update": faultAfter(give("bad update"), anyFault, ANY_TIME),
+  "fault after an unplaceable update": faultAfter(give("unplaceable update"), anyFault, ANY_TIME),
+  "fault after a failed rename": faultAfter(give("rename a group in a bad update"), anyFault, ANY_TIME),
+  "fault beside a waiting canary": faultAfter(give("update"), anyFault, ANY_TIME),
+  "fault after a rejected canary": faultAfter(all(give("update"), reject), anyFault, [9000]),
+  "rejected canary without failover": faultAfter(all(give("update"), reject), inRegion(0, shortLoss), [9000]),
+  "fault after a partial rollback": faultAfter(
+    all(give("move counts and update"), failLater),
+    anyFault,
+    [11_000, 35_000],
+  ),
+  "fault after a rollback of all": faultAfter(all(give("update"), failLater), anyFault, [11_000, 35_000]),
+  "counts that wait for a canary": faultAfter(give("move counts and update"), shortLoss, ANY_TIME),
+  "scaling during a hold": faultAfter(
+    inRegion(0, give("bad update")),
+    all(inRegion(0, crash), later(20_000, inRegion(1, give("scale")))),
+    [4000],
+  ),
+} satisfies Record<string, Episode>;
+
 export const EPISODES = {
   crash,
   isolate,
@@ -51,7 +90,7 @@ export const EPISODES = {
   "flapping region": flapping(isolate),
   "flapping link": flapping(cutLink),
   "no nodes": noNodes,
-  "lost node": ([{ name }], when) => [{ kind: "crash", machine: `${name}-node0`, ...when }],
+  "lost node": lostNode,
   "return without nodes": ([region], when) => [
     ...down(region, "server", { ...when, forMs: Math.round(when.forMs * 0.3) }),
     ...down(region, "node", when),
@@ -108,10 +147,20 @@ export const EPISODES = {
   ),
   "loss while counts move": all(give("move counts and update"), later(2000, next(crash))),
   "canary after a bad update": all(give("bad update"), later(6000, give("update")), later(9000, next(crash))),
+  "second try after a partial rollback": all(
+    give("move counts and update"),
+    failLater,
+    later(30_000, inRegion(0, give("update"))),
+  ),
+  "drain during a turn": all(give("bad update"), later(3000, inRegion(0, drain))),
+  "slow restart during a hold": all(give("bad update"), later(3000, inRegion(0, slowRestart))),
+  ...AFTER_UPDATE,
 } satisfies Record<string, Episode>;
 
 export type EpisodeName = keyof typeof EPISODES;
 export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
+
+export const NO_FAILOVER = { lacksFailover: true, standby: undefined, movesUnhealthy: false };
 
 /** What an episode needs of the job to be of interest. */
 export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
@@ -132,7 +181,23 @@ export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
   "scaling after a bad update": { rollout: "in turn", autoReverts: false },
   "loss while counts move": { rollout: "canary" },
   "canary after a bad update": { rollout: "canary" },
+  "second try after a partial rollback": { rollout: "in turn", autoReverts: true, ...NO_FAILOVER },
+  "drain during a turn": { rollout: "in turn", standby: undefined },
+  "slow restart during a hold": { rollout: "in turn", standby: undefined },
+  "fault beside a waiting canary": { rollout: "canary" },
+  "fault after a rejected canary": { rollout: "canary", standby: undefined },
+  "rejected canary without failover": { rollout: "canary", autoReverts: false, ...NO_FAILOVER },
+  "fault after a partial rollback": { rollout: "in turn", autoReverts: true, standby: undefined, lacksFailover: false },
+  "fault after a rollback of all": { rollout: "in turn", autoReverts: true, onFailure: "fail_all" },
+  "counts that wait for a canary": { rollout: "canary", ...NO_FAILOVER },
+  "scaling during a hold": { rollout: "in turn", standby: undefined },
 };
+
+/** It happens to the region at that position in the order of rollouts. */
+function inRegion(position: number, episode: Episode): Episode {
+  return (regions, ...given) =>
+    episode([regions.find(({ name }) => name === REGION_NAMES[position]) ?? regions[0], ...regions], ...given);
+}
 
 function give(kind: JobCommandName): Episode {
   return ([{ name: region }], { atMs }) => [{ kind, region, atMs }];

@@ -26,6 +26,8 @@ export interface Instance {
   readonly hasFailed: boolean;
   /** Its deployment waits for the progress deadline, also if it has recovered since. */
   readonly missedDeadline: boolean;
+  /** Its deployment has marked it healthy. */
+  readonly hasPassed: boolean;
   readonly runs: boolean;
   /** Its restart policy makes it wait, which can outlast the flaw by the policy's whole interval. */
   readonly awaitsRestart: boolean;
@@ -42,7 +44,7 @@ export interface Facts {
   readonly own: number;
   /** What is asked of each region, as far as this one can know. */
   readonly known: ReadonlyMap<string, Known>;
-  /** The sum of those counts. */
+  /** The sum of those counts, which no rollback takes below what the operator has asked for. */
   readonly total: number;
   /** How many instances fit on its live nodes. */
   readonly room: number;
@@ -75,12 +77,11 @@ export interface Facts {
   readonly hasFallback: boolean;
   /** The newest. */
   readonly deployment: Deployment | undefined;
+  /** Also if a scaling has made another deployment since, which waits. */
   readonly hasFailedDeployment: boolean;
   readonly failedDeployments: number;
   /** Its deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
-  /** The last write that it has had no turn to wait for. */
-  readonly deployedWrite: number;
   /** A local command has cancelled its deployment of the newest registration. */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
@@ -149,16 +150,15 @@ export function factsOf(
       (it) => it.DesiredCanaries > 0 && !it.Promoted,
     );
     const awaitsTurn = deployment?.Status === "pending" || (deployment?.Status === "running" && isCanarying);
-    const isDeployed =
-      !awaitsTurn &&
-      deployment?.Status !== "failed" &&
-      (asked.isStopped || deployment?.JobVersion === entry?.job.Version);
     return {
       name,
       asked,
       own: model.countOf(asked, name, group),
       known,
-      total: sum([...known.values()], ({ least }) => least),
+      total: Math.max(
+        sum([...known.values()], ({ least }) => least),
+        group === "main" ? model.rollbackTotal : 0,
+      ),
       room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
@@ -180,10 +180,12 @@ export function factsOf(
       trusts: versions.filter((it) => it.Stable || it.Proved).map(revisionOf),
       hasFallback,
       deployment,
-      hasFailedDeployment: deployment?.Status === "failed",
+      hasFailedDeployment:
+        deployment?.Status === "failed" ||
+        (deployment?.Status === "pending" &&
+          allDeployments.some((it) => it.Status === "failed" && it.JobVersion >= (entry?.rolloutVersion ?? 0))),
       failedDeployments: allDeployments.filter(({ Status }) => Status === "failed").length,
       awaitsTurn,
-      deployedWrite: isDeployed ? asked.write : (before[n]?.deployedWrite ?? 0),
       hasLeftRollout:
         asked.isPurged === true ||
         allDeployments.some((it) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled"),
@@ -226,6 +228,7 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
     isStopped: DesiredStatus !== "run" && ClientStatus !== "lost",
     hasFailed: ClientStatus === "failed" && DesiredStatus === "run" && allocation.NextAllocation === "",
     missedDeadline: allocation.isHealthy === false,
+    hasPassed: allocation.isHealthy === true && allocation.DeploymentID !== "",
     runs: task?.clientStatus === "running",
     awaitsRestart: task?.awaitsRestart ?? false,
     isHealthy: task?.isHealthy ?? false,

@@ -39,3 +39,17 @@ test("simulator: regions take turns when all of them are covered", async () => {
   const commands = [...failover.commands, update];
   await expectNoFailure({ ...plan, failover: { ...failover, movesUnhealthy: true, rollout: "in turn", commands } });
 });
+
+// Each of these seeds fails on 0.3.0.
+test.each<[EpisodeName, number]>([
+  ["fault after a partial rollback", 22],
+  ["slow restart during a hold", 2],
+  ["fault after a rejected canary", 31],
+  ["counts that wait for a canary", 43],
+  ["rejected canary without failover", 52],
+  ["fault after a rollback of all", 11],
+  ["scaling during a hold", 3],
+  ["drain during a turn", 3],
+])("simulator: a bad update does no further harm in the episode %s", (episode, seed) =>
+  expectNoFailure(failoverPlanOf(seed, { episode })),
+);

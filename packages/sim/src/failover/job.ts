@@ -1,6 +1,7 @@
 // The job of a failover run: the operator's file as a job, and back.
 import { MILLISECOND, parseDuration } from "@steppe/model";
 import { Job, TaskGroup } from "@steppe/proto";
+import { demandsOf, type Misfit } from "../workload/misfits.ts";
 import type { Flaw } from "../world/task-node.ts";
 
 export const JOB_ID = "web";
@@ -19,13 +20,17 @@ export interface Settings {
   /** Whether a task that keeps crashing fails its allocation, which is then rescheduled. */
   readonly givesUp: boolean;
   readonly autoReverts: boolean;
+  /** These are optional because recorded plans lack them. */
+  readonly onFailure?: "" | "fail_all" | "fail_local";
+  readonly lacksFailover?: boolean;
+  readonly progressDeadlineMs?: number;
 }
 
 /** What the operator edits. */
 export interface Spec {
   /** Of the task. Each new one has a higher number. */
   readonly revision: number;
-  readonly flaw: Flaw | "";
+  readonly flaw: Flaw | Misfit | "";
   /** The names of its groups. */
   readonly groups: readonly string[];
   /** Of the regions that it names, in the order of rollouts. A standby's count is only its weight. */
@@ -41,7 +46,13 @@ export function dbOf(region: string): string {
 }
 
 export function jobOf(settings: Settings, spec: Spec): Job {
-  const { standby, afterMs, movesUnhealthy, rollout } = settings;
+  const { standby, afterMs, movesUnhealthy, onFailure: OnFailure = "", lacksFailover } = settings;
+  const failover = {
+    steppe_failover_after: `${afterMs}ms`,
+    steppe_failback_after: `${spec.failbackMs}ms`,
+    ...(standby !== undefined && { steppe_failover_standby: standby }),
+    ...(movesUnhealthy && { steppe_failover_unhealthy: "true" }),
+  };
   const Regions = Object.entries(spec.counts).map(([Name, Count]) => ({
     Name,
     Count,
@@ -52,16 +63,14 @@ export function jobOf(settings: Settings, spec: Spec): Job {
     Name: JOB_ID,
     Type: "service",
     Datacenters: ["dc1"],
-    Meta: {
-      db: SHARED_DB,
-      steppe_failover_after: `${afterMs}ms`,
-      steppe_failback_after: `${spec.failbackMs}ms`,
-      ...(standby !== undefined && { steppe_failover_standby: standby }),
-      ...(movesUnhealthy && { steppe_failover_unhealthy: "true" }),
-    },
-    Multiregion: { Regions, Strategy: { MaxParallel: rollout === "in turn" || rollout === "canary" ? 1 : 0 } },
+    Meta: { db: SHARED_DB, ...(!lacksFailover && failover) },
+    Multiregion: { Regions, Strategy: { MaxParallel: Number(takesTurns(settings)), OnFailure } },
     TaskGroups: spec.groups.map((name) => groupOf(name, settings, spec)),
   });
+}
+
+export function takesTurns({ rollout }: Settings): boolean {
+  return rollout === "in turn" || rollout === "canary";
 }
 
 export function kindOf(groupName: string): Group {
@@ -70,7 +79,7 @@ export function kindOf(groupName: string): Group {
 
 function groupOf(
   Name: string,
-  { rollout, minHealthyMs, givesUp, autoReverts }: Settings,
+  { rollout, minHealthyMs, givesUp, autoReverts, progressDeadlineMs = autoReverts ? 25_000 : 60_000 }: Settings,
   { revision, flaw }: Spec,
 ): TaskGroup {
   const check = { Type: "tcp", Interval: 1e9, Timeout: 1e9 };
@@ -82,7 +91,7 @@ function groupOf(
       Canary: rollout === "canary" ? 1 : 0,
       MinHealthyTime: minHealthyMs * MILLISECOND,
       HealthyDeadline: 15e9,
-      ProgressDeadline: autoReverts ? 25e9 : 60e9,
+      ProgressDeadline: progressDeadlineMs * MILLISECOND,
       AutoRevert: autoReverts,
     },
     RestartPolicy: { Attempts: givesUp ? 1 : 20, Interval: 60e9, Delay: 1e9, Mode: givesUp ? "fail" : "delay" },
@@ -95,7 +104,7 @@ function groupOf(
         Driver: "exec",
         Config: { command: "/bin/sleep" },
         Env: { REVISION: String(revision), FLAW: flaw },
-        Resources: { CPU: TASK_CPU, MemoryMB: 64 },
+        ...demandsOf(flaw, TASK_CPU),
       },
     ],
   });

@@ -1,7 +1,7 @@
 // What the operator has asked of each region. The effect of a command is the model's own. A region's log only says
 // which global write has arrived there, by the number that the write was given, and when a local one has.
 import type { Job } from "@steppe/proto";
-import { jobKey } from "@steppe/state";
+import { type JobView, jobKey } from "@steppe/state";
 import type { Region, World } from "../world/world.ts";
 import { type Group, JOB_ID, kindOf, revisionOf, type Spec, specOf } from "./job.ts";
 import type { Scenario } from "./plan.ts";
@@ -12,6 +12,8 @@ export interface Asked {
   readonly spec: Spec;
   /** The main group's count, in place of the spec's. */
   readonly scaled?: number | undefined;
+  /** The side group's, which only a rollback can change. */
+  readonly scaledSide?: number | undefined;
   /** The command leaves it to the region which of two counts it takes. The model then takes the same. */
   readonly isCountOpen?: boolean;
   readonly isStopped?: boolean;
@@ -42,6 +44,9 @@ export class Model {
   commands = 0;
   /** The command that has been sent, and has had no response. */
   open: Write | undefined;
+  /** From a rollback until the next command: the least total that any command has asked for. Otherwise 0. */
+  rollbackTotal = 0;
+  #leastTotal = Infinity;
   readonly #world: World;
   readonly scenario: Scenario;
   readonly #asked: Map<string, Asked> = new Map();
@@ -63,9 +68,9 @@ export class Model {
     return this.#scalings.get(region) ?? new Set();
   }
 
-  countOf({ spec, scaled, isStopped }: Asked, region: string, group: Group = "main"): number {
+  countOf({ spec, scaled, scaledSide, isStopped }: Asked, region: string, group: Group = "main"): number {
     if (isStopped || spec.counts[region] === undefined || !spec.groups.some((name) => kindOf(name) === group)) return 0;
-    return (group === "main" ? scaled : undefined) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
+    return (group === "main" ? scaled : scaledSide) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
   }
 
   /** What is asked of a region once that write, if it is newer, has arrived. */
@@ -87,10 +92,19 @@ export class Model {
     const write = { effect, origin, atMs: this.#world.kernel.nowMs };
     this.open = write;
     this.commands += 1;
+    this.rollbackTotal = 0;
     const isAccepted = await send();
     this.observe();
     this.open = undefined;
     if (isAccepted && ![...this.writes.values()].includes(write)) this.#applyLocally(write);
+    const { write: newest } = this.askedOf(origin.name);
+    const counts = this.#world.regions.map(({ name }) =>
+      this.countOf(this.after(newest, this.askedOf(name), name), name),
+    );
+    this.#leastTotal = Math.min(
+      this.#leastTotal,
+      counts.reduce((total, count) => total + count),
+    );
   }
 
   observe(): void {
@@ -108,8 +122,7 @@ export class Model {
         this.writes.set(write, { ...reverted, effect: () => ({ spec: specOf(job), isCountOpen: true }) });
       else if (write > 0 && !this.writes.has(write) && this.open !== undefined) this.writes.set(write, this.open);
       const asked = this.after(write, this.askedOf(name), name);
-      const scaled = job?.TaskGroups[0]?.Count;
-      this.#asked.set(name, asked.isCountOpen ? { ...asked, isCountOpen: false, scaled } : asked);
+      this.#asked.set(name, asked.isCountOpen ? { ...asked, isCountOpen: false, ...countsOf(job) } : asked);
       if (asked.scaled !== undefined) this.#scalings.set(name, this.scalingsOf(name).add(asked.scaled));
       const last = [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].findLast(
         ({ deployment: it }) => it.JobVersion === (job?.Version ?? 0) - 1,
@@ -117,19 +130,31 @@ export class Model {
       const hasRolledBack =
         this.scenario.autoReverts && last?.Status === "failed" && last.ModifyIndex === job?.JobModifyIndex;
       if (job && hasRolledBack && job.Version !== version) this.#rollBack(name, job);
+      else if (isLocalChange && this.#returnsToEarlierCount(jobs.get("default", JOB_ID)))
+        this.#asked.set(name, { ...asked, ...countsOf(job) });
       // A local command takes effect before its response arrives.
       else if (isLocalChange && this.open?.origin.name === name) this.#applyLocally(this.open);
     }
   }
 
+  /** A rollback anywhere takes moved counts back everywhere. The checks `stop` and `same end` judge the total. */
+  #returnsToEarlierCount(entry: JobView | undefined): boolean {
+    const events = [...(entry?.scalingEvents.values() ?? [])].flat();
+    return (
+      this.scenario.autoReverts &&
+      events.some((it) => it.CreateIndex === entry?.job.JobModifyIndex && it.Message !== "")
+    );
+  }
+
   /** `auto_revert` is a revert that the operator has asked for in advance. */
   #rollBack(region: string, job: Job): void {
     const { write, spec } = this.askedOf(region);
+    if (this.open === undefined) this.rollbackTotal = this.#leastTotal;
     const revertedFrom = spec.revision === revisionOf(job) ? -1 : spec.revision;
     this.#asked.set(region, {
       write,
       spec: specOf(job),
-      scaled: job.TaskGroups[0]?.Count,
+      ...countsOf(job),
       revertedFrom,
       isRolledBack: true,
     });
@@ -139,4 +164,8 @@ export class Model {
     const before = this.askedOf(name);
     this.#asked.set(name, { ...effect(before, name), write: before.write });
   }
+}
+
+export function countsOf(job: Job | undefined): Pick<Asked, "scaled" | "scaledSide"> {
+  return { scaled: job?.TaskGroups[0]?.Count, scaledSide: job?.TaskGroups[1]?.Count };
 }

@@ -1,6 +1,7 @@
 // The user of a failover run. Commands about the job go one at a time, and so do those about each region.
 import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
+import type { OfUpdate } from "../checks/same-end.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { Client, type Request, type ServiceName } from "../workload/client.ts";
 import { setUpAccess } from "../workload/tokens.ts";
@@ -13,10 +14,10 @@ import type { Scenario } from "./plan.ts";
 
 export type JobCommandName = keyof typeof JOB_COMMANDS;
 
-export type Command = { readonly region: string; readonly atMs: number } & (
-  | { readonly kind: JobCommandName | "drain" | "undrain" | "bootstrap" }
-  | { readonly kind: "fail" | "remove"; readonly other: string }
-);
+export type Command = OfUpdate & { readonly region: string; readonly atMs: number } & (
+    | { readonly kind: JobCommandName | "drain" | "undrain" | "bootstrap" }
+    | { readonly kind: "fail" | "remove"; readonly other: string }
+  );
 
 /** By then every region knows the management token, and has raised its log version. */
 const FIRST_RUN_MS = 8000;

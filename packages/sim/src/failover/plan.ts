@@ -1,10 +1,18 @@
 // The regions, job, faults and operator commands of a failover run, drawn from its seed.
 
-import { REGION_NAMES, shuffled } from "../faults/episodes.ts";
+import { COMPARED_MS, REGION_NAMES, shuffled } from "../faults/episodes.ts";
 import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
 import { JOB_COMMANDS } from "./commands.ts";
-import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
+import {
+  AFTER_UPDATE,
+  EPISODE_NAMES,
+  EPISODES,
+  type Episode,
+  type EpisodeName,
+  NEEDS,
+  NO_FAILOVER,
+} from "./episodes.ts";
 import { JOB_ID, type Settings, type Spec, TASK_CPU } from "./job.ts";
 import type { Command, JobCommandName } from "./operator.ts";
 
@@ -18,6 +26,7 @@ export interface Scenario extends Settings {
 export interface Only {
   readonly episode: EpisodeName;
   readonly regions?: number;
+  readonly settings?: Partial<Settings>;
 }
 
 /** By then the job runs everywhere, also if five regions take turns. */
@@ -26,15 +35,25 @@ export const BEGIN_MS = 35_000;
 /** Seeds take the episodes in turn. */
 export function failoverPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`failover plan ${seed}`);
-  const names = REGION_NAMES.slice(0, only ? (only.regions ?? 3) : random.pick([3, 3, 4, 5]));
+  const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
+  const isCompared = episode in AFTER_UPDATE;
+  const isAlone = only !== undefined || isCompared;
+  const names = REGION_NAMES.slice(0, isAlone ? (only?.regions ?? 3) : random.pick([3, 3, 4, 5]));
   const regions = names.map((name) => ({
     name,
     servers: random.pick([1, 1, 2]),
     workers: 0,
     nodes: random.pick([1, 2]),
   }));
-  const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
-  const settings = { ...drawSettings(names, random), ...NEEDS[episode] };
+  const drawn = drawSettings(names, random);
+  const settings: Settings = {
+    ...drawn,
+    ...(only === undefined && drawKind(random.child("kind"))),
+    // Without deployments, no update is ever failed, held or rejected.
+    ...(isCompared && { progressDeadlineMs: 20_000, rollout: drawn.rollout === "at once" ? "rolling" : drawn.rollout }),
+    ...NEEDS[episode],
+    ...only?.settings,
+  };
   const counts = Object.fromEntries(names.map((name) => [name, 1 + random.below(3)]));
   const groups = !only && random.chance(0.25) ? [JOB_ID, "side"] : [JOB_ID];
   const spec = { revision: 0, flaw: "", groups, counts, failbackMs: random.pick([10_000, 15_000]) } as const;
@@ -42,8 +61,9 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
     EPISODES[name](shuffled(regions, random), { atMs, forMs: 45_000 + random.below(20_000) }, random);
   const events: ReturnType<Episode> = draw(episode, BEGIN_MS);
   const meanwhile = () => BEGIN_MS + random.below(40_000);
-  if (only === undefined) {
-    if (random.chance(0.5)) events.push(...draw(random.pick(EPISODE_NAMES), meanwhile()));
+  if (!isAlone) {
+    if (random.chance(0.5))
+      events.push(...draw(random.pick(EPISODE_NAMES.filter((it) => !(it in AFTER_UPDATE))), meanwhile()));
     for (let n = random.below(4); n > 0; n--) {
       const kind = random.pick(Object.keys(JOB_COMMANDS) as JobCommandName[]);
       events.push({ kind, region: random.pick(names), atMs: meanwhile() });
@@ -63,7 +83,9 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       tasks: "played",
       // With three instances a node, some regions have no room for their share. A canary needs a place of its own,
       // and the checks do not divide a region's room among groups.
-      nodeCpu: TASK_CPU * (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" ? 16 : random.pick([3, 16])),
+      nodeCpu:
+        TASK_CPU *
+        (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" || isCompared ? 16 : random.pick([3, 16])),
       server: {
         snapshotEntries: random.pick([40, 100_000]),
         numSchedulers: 1,
@@ -75,7 +97,10 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       skewMs: random.pick([0, 50, 5000]),
       drift: random.pick([0, 0.001]),
     },
-    calmMs: Math.max(...events.map((it) => it.atMs + ("forMs" in it ? it.forMs : 0))),
+    calmMs: Math.max(
+      isCompared ? BEGIN_MS + COMPARED_MS : 0,
+      ...events.map((it) => it.atMs + ("forMs" in it ? it.forMs : 0)),
+    ),
     faults: events.filter((it) => "forMs" in it),
     failover,
   };
@@ -83,6 +108,10 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
 
 export function mayHaveSideGroup({ spec, commands }: Scenario): boolean {
   return spec.groups.length > 1 || commands.some(({ kind }) => kind === "add or remove a group");
+}
+
+function drawKind(random: SeededRandom): Partial<Settings> {
+  return { onFailure: random.pick(["", "", "fail_all", "fail_local"]), ...(random.chance(0.15) && NO_FAILOVER) };
 }
 
 function drawSettings(names: readonly string[], random: SeededRandom): Settings {

@@ -72,3 +72,18 @@ export function shuffled(regions: readonly RegionShape[], random: SeededRandom):
 export function lasting<Command>(forMs: number, episode: Episode<Command>): Episode<Command> {
   return (regions, { atMs }, random) => episode(regions, { atMs, forMs }, random);
 }
+
+export function oneOf<C>(...episodes: Episode<C>[]): Episode<C> {
+  return (regions, when, random) => random.pick(episodes)(regions, when, random);
+}
+
+/** From an update until the fault after it is healed. */
+export const COMPARED_MS = 110_000;
+
+/** An update that goes wrong, then a fault that outlasts its progress deadlines. `checks/same-end.ts` judges these. */
+export function faultAfter<C>(update: Episode<C>, fault: Episode<C>, delaysMs: readonly number[]): Episode<C> {
+  return (regions, when, random) => [
+    ...update(regions, when, random).map((it) => ({ ...it, isOfUpdate: true })),
+    ...lasting(COMPARED_MS, later(random.pick(delaysMs), fault))(regions, when, random),
+  ];
+}

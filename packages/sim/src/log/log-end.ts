@@ -269,7 +269,7 @@ class Session {
         if (stream === undefined) return over();
         const other = this.#compare(stream);
         if (other !== undefined) return finish(() => reject(other));
-        const records = stream.read(at, BATCH_MAX);
+        const records = stream.read(at, store.recordMs > 0 ? 1 : BATCH_MAX);
         if (records === undefined) return over();
         isOnItsWay = false;
         if (records.length > 0) finish(() => resolve(records));
@@ -283,7 +283,7 @@ class Session {
         // A broken connection is noticed at once, a silent stream only when somebody looks at it.
         const lateMs = isOver && store.restarts === this.#restarts ? life.random.between(0, WATCH_MS) : 0;
         network.send(store.place, life.name, CONNECTION, (atMs) =>
-          life.post(atMs + lateMs + this.#requests.slowMs() / 4, "log records", arrive),
+          life.post(atMs + lateMs + store.recordMs + this.#requests.slowMs() / 4, "log records", arrive),
         );
         // A way that is cut brings nothing; the consumer is made again when it is open.
         if (!network.isOpen(store.place, life.name)) {

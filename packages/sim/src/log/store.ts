@@ -27,6 +27,8 @@ export interface LogFault {
   readonly doubled?: number;
   /** Milliseconds that an append and its acknowledgement take more, at most. */
   readonly slowMs?: number;
+  /** Readers get one record at a time, each after so long. */
+  readonly recordMs?: number;
   /** Of what arrives while there is no leader, how much the one that is elected then turns out to have. */
   readonly keptByNext?: number;
   /** Nothing can be read either, and no connection outlasts it. */
@@ -116,6 +118,10 @@ export class LogStore {
 
   get isDown(): boolean {
     return [...this.#faults].some(({ down }) => down === true);
+  }
+
+  get recordMs(): number {
+    return Math.max(0, ...[...this.#faults].map(({ recordMs }) => recordMs ?? 0));
   }
 
   get slowMs(): number {

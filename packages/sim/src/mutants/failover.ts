@@ -24,3 +24,29 @@ export const drainAtOnce: Decide = (view, job) => {
     counts: { ...plan.counts, Extra: job.here.report.Groups.map(({ Name, Own }) => ({ Name, Count: -Own })) },
   };
 };
+
+export const shrinkWhenAlone: Decide = (view, job) => {
+  const plan = planJob(view, job);
+  if ([...view.peers.values()].some(({ silentForMs = 0 }) => silentForMs < 10_000)) return plan;
+  return { ...plan, counts: { Covers: [], Extra: job.here.report.Groups.map(({ Name }) => ({ Name, Count: -1 })) } };
+};
+
+export const ignoreMaxParallel: Decide = (view, job) =>
+  planJob(view, { ...job, rollout: job.rollout && { ...job.rollout, strategy: undefined } });
+
+export const rollBackAtOnce: Decide = (view, job) =>
+  (job.rollout?.deployment.IsMultiregion ? planJob : ignoreMaxParallel)(view, job);
+
+/** A rollback elsewhere lowers the total, and this region follows. */
+export const restoreNoCounts: Decide = (view, job) => {
+  const own = new Map(job.here.report.Groups.map(({ Name, Own }) => [Name, Own]));
+  const regions = job.regions.map((it) => (it.name === view.region ? { ...it, own } : it));
+  return planJob(view, { ...job, regions, restored: new Map() });
+};
+
+/** Failback and a singleton's successor wait for the newest version. */
+export const awaitNewestVersion: Decide = (view, job) => {
+  const plan = planJob(view, job);
+  if (![...plan.versions.values()].some(({ isEarlier }) => isEarlier)) return plan;
+  return { ...neverFailBack(view, job), holder: plan.holder && { ...plan.holder, order: [] } };
+};

@@ -1,6 +1,7 @@
 // Regions that disagree on what is healthy, lost or submitted, and broken rules for partial outages.
 import { planJob } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
+import type { RolloutProgress } from "@steppe/proto";
 import type { Implementations, RegionServices } from "@steppe/regions";
 import { withJobs } from "./services.ts";
 
@@ -72,3 +73,40 @@ export const multiplyBadVersion: Decide = (view, given) => {
   const Groups = report.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));
   return planJob(view, { ...given, here: { ...given.here, report: { ...report, Groups } } });
 };
+
+export function reportProgressAs(claim: Partial<RolloutProgress>): (real: Implementations) => Implementations {
+  return (real) =>
+    withReport(real, (report) => async (request, call) => {
+      const { Progress, ...rest } = await report(request, call);
+      return { ...rest, Progress: Progress.map((it) => ({ ...it, ...claim })) };
+    });
+}
+
+export function rememberLookups(real: Implementations): Implementations {
+  if (real.region === undefined) return real;
+  const { services } = real.region;
+  let first: ReturnType<typeof services.nearest> | undefined;
+  const nearest: typeof services.nearest = (request, call) => (first ??= services.nearest(request, call));
+  return { ...real, region: { ...real.region, services: { ...services, nearest } } };
+}
+
+export function registerTwice(real: Implementations): Implementations {
+  return withJobs(real, (jobs) => ({
+    async register(request, call) {
+      const { Job, Write } = structuredClone(request);
+      await jobs.register(
+        { ...request, Job: Job && { ...Job, Priority: 1 }, Write: Write && { ...Write, RequestID: "" } },
+        call,
+      );
+      return await jobs.register(request, call);
+    },
+  }));
+}
+
+/** A changed failover setting counts as a change of the tasks. */
+export function restartForSettings(real: Implementations): Implementations {
+  return withJobs(real, (jobs) => ({
+    register: ({ Job, ...rest }, call) =>
+      jobs.register({ ...rest, Job: Job && { ...Job, Meta: { ...Job.Meta, all: JSON.stringify(Job.Meta) } } }, call),
+  }));
+}

@@ -1,7 +1,10 @@
-// Broken rules for a singleton's lease, at the voters and at the nodes.
+// Broken rules for a singleton's lease, at the voters, at the nodes, in the plan and in the status.
 import type { AllocationLeaseDeps } from "@steppe/client";
-import { LEASE_RULES, type LeaseRules } from "@steppe/federation";
+import { LEASE_RULES, type LeaseRules, planJob } from "@steppe/federation";
 import { MILLISECOND } from "@steppe/model";
+import type { Ballot, SingletonStatus } from "@steppe/proto";
+import type { Implementations } from "@steppe/regions";
+import { withJobs } from "./services.ts";
 
 /** A promise lasts just long enough for the next renewal. */
 export const waitForNothing: LeaseRules = { ...LEASE_RULES, expiresAfterMs: () => 3000 };
@@ -29,3 +32,59 @@ export function ignoreDeadline(real: AllocationLeaseDeps): AllocationLeaseDeps {
     kill: () => undefined,
   };
 }
+
+export function expireLateBy(ms: number): LeaseRules {
+  return { ...LEASE_RULES, expiresAfterMs: (ttl) => LEASE_RULES.expiresAfterMs(ttl) + ms };
+}
+
+export function dropEpoch(real: AllocationLeaseDeps): AllocationLeaseDeps {
+  return { ...real, granted: (grant) => real.granted({ ...grant, epoch: 0 }) };
+}
+
+/** Voters keep no scheduled time that a holder has reserved, and so tell its successor of none. */
+export function forgetLaunches(real: Implementations): Implementations {
+  if (real.region === undefined) return real;
+  const { federation } = real.region;
+  const blank = (ballot: Ballot | undefined) => ballot && { ...ballot, Reserved: 0, Accounted: 0 };
+  const vote: typeof federation.vote = (request, call) =>
+    federation.vote({ ...request, Ballot: blank(request.Ballot) }, call);
+  return { ...real, region: { ...real.region, federation: { ...federation, vote } } };
+}
+
+export function showLeaseAs(claim: Partial<SingletonStatus>): (real: Implementations) => Implementations {
+  return (real) =>
+    withJobs(real, (jobs) => ({
+      async regions(request, call) {
+        const { Job, Meta } = await jobs.regions(request, call);
+        return { Meta, Job: Job && { ...Job, Singleton: Job.Singleton && { ...Job.Singleton, ...claim } } };
+      },
+    }));
+}
+
+type Decide = typeof planJob;
+type Holder = NonNullable<ReturnType<Decide>["holder"]>;
+
+function withHolder(change: (holder: Holder, ...given: Parameters<Decide>) => Partial<Holder>): Decide {
+  return (view, job) => {
+    const plan = planJob(view, job);
+    return { ...plan, holder: plan.holder && { ...plan.holder, ...change(plan.holder, view, job) } };
+  };
+}
+
+export const beginWithLast: Decide = withHolder(({ order }) => ({ order: order.toReversed() }));
+
+export const neverHandOver: Decide = withHolder(() => ({ handover: undefined }));
+
+export const neverSucceed: Decide = withHolder((_, __, { singleton }) =>
+  singleton?.report.Vote?.Founded ? { order: [] } : {},
+);
+
+export const ignorePause: Decide = withHolder(({ isPaused }, { region }) =>
+  isPaused ? { isPaused: false, order: [region] } : {},
+);
+
+export const stopForAnyLoss: Decide = withHolder((_, { region, records }) =>
+  [...records.values()].some(({ Unreachable }) => Unreachable)
+    ? { handover: { reason: "a voter is lost", successor: region, isShort: false } }
+    : {},
+);

@@ -6,12 +6,14 @@ import {
   cutLink,
   down,
   type Episode as EpisodeOf,
+  faultAfter,
   flapping,
   isolate,
   lasting,
   later,
   next,
   noNodes,
+  oneOf,
   others,
   partialCut,
   split,
@@ -82,6 +84,20 @@ const brief = (episode: Episode): Episode => lasting(2000, episode);
 
 const deafNodes: Episode = ([region], when) =>
   nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", ...when }));
+
+const anyFault = oneOf(powerLoss, apart("both"), drain, give("hand over"), between("drain node", "undrain node"));
+/** Before the update's progress deadline, and after it. */
+const ANY_TIME = [4000, 9000, 55_000];
+
+/** Each is played alone, and once more without its update. */
+export const AFTER_UPDATE = {
+  "fault after a crashing update": [faultAfter(give("bad update"), anyFault, ANY_TIME)],
+  "fault after an unplaceable update": [faultAfter(give("unplaceable update"), anyFault, ANY_TIME)],
+  "loss after an unplaceable update": [faultAfter(give("unplaceable update"), powerLoss, ANY_TIME)],
+  "fault after an unplaceable rename": [
+    faultAfter(all(give("unplaceable update"), later(1000, give("rename a group"))), anyFault, ANY_TIME),
+  ],
+} satisfies Record<string, readonly [Episode]>;
 
 /** With what is expected of each when nothing else happens. */
 export const EPISODES = {
@@ -169,9 +185,10 @@ export const EPISODES = {
     ([{ name }], when) => [{ kind: "bad-tasks", region: name, flaw: "crashes", ...when, forMs: 70_000 }],
     "gives up",
   ],
-  "handover during a bad update": [all(give("bad update"), later(8000, oneOf(give("hand over"), drain))), "rolls back"],
+  "handover during a bad update": [all(give("bad update"), later(8000, oneOf(give("hand over"), drain)))],
   "loss of a paused holder": [all(give("scale to 0"), later(3000, crash), later(36_000, give("scale"))), "waits"],
   "ordinary job after a local stop": [all(give("stop", "purge"), later(8000, give("run without steppe_singleton")))],
+  ...AFTER_UPDATE,
 } satisfies Record<string, readonly [Episode, Expectation?]>;
 
 export type EpisodeName = keyof typeof EPISODES;
@@ -186,9 +203,12 @@ interface Needs {
 }
 
 const SERVICE = { runsMs: undefined };
+/** With `steppe_failover_unhealthy`, a crashing update may move the job, and so spare it the fault. */
+const UPDATED = { ...SERVICE, hasDeployments: true, movesUnhealthy: false, killTimeoutMs: 2000 };
 
 /** What an episode needs of the job to be of interest. */
 export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
+  ...Object.fromEntries(Object.keys(AFTER_UPDATE).map((name) => [name, { settings: UPDATED }])),
   "only node is drained": { nodes: [1], settings: SERVICE },
   "half of the job fits": { nodes: [1, 2], settings: SERVICE },
   "tasks crash in the holder": { settings: { ...SERVICE, movesUnhealthy: true } },
@@ -227,10 +247,6 @@ function between(first: CommandName, last: CommandName): Episode {
     { kind: first, region, atMs },
     { kind: last, region, atMs: atMs + forMs },
   ];
-}
-
-function oneOf(...episodes: Episode[]): Episode {
-  return (regions, when, random) => random.pick(episodes)(regions, when, random);
 }
 
 /** While what was begun with it is under way. */

@@ -2,6 +2,7 @@
 import { MILLISECOND } from "@steppe/model";
 import { Job } from "@steppe/proto";
 import { START_NS } from "../kernel/life.ts";
+import { demandsOf, type Misfit } from "../workload/misfits.ts";
 
 export const JOB_ID = "primary";
 export const PERIOD_MS = 4000;
@@ -15,6 +16,7 @@ export interface Spec {
   /** The names of its groups. One that is called `large` fits once on a node. */
   readonly groups: readonly string[];
   readonly crashes: boolean;
+  readonly misfit?: Misfit | undefined;
   readonly count: number;
   readonly ttlMs: number;
 }
@@ -40,11 +42,12 @@ export function jobOf(
     MinHealthyTime: 1e9,
     HealthCheck: "task_states",
     HealthyDeadline: 10e9,
-    ProgressDeadline: autoReverts ? 45e9 : 600e9,
+    ProgressDeadline: 45e9,
     AutoRevert: autoReverts,
   };
   const RestartPolicy = { Attempts: 1000, Interval: 3600e9, Delay: 1e9, Mode: "delay" };
   const Periodic = { Enabled: true, Spec: `*/${PERIOD_MS / 1000} * * * * * *`, SpecType: "cron", TimeZone: "UTC" };
+  const flaw = runsMs === undefined ? (spec.misfit ?? (spec.crashes ? "crashes" : "")) : "";
   const task = {
     Name: "main",
     Driver: "exec",
@@ -53,10 +56,10 @@ export function jobOf(
       REVISION: String(spec.revision),
       RUNS_MS: String(runsMs ?? ""),
       EXITS_MS: String(exitsMs ?? ""),
-      FLAW: spec.crashes && runsMs === undefined ? "crashes" : "",
+      FLAW: flaw,
     },
     KillTimeout: killTimeoutMs * MILLISECOND,
-    Resources: { CPU: 100, MemoryMB: 64 },
+    ...demandsOf(flaw, 100),
   };
   return Job.create({
     ID: JOB_ID,
@@ -83,7 +86,8 @@ export function revisionOf(job: Job): number {
   return Number(job.TaskGroups[0]?.Tasks[0]?.Env.REVISION);
 }
 
-export function crashes(job: Job): boolean {
+/** It crashes, or fits no node. */
+export function isFlawed(job: Job): boolean {
   return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
 }
 

@@ -9,9 +9,11 @@ import {
   NodeDrainRequest,
 } from "@steppe/proto";
 import { jobKey } from "@steppe/state";
+import type { OfUpdate } from "../checks/same-end.ts";
 import { shuffled } from "../faults/episodes.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 import { Client } from "../workload/client.ts";
+import { MISFITS } from "../workload/misfits.ts";
 import { setUpAccess } from "../workload/tokens.ts";
 import { isRunning } from "../world/lease-node.ts";
 import { MANAGEMENT } from "../world/machine.ts";
@@ -34,8 +36,10 @@ type Run = (at: Session) => Promise<unknown>;
 
 const JOB_COMMANDS = {
   start: (at) => runFile(at, {}),
-  update: (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: false }),
-  "bad update": (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: true }),
+  update: (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: false, misfit: undefined }),
+  "bad update": (at) => runFile(at, { revision: at.operator.spec.revision + 1, crashes: true, misfit: undefined }),
+  "unplaceable update": (at) =>
+    runFile(at, { revision: at.operator.spec.revision + 1, misfit: at.random.pick(MISFITS) }),
   "rename a group": (at) =>
     runFile(at, {
       groups: at.operator.spec.groups.with(0, at.operator.spec.groups[0] === "main" ? "renamed" : "main"),
@@ -46,6 +50,7 @@ const JOB_COMMANDS = {
     runFile(at, {
       revision: at.operator.spec.revision + 1,
       crashes: false,
+      misfit: undefined,
       groups: at.operator.spec.groups.slice(0, 1),
     }),
   "drop the first region": (at) =>
@@ -122,7 +127,7 @@ export const RANDOM_COMMANDS = [
   "stop allocation",
 ] as CommandName[];
 
-export interface Command {
+export interface Command extends OfUpdate {
   readonly kind: CommandName;
   readonly region: string;
   readonly atMs: number;

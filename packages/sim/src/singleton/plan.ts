@@ -1,11 +1,11 @@
 // The regions, job, faults and operator commands of a singleton run, drawn from its seed.
-import { REGION_NAMES, type Regions, shuffled } from "../faults/episodes.ts";
+import { COMPARED_MS, REGION_NAMES, type Regions, shuffled } from "../faults/episodes.ts";
 import type { Fault } from "../faults/faults.ts";
 import { type SeededRandom, seededRandom } from "../kernel/random.ts";
 import type { Plan } from "../run.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Expectation } from "./checks/liveness.ts";
-import { EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
+import { AFTER_UPDATE, EPISODE_NAMES, EPISODES, type Episode, type EpisodeName, NEEDS } from "./episodes.ts";
 import type { Settings, Spec } from "./job.ts";
 import { type Command, type CommandName, RANDOM_COMMANDS } from "./operator.ts";
 
@@ -39,7 +39,8 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`singleton plan ${seed}`);
   const name = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
   const [episode, promised]: readonly [Episode, Expectation?] = EPISODES[name];
-  const isAlone = only !== undefined || random.chance(promised ? 0.5 : 0.25);
+  const isCompared = name in AFTER_UPDATE;
+  const isAlone = only !== undefined || isCompared || random.chance(promised ? 0.5 : 0.25);
   const { hasSpares = false, ttlMs = TTL_MS, nodes = [], settings } = NEEDS[name] ?? {};
   const size = hasSpares ? 5 : only ? 3 : random.pick([3, 3, 3, 3, 3, 4, 5]);
   const running = random.pick([2, 3]);
@@ -90,7 +91,10 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
       },
       ...drawClocks(regions, losesData, random),
     },
-    calmMs: Math.max(beginMs, ...events.map((it) => it.atMs + ("forMs" in it ? it.forMs : 0))),
+    calmMs: Math.max(
+      beginMs + (isCompared ? COMPARED_MS : 0),
+      ...events.map((it) => it.atMs + ("forMs" in it ? it.forMs : 0)),
+    ),
     faults,
     singleton: {
       ...drawSettings(random),
@@ -119,7 +123,7 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
         random,
       ),
     ] as unknown as Regions;
-    const [episode] = EPISODES[random.pick(EPISODE_NAMES)];
+    const [episode] = EPISODES[random.pick(EPISODE_NAMES.filter((it) => !(it in AFTER_UPDATE)))];
     events.push(...episode(order, { atMs: meanwhile(), forMs: 20_000 + random.below(4000) }, random));
   }
   for (let n = random.below(4); n > 0; n--)

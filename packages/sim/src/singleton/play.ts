@@ -1,13 +1,15 @@
 // A singleton run: the job starts, faults and commands come and go, and in the end exactly one region must run it.
 import type { Job, SingletonStatus } from "@steppe/proto";
+import type { JobView } from "@steppe/state";
+import { hasUpdate } from "../checks/same-end.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Played } from "../run.ts";
 import { describeRun, isRunning, type TaskRun } from "../world/lease-node.ts";
-import type { Region, World } from "../world/world.ts";
+import type { World } from "../world/world.ts";
 import { oneHolder, oneLaunch, risingEpochs } from "./checks/exclusive.ts";
-import { asExpected, firstHolder, stableVersions, steadyRun, unaccounted } from "./checks/liveness.ts";
+import { asExpected, endOf, firstHolder, stableVersions, steadyRun, unaccounted } from "./checks/liveness.ts";
 import { describeStatus, Viewer } from "./checks/status.ts";
-import { crashes, JOB_ID } from "./job.ts";
+import { isFlawed, JOB_ID } from "./job.ts";
 import { type CommandName, Operator } from "./operator.ts";
 import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
 
@@ -16,8 +18,8 @@ const SAFETY = { "one holder": oneHolder, epoch: risingEpochs, "one launch": one
 const STEP_MS = 500;
 /** After healing and the last command. A region that was going to take the lease back would have done so. */
 const STEADY_MS = 6000;
-/** A lease of the longer TTL may have to be waited out, and then a holder that cannot place the job. */
-const CALM_MOST_MS = 120_000;
+/** A lease of the longer TTL may have to be waited out, then a holder that cannot place the job, and a progress deadline. */
+const CALM_MOST_MS = 165_000;
 const REMEDIES_MAX = 2;
 
 export async function playSingleton(world: World, faults: Faults, scenario: Scenario, calmMs: number): Promise<Played> {
@@ -42,6 +44,8 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     await runUntil(BEGIN_MS - 1);
     expect("first holder", firstHolder(world, scenario));
   }
+  await runUntil(calmMs - 1);
+  const during = endOf(world);
   await runUntil(Math.max(calmMs, scenario.expects === undefined ? 0 : scenario.beginMs + scenario.spec.ttlMs));
   if (!hasFailed()) faults.heal();
 
@@ -68,7 +72,9 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
   expect(
     "settled",
-    isSettled() ? [] : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
+    isSettled() || hasUpdate(scenario)
+      ? []
+      : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
   );
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped) {
@@ -82,31 +88,26 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     expect("missed launch", wrong);
   }
   viewer.close();
-  return { operations: runs.length, copiesBehindAtMs: [] };
+  return { operations: runs.length, copiesBehindAtMs: [], ends: [during, endOf(world)] };
 }
 
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
-  if (needsMending(world, operator) || world.regions.some(hasStalledUpdate)) return "mend";
+  if (hasNothingToRun(world, operator)) return "mend";
   // The operator's own change of voters has failed halfway, and the status says what to do.
   return operator.hasFailedToChangeVoters && status?.Reason.includes("stop the job with -global")
     ? "stop -global"
     : undefined;
 }
 
-/** The operator has stopped or paused the job somewhere, or submitted what cannot run, or no region is left that has it. */
-function needsMending({ regions }: World, { spec, hasStopped }: Operator): boolean {
-  const jobs = regions
+/** The operator has stopped or paused the job somewhere, no region has it, or one has no version that can run. */
+function hasNothingToRun({ regions }: World, { spec, hasStopped }: Operator): boolean {
+  const entries = regions
     .filter(({ name }) => spec.regions.includes(name))
-    .map(({ witness }) => witness.state.jobs.get("default", JOB_ID)?.job);
-  const cannotRun = (job: Job | undefined) =>
-    job !== undefined && (crashes(job) || job.TaskGroups.some(({ Name, Count }) => Count === 0 || Name === "large"));
-  return jobs.some(cannotRun) || jobs.filter((job) => job?.Stop !== false).length >= (hasStopped ? 1 : jobs.length);
-}
-
-/** As in Nomad, an update stops halfway once its allocation has crashed until the healthy deadline, even if that recovers. */
-function hasStalledUpdate({ witness }: Region): boolean {
-  const { job, allocations = [] } = witness.state.jobs.get("default", JOB_ID) ?? {};
-  const live = [...allocations].filter(({ terminal }) => !terminal);
-  const updated = live.filter((it) => it.Job.Version === job?.Version);
-  return updated.length < live.length && updated.some((it) => it.isHealthy === false && it.TaskForms.main?.Restarts);
+    .map(({ witness }) => witness.state.jobs.get("default", JOB_ID));
+  const mayRun = (job: Job) => !isFlawed(job) && job.TaskGroups.every(({ Name }) => Name !== "large");
+  const cannotRun = ({ job, versions }: JobView) =>
+    job.TaskGroups.some(({ Count }) => Count === 0) ||
+    !(mayRun(job) || mayRun(versions.findLast(({ Proved }) => Proved) ?? job));
+  const stopped = entries.filter((it) => it?.job.Stop !== false);
+  return entries.some((it) => it && cannotRun(it)) || stopped.length >= (hasStopped ? 1 : entries.length);
 }

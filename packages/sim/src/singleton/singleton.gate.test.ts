@@ -17,3 +17,6 @@ test.each<[string, EpisodeName, number | undefined]>([
 test.each([3, 6])("simulator: a wiped voter does not revive an old epoch in seed %i", (seed) =>
   expectNoFailure(singletonPlanOf(seed, { episode: "old holder meets a wiped voter" })),
 );
+
+test("simulator: a singleton has a successor after an update with a misspelt constraint", () =>
+  expectNoFailure(singletonPlanOf(4, { episode: "loss after an unplaceable update" })));

@@ -9,7 +9,7 @@ const SEEDS_MAX = 40;
 export interface Mutant {
   /** In the place of the real ones. */
   readonly parts: Partial<Parts>;
-  /** Any of these checks must fail. */
+  /** Any of these checks must fail. In a failover or singleton run, it must be the first to fail. */
   readonly caughtBy: readonly string[];
   readonly plan: (seed: number) => Plan;
   /** The seed that last caught the mutant. Later ones are still tried, once a change has moved it. Default: 1. */
@@ -34,7 +34,9 @@ export async function expectCaught({ parts, caughtBy, plan, firstSeed = 1 }: Mut
   const others: string[] = [];
   for (let seed = firstSeed; seed < firstSeed + SEEDS_MAX; seed++) {
     const { failures } = await run(plan(seed), { parts: { ...REAL_PARTS, ...parts } });
-    if (failures.some(({ check }) => caughtBy.includes(check))) return expectNoFailure(plan(seed));
+    const { failover, singleton } = plan(seed);
+    const counted = (failover ?? singleton) ? failures.slice(0, 1) : failures;
+    if (counted.some(({ check }) => caughtBy.includes(check))) return expectNoFailure(plan(seed));
     others.push(...failures.map(({ check, text }) => `seed ${seed}, ${check}: ${text}`));
   }
   expect.unreachable(`none of ${SEEDS_MAX} seeds noticed as it should: ${others.join("\n")}`);

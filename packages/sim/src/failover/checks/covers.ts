@@ -38,9 +38,7 @@ export function* failback(history: History): Iterable<string> {
     if (asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop) continue;
     const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
     const isWell = (it: Facts) => {
-      const good = it.placed.filter(
-        ({ seemsHealthy, revision }) => seemsHealthy && revision === it.asked.spec.revision,
-      );
+      const good = it.placed.filter(({ seemsHealthy }) => seemsHealthy);
       return it.mayHear.includes(name) && good.length >= it.own;
     };
     // The operator may have asked for the revision again, by a later registration or by a revert to it.

@@ -1,5 +1,5 @@
 // A region runs what was asked of it, and nothing but a new revision restarts an instance.
-import type { Facts } from "../facts.ts";
+import { type Facts, sum } from "../facts.ts";
 import { type History, NOTICE_MS, RECOVER_MS } from "../history.ts";
 import { dbOf, revisionOf } from "../job.ts";
 
@@ -15,8 +15,8 @@ export function* regionalJob({ now, model }: History): Iterable<string> {
 
 /** Only commands and rollbacks make job versions. */
 export function* version({ now, model, scenario }: History): Iterable<string> {
-  for (const { name, job, failedDeployments } of now) {
-    const rollbacks = scenario.autoReverts ? failedDeployments : 0;
+  const rollbacks = scenario.autoReverts ? sum(now, ({ failedDeployments }) => failedDeployments) : 0;
+  for (const { name, job } of now) {
     if ((job?.Version ?? 0) >= model.commands + rollbacks) yield `${name} made a job version`;
   }
 }

@@ -29,7 +29,8 @@ export function watchStatus(world: World, groups: readonly History[], fromMs: nu
     const job = await client.call("jobs", "regions", { Query, JobID: JOB_ID }, once);
     if (job.kind === "ok" && job.value.Job !== undefined) judge("status", ofJob, job.value.Job);
     const regions = await client.call("operator", "regions", { Query, Name: "" }, once);
-    if (regions.kind === "ok") judge("status", ofRegions, regions.value.Regions);
+    // A drain leaves a job without failover alone.
+    if (regions.kind === "ok" && !groups[0]?.scenario.lacksFailover) judge("status", ofRegions, regions.value.Regions);
     const found = await client.call(
       "services",
       "nearest",

@@ -1,6 +1,8 @@
 // A revision goes further only once it has proved itself, and then it does.
 import { type Facts, type Instance, isDropped, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
+import { takesTurns } from "../job.ts";
+import { hasGivenUp } from "./end.ts";
 
 /** A rollout waits so long for a region that it does not hear. */
 const SKIP_MS = 15_000;
@@ -8,7 +10,7 @@ const SKIP_MS = 15_000;
 /** One region at a time tries an unproved revision, and none starts a revision that it knows to be reverted. */
 export function* spread(history: History): Iterable<string> {
   const { rollout } = history.scenario;
-  if (rollout !== "at once" && rollout !== "rolling") yield* keptTurns(history);
+  if (takesTurns(history.scenario)) yield* keptTurns(history);
   for (const [before, region] of history.steps) {
     const { name, asked } = region;
     const { revision } = asked.spec;
@@ -18,7 +20,9 @@ export function* spread(history: History): Iterable<string> {
     if (asked.revertedFrom !== undefined) continue;
     const lately = history.of(name, NOTICE_MS);
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
-    const reverters = others.filter((it) => history.of(it.name, NOTICE_MS).every(hasReverted(revision)));
+    const reverters = others.filter(
+      (it) => !failsAlone(history, it) && history.of(it.name, NOTICE_MS).every(hasReverted(revision)),
+    );
     // A rollback follows a failure in its own region, which says nothing against a proved revision. Neither does a
     // revert take a proved revision from a region that has had its turn.
     const hasHadTurn = ["blocked", "unblocking", "successful"].includes(region.deployment?.Status ?? "");
@@ -29,7 +33,7 @@ export function* spread(history: History): Iterable<string> {
     const isDelivered = origin !== name && lately.some((it) => it.asked.write < asked.write);
     if (isHeld || (isWithdrawn && isDelivered)) yield `${name} starts revision ${revision}, which was reverted`;
 
-    if (rollout === "at once" || rollout === "rolling" || isProved(history, revision)) continue;
+    if (!takesTurns(history.scenario) || isProved(history, revision)) continue;
     // The region that took the registration cannot wait for ever for those that it does not hear.
     const isOutOfSight = (it: Facts) => origin === name && lately.some(({ hears }) => !hears.includes(it.name));
     // Neither can the others wait for an origin that began when it had lost the majority already.
@@ -37,7 +41,8 @@ export function* spread(history: History): Iterable<string> {
       origin === it.name &&
       !region.hears.includes(it.name) &&
       history.isLost(history.of(it.name).find((was) => has(was, revision)) ?? region);
-    const isCovered = (it: Facts) => history.hasLasted(it.name, 0, (was) => was.isDraining || was.room === 0);
+    const hasFailedAlone = (it: Facts) =>
+      history.of(it.name).some((was) => was.asked.write === asked.write && failsAlone(history, was));
     // A standby passes its turn on when its extra instances are no longer needed.
     const hasPassed = (it: Facts) =>
       it.own === 0 &&
@@ -54,7 +59,7 @@ export function* spread(history: History): Iterable<string> {
         !retakesTurn(lately, it) &&
         !isOutOfSight(it) &&
         !beganAlone(it) &&
-        !isCovered(it) &&
+        !hasFailedAlone(it) &&
         !hasPassed(it) &&
         !tookOverWithIt(history, it, revision),
     );
@@ -84,6 +89,10 @@ function* keptTurns(history: History): Iterable<string> {
     const other = history.now.find((it) => hasTried(it.name) && retakesTurn(history.of(name, 2 * NOTICE_MS), it));
     if (other !== undefined) yield `${other.name} keeps its turn with revision ${revision}, which ${name} has retaken`;
   }
+}
+
+function failsAlone({ scenario }: History, { hasFailedDeployment, asked }: Facts): boolean {
+  return scenario.onFailure === "fail_local" && (asked.isRolledBack ?? hasFailedDeployment);
 }
 
 function sinceWipe(history: History, { name }: Facts): Facts[] {
@@ -139,15 +148,19 @@ export function* rollout(history: History): Iterable<string> {
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
-  const waitsForOperator = (it: Facts) =>
-    it.hasFailedDeployment ||
-    it.hasLeftRollout ||
-    it.asked.revertedFrom !== undefined ||
-    it.instances.some((one) => one.isPlaced && (one.isCanary || one.missedDeadline));
-  if (now.some((it) => isAtFault(it) || waitsForOperator(it))) return;
+  // A turn waits for its canary's promotion, or for the progress deadline after an unhealthy instance.
+  const isStalled = ({ deployment, instances }: Facts) =>
+    deployment?.Status === "running" && instances.some((it) => it.isPlaced && (it.isCanary || it.missedDeadline));
+  // A region in its turn waits for no other. One before its turn does not wait for a failure under `fail_local`.
+  const waitsFor = (region: Facts, other: Facts) => {
+    const status = other === region ? undefined : region.deployment?.Status;
+    if (status === "running" || other.asked.write < region.asked.write) return false;
+    return isStalled(other) || (hasGivenUp(other) && !(status === "pending" && failsAlone(history, other)));
+  };
+  if (now.some(isAtFault)) return;
   const hasJustEndedTurn = ({ name }: Facts) =>
     history.of(name, NOTICE_MS).some(({ deployment }) => deployment?.Status === "running");
-  if (stableForMs > 2 * NOTICE_MS && standsStill(now) && !now.some(hasJustEndedTurn))
+  if (stableForMs > 2 * NOTICE_MS && standsStill(now) && !now.some(hasJustEndedTurn) && !now.some(hasGivenUp))
     yield "no region takes its turn, although all hear each other";
   const patienceMs = Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS;
   // A turn lasts until every group has been updated, and the history is that of one group.
@@ -156,17 +169,33 @@ export function* rollout(history: History): Iterable<string> {
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
     if (room === 0 || outdated(region) === 0 || asked.spec.flaw !== "") continue;
-    if (isDropped(region, now)) continue;
+    if (isDropped(region, now) || now.some((it) => waitsFor(region, it))) continue;
     // The revision may have been registered again since.
     const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
     const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
     const isLostInTurn = (it: Facts) =>
       hears.includes(it.name)
-        ? it.room === 0 && has(it, asked.spec.revision)
+        ? (it.room === 0 || it.isDraining) && has(it, asked.spec.revision)
         : history.of(it.name, ageMs).some((was) => !history.isLost(was));
     if (hasRunWell(history, asked.spec.revision) || !now.some(isLostInTurn))
       yield `${name} has waited for ${stableForMs} ms to run revision ${asked.spec.revision}`;
   }
+}
+
+/** Regions that hear each other replace healthy instances in turn, also in a rollback. */
+export function* rollback(history: History): Iterable<string> {
+  const isReplacing = ({ asked, deployment, instances, placed }: Facts) =>
+    asked.isRolledBack &&
+    deployment?.Status === "running" &&
+    placed.some((it) => !it.isHealthy) &&
+    instances.some((it) => it.isStopped && it.hasPassed && !it.isCanary && it.revision === asked.revertedFrom);
+  const isCalm = () =>
+    history.now.every(({ name }) =>
+      history.of(name).every((it) => it.isIntact && it.covers.length === 0 && it.hears.length === history.now.length),
+    );
+  const replacing = history.now.filter(isReplacing);
+  if (takesTurns(history.scenario) && replacing.length > 1 && isCalm())
+    yield `${replacing.map((it) => it.name)} roll back at once`;
 }
 
 function updatedIn({ deployment }: Facts): number {
@@ -175,8 +204,9 @@ function updatedIn({ deployment }: Facts): number {
 
 /** All regions are well and have the same registration, one waits for its turn, and none is taking one. */
 function standsStill(all: readonly Facts[]): boolean {
-  const isReady = ({ name, isIntact, isFailed, hears, asked }: Facts) =>
+  const isReady = ({ name, isIntact, isFailed, isDraining, instances, hears, asked }: Facts) =>
     isIntact &&
+    !(isDraining && instances.some((it) => it.revision === asked.spec.revision)) &&
     !isFailed &&
     hears.length === all.length &&
     name in asked.spec.counts &&

@@ -3,8 +3,8 @@ import { MILLISECOND } from "@steppe/model";
 import type { MissedLaunch } from "@steppe/proto";
 import { START_NS } from "../../kernel/life.ts";
 import { describeRun, isRunning, type TaskRun } from "../../world/lease-node.ts";
-import type { World } from "../../world/world.ts";
-import { crashes, JOB_ID, launchMs, PERIOD_MS, revisionOf } from "../job.ts";
+import type { Region, World } from "../../world/world.ts";
+import { isFlawed, JOB_ID, launchMs, PERIOD_MS, revisionOf } from "../job.ts";
 import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
@@ -12,7 +12,7 @@ import type { Scenario } from "../plan.ts";
  * "stays": no task is disturbed. "fails over": the next region starts after the TTL, and within 5 s more. "moves": it
  * does so once the holder has given up. "tries again and moves": the holder first has one TTL for another node of its own.
  * "hands over": it does so as soon as the tasks have stopped. "gives up": the
- * same, after one TTL. "rolls back": a good version runs again without the operator. "waits": no other region starts.
+ * same, after one TTL. "waits": no other region starts.
  */
 export type Expectation =
   | "stays"
@@ -21,7 +21,6 @@ export type Expectation =
   | "tries again and moves"
   | "hands over"
   | "gives up"
-  | "rolls back"
   | "waits";
 
 const FAILOVER_MS = 5000;
@@ -38,8 +37,6 @@ export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<stri
 /** At the end of a run with one episode. */
 export function* asExpected(world: World, scenario: Scenario): Iterable<string> {
   const { expects, spec, beginMs } = scenario;
-  // The run has settled, and on a version that does not crash.
-  if (expects === "rolls back") return;
   const stranger = world.runs.find(({ region }) => region !== spec.regions[0]);
   if (expects === "waits") return yield* stranger ? [`${describeRun(stranger)} has started`] : [];
   const starts = world.runs.filter((run, n) => run.epoch !== world.runs[n - 1]?.epoch);
@@ -81,14 +78,29 @@ function successionMs({ options, runs }: World, scenario: Scenario): [number, nu
 /** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
 export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario): TaskRun | undefined {
   const last = runs.at(-1);
-  const job = regions.find(({ name }) => name === last?.region)?.witness.state.jobs.get("default", JOB_ID)?.job;
+  const state = regions.find(({ name }) => name === last?.region)?.witness.state;
+  const job = state?.jobs.get("default", JOB_ID)?.job;
   const running = runs.filter(isRunning);
   if (last === undefined || job === undefined || running.some(({ isStopping }) => isStopping)) return undefined;
   if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
-  // A region whose version has failed elsewhere runs the last proved one.
-  const isRight = (it: TaskRun) => !crashes(it.job) && (crashes(job) || revisionOf(it.job) === revisionOf(job));
-  const count = job.TaskGroups.reduce((sum, { Count = 1 }) => sum + Count, 0);
-  return count > 0 && running.length === count && running.every(isRight) ? last : undefined;
+  // A region whose update has failed or is held runs the last proved version, and need not run a group that the update adds.
+  const { Status, Holds = [] } = state?.deployments.latest("default", JOB_ID)?.deployment ?? {};
+  const isHalted = Status === "failed" || Holds.length > 0 || (Status === "blocked" && regions.some(hasFailed));
+  const isRight = (it: TaskRun) => !isFlawed(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
+  const isOwed = (group: string) => !isHalted || group !== "large";
+  const count = job.TaskGroups.filter(({ Name }) => isOwed(Name)).reduce((sum, { Count = 1 }) => sum + Count, 0);
+  return count > 0 && running.filter(({ group }) => isOwed(group)).length === count && running.every(isRight)
+    ? last
+    : undefined;
+}
+
+function hasFailed({ witness }: Region): boolean {
+  return [...witness.state.deployments.byId.values()].some(({ deployment }) => deployment.Status === "failed");
+}
+
+export function endOf({ runs }: World): string {
+  const good = runs.filter((it) => isRunning(it) && !isFlawed(it.job));
+  return `good tasks run in [${good.map(({ region }) => region)}]`;
 }
 
 /** Only a version that has been healthy is stable. */
@@ -96,8 +108,8 @@ export function* stableVersions({ regions }: World): Iterable<string> {
   for (const { name, witness } of regions) {
     const trusted = witness.state.jobs
       .get("default", JOB_ID)
-      ?.versions.find((it) => (it.Stable || it.Proved) && crashes(it));
-    if (trusted !== undefined) yield `${name} trusts revision ${revisionOf(trusted)}, which crashes`;
+      ?.versions.find((it) => (it.Stable || it.Proved) && isFlawed(it));
+    if (trusted !== undefined) yield `${name} trusts revision ${revisionOf(trusted)}, which cannot run`;
   }
 }
 

@@ -1,0 +1,34 @@
+// After any failed, held, rejected or unplaceable update, a further fault ends as it would have without that update. The
+// run is played a second time without the update, so this check needs no model of the plan, and no operator repairs anything.
+import type { Plan, RunResult } from "../run.ts";
+import type { Failure } from "../world/world.ts";
+
+/** What users have of the job, as text: just before the faults are healed, and once the regions have come to rest. */
+export type Ends = readonly [during: string, after: string];
+
+/** Marks the commands that make and decide the update. */
+export interface OfUpdate {
+  readonly isOfUpdate?: true;
+}
+
+export function hasUpdate({ commands }: { readonly commands: readonly OfUpdate[] }): boolean {
+  return commands.some(({ isOfUpdate }) => isOfUpdate);
+}
+
+/** Undefined if the plan has no such update. */
+export function withoutUpdate(plan: Plan): Plan | undefined {
+  const { failover, singleton } = plan;
+  const isOther = ({ isOfUpdate }: OfUpdate) => !isOfUpdate;
+  if (failover && hasUpdate(failover))
+    return { ...plan, failover: { ...failover, commands: failover.commands.filter(isOther) } };
+  if (singleton && hasUpdate(singleton))
+    return { ...plan, singleton: { ...singleton, commands: singleton.commands.filter(isOther) } };
+  return undefined;
+}
+
+export function differences({ ends, tookMs: atMs }: RunResult, control: RunResult): Failure[] {
+  return ["during the fault", "after the fault"].flatMap((when, n) => {
+    const [has, owed] = [ends?.[n], control.ends?.[n]];
+    return has === owed ? [] : { check: "same end", atMs, text: `${when}: ${has}; without the update: ${owed}` };
+  });
+}

@@ -1,0 +1,75 @@
+// How a run has to end. Nobody repairs a bad update first.
+import { hasUpdate } from "../../checks/same-end.ts";
+import { type Facts, sum } from "../facts.ts";
+import { type History, outdated } from "../history.ts";
+
+/** Every region runs its own count, healthy. Where an update was given up, an earlier revision may do that. */
+export function isAsAsked(history: History, isSide: boolean): boolean {
+  const { now, scenario } = history;
+  if (now.some((it) => awaitsWrite(it, history)) || newestWrite(now) === 0) return false;
+  // Nobody promotes the canary of an update whose end is compared, so counts that have moved stay where they were.
+  if (hasUpdate(scenario) && now.some(awaitsPromotion))
+    return (
+      now.every((it) => it.covers.length === 0 && it.healthy === it.placed.length) &&
+      sum(now, (it) => it.healthy - it.own) === 0
+    );
+  const isGivenUp = now.some((it) => hasGivenUp(it) || it.asked.write < newestWrite(now));
+  const isHalted = (it: Facts) => isGivenUp && ["pending", "blocked", "failed"].includes(it.deployment?.Status ?? "");
+  const hasNoGoodRevision = (it: Facts) => !it.hasFallback && (it.asked.spec.flaw !== "" || isHalted(it));
+  // Such a region stays covered, and so does one whose revision an operator has reverted elsewhere. A removed group runs on.
+  const mayExceed = now.some(
+    (it) => hasNoGoodRevision(it) || wasRevertedByHand(it, history) || (isSide && isHalted(it)),
+  );
+  const isExact = (it: Facts) => it.covers.length === 0 && it.placed.length === it.own;
+  return now.every(
+    (it) =>
+      hasNoGoodRevision(it) ||
+      (it.healthy >= it.own && (mayExceed || isExact(it)) && (isHalted(it) || outdated(it) === 0)),
+  );
+}
+
+export function hasGivenUp({ hasFailedDeployment, hasLeftRollout, asked }: Facts): boolean {
+  return hasFailedDeployment || hasLeftRollout || asked.revertedFrom !== undefined;
+}
+
+export function awaitsPromotion({ instances }: Facts): boolean {
+  return instances.some((it) => it.isCanary && it.isPlaced && it.isHealthy);
+}
+
+/** While a region is cut off, more than the total may run. */
+export function shortfallOf(history: History): string {
+  const total = sum(history.now, ({ name }) => history.of(name)[0]?.own ?? 0);
+  return `${Math.min(provedIn(history.now), total)} of ${total} healthy on a proved revision`;
+}
+
+export function endOf({ now }: History): string {
+  const [placed, covers] = [sum(now, (it) => it.placed.length), sum(now, (it) => it.covers.length)];
+  return `${placed} placed, ${provedIn(now)} healthy on a proved revision, ${covers} covers`;
+}
+
+/** An instance that has passed its deployment's health check runs on, even if the deployment then fails. */
+function provedIn(all: readonly Facts[]): number {
+  const proved = all.flatMap(({ trusts }) => trusts);
+  return all
+    .flatMap(({ placed }) => placed)
+    .filter((it) => it.isHealthy && (proved.includes(it.revision) || it.hasPassed)).length;
+}
+
+function wasRevertedByHand({ name, asked: { write } }: Facts, history: History): boolean {
+  return history
+    .of(name)
+    .some(({ asked }) => asked.write === write && asked.revertedFrom !== undefined && !asked.isRolledBack);
+}
+
+/** A region that has reverted the newest write passes on only the version before, and only to a region that has none. */
+function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
+  const newest = newestWrite(all);
+  if (asked.write === 0 && model.isGlobalStop(newest)) return false;
+  const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
+  const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;
+  return asked.write < newest && senders.some((it) => lacksVersion || it.asked.revertedFrom === undefined);
+}
+
+function newestWrite(all: readonly Facts[]): number {
+  return Math.max(...all.map((it) => it.asked.write));
+}

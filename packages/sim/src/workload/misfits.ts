@@ -1,0 +1,17 @@
+// The ways in which a version can fit no node.
+import type { Task } from "@steppe/proto";
+
+export const MISFITS = ["misspelt constraint", "too much memory"] as const;
+export type Misfit = (typeof MISFITS)[number];
+
+/** What a task with that flaw, or with another or none, asks of a node. */
+export function demandsOf(
+  flaw: string,
+  CPU: number,
+): Pick<Task, "Constraints"> & { Resources: { CPU: number; MemoryMB: number } } {
+  return {
+    Constraints:
+      flaw === "misspelt constraint" ? [{ LTarget: `\${attr.kernel.name}`, Operand: "=", RTarget: "linxu" }] : [],
+    Resources: { CPU, MemoryMB: flaw === "too much memory" ? 1_000_000 : 64 },
+  };
+}
