@@ -68,6 +68,28 @@ describe("three regions", () => {
     for (const name of REGIONS) expect(await stableVersions(name), name).toEqual([0]);
   });
 
+  test("after a rejected canary, a lost region gets its count back, and the status says what runs", async () => {
+    const web = { maxParallel: 1, counts: { us: 1, eu: 1, ap: 1 }, update: { Canary: 1, MinHealthyTime: 5e8 } };
+    const regions = async () => (await api("us", "GET", "job/web/regions")).Regions;
+    await deploy(web);
+    await register("us", { ...web, version: "2" });
+    await eventually(async () => expect((await regions())[0].Remedy).toContain("steppe deployment promote"));
+    await failDeployment("us");
+    for (const name of REGIONS) await untilDeployment(name, 1, "failed");
+    await untilLive({ us: 1 });
+
+    await cluster.crash("eu");
+    await untilLive({ us: 2, ap: 1 });
+    await cluster.restart("eu");
+    await untilLive({ us: 1, eu: 1, ap: 1 });
+    const region = {
+      Job: { Version: 1, RunningVersions: [0], StartVersions: [0] },
+      TakenOver: 0,
+      Remedy: expect.stringContaining("version 1 has failed, and new allocations run version 0"),
+    };
+    expect(await regions()).toMatchObject([region, region, region]);
+  });
+
   test("after a second loss that an operator confirms, the survivor runs everything", async () => {
     await deploy();
     await cluster.crash("eu");

@@ -56,6 +56,24 @@ test("a renamed group starts only when the old one has ended", async () => {
   expect(await runs()).toHaveLength(2);
 });
 
+test("after an update that fits no node, the job is degraded, and a successor starts the proved version", async () => {
+  id = "misspelt";
+  await deploy();
+  const Constraints = [{ LTarget: `\${attr.kernel.name}`, Operand: "=", RTarget: "linxu" }];
+  await api("us", "PUT", "jobs", { Job: { ...jobOf({ version: "2" }).Job, Constraints } });
+  const holder = { Job: { Unplaceable: true, RunningVersions: [0] }, Remedy: expect.stringContaining("fits no node") };
+  await eventually(async () =>
+    expect(await api("eu", "GET", `job/${id}/regions`)).toMatchObject({
+      Status: "degraded",
+      Regions: [holder, {}, {}],
+    }),
+  );
+
+  await cluster.crash("us");
+  await untilRanIn("us", "eu");
+  expect((await runs()).map(({ version }) => version)).toEqual(["1", "1"]);
+});
+
 test("a handover during a bad update does not make it stable, and it is still rolled back", async () => {
   id = "bad";
   const job = { Update: { MaxParallel: 1, MinHealthyTime: 2e9, AutoRevert: true } };

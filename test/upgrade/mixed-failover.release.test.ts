@@ -1,4 +1,4 @@
-// Regions of 5872c5fc beside regions of this version: jobs fail over in both directions, and a singleton never runs twice.
+// Regions of a release beside regions of this version: jobs fail over in both directions, and a singleton never runs twice.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { eventually } from "@steppe/runtime/internal";
@@ -10,16 +10,18 @@ import { Site } from "./site.ts";
 import { api } from "./written.ts";
 
 const REGIONS = ["us", "eu", "ap"];
-const old = releaseCommand("5872c5fc");
 
 test.each([
-  ["5872c5fc", { us: old, eu: CURRENT, ap: old }],
-  ["this version", { us: CURRENT, eu: old, ap: CURRENT }],
-])("the first region runs %s, and the second the other", async (_, commands: Record<string, string>) => {
+  ["5872c5fc", "this version"],
+  ["this version", "5872c5fc"],
+  ["1f96bdbc", "this version"],
+  ["this version", "1f96bdbc"],
+] as const)("the first and third regions run %s, and the second %s", async (...releases) => {
+  const [outer, middle] = releases.map((it) => (it === "this version" ? CURRENT : releaseCommand(it)));
   await using site = new Site();
   const start = (region: string) => {
     const server = { enabled: true, join: region === "ap" ? [] : [site.rpc("ap")] };
-    return site.start(region, commands[region] ?? "", { region, server, client: { enabled: true } });
+    return site.start(region, (region === "eu" ? middle : outer) ?? "", { region, server, client: { enabled: true } });
   };
   await start("ap");
   const [us, eu] = await Promise.all([start("us"), start("eu")]);
