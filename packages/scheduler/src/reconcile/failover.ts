@@ -74,7 +74,7 @@ export function failoverOf(
   const isRejected = ({ DeploymentID }: AllocationView) =>
     logSupports(view.logVersion, "startVersions") && view.deployments.get(DeploymentID)?.deployment.Status === "failed";
   const isAbandoned = (it: AllocationView) => {
-    if (isHealthy(it)) return false;
+    if (isHealthy(it) || hasRecovered(it, group, pass.context.now)) return false;
     // An in-place update can break nothing but the checks.
     return toFallback.of(it) === "destructive"
       ? isRejected(it) || isSuperseded(it)
@@ -93,6 +93,15 @@ const NO_FALLBACK = {
 
 export function fitsNoNode(pass: Pass, { active }: JobRollout, group: TaskGroup): boolean {
   return hasFoundNoNode(active, group) || pass.candidates(group).slots.length === 0;
+}
+
+/** A deployment's verdict is final, but an allocation that missed its healthy deadline may have run well since. */
+function hasRecovered(allocation: AllocationView, { Update }: TaskGroup, now: number): boolean {
+  const { ClientStatus, isHealthy, FailingChecks, TaskForms, ModifyTime } = allocation;
+  if (ClientStatus !== "running" || isHealthy !== false || FailingChecks?.Unhealthy || Update?.HealthCheck === "manual")
+    return false;
+  const isSteady = now - ModifyTime >= (Update?.MinHealthyTime ?? 0);
+  return Object.values(TaskForms).every(({ State, Restarts }) => Restarts === 0 || (State === "running" && isSteady));
 }
 
 function startsWell({ ClientStatus, isHealthy, FailingChecks, TaskForms, RescheduleTracker }: AllocationView): boolean {
