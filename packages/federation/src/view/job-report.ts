@@ -49,11 +49,12 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
       Placed: placed.length,
       Running: running.length,
       Healthy: healthy.length,
-      Current: healthy.filter((it) => !startsNewest || isBlocked || hasSpecification(it.Job, job)).length,
+      Current: healthy.filter((it) => hasSpecification(it.Job, job)).length,
       Starting: starting.length,
       Held: Blocked ? 0 : heldIn(view, entry, group.Name, Wanted - placed.length),
       Blocked,
       Added: start === undefined,
+      KeepsEarlier: !startsNewest || isBlocked,
     };
   });
   const covers = view.failovers.get(entry.key)?.Covers ?? [];

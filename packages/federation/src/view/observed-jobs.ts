@@ -72,8 +72,7 @@ export class ObservedJobs {
 }
 
 function continued(last: Streaks | undefined, report: JobReport, isDraining: boolean, nowMs: number): Streaks {
-  const isHealthy =
-    !isDraining && !report.NoNodes && report.Groups.every(({ Own, Current, Added }) => Added || Current >= Own);
+  const isHealthy = !isDraining && !report.NoNodes && report.Groups.every(runsOwnCount);
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
@@ -89,6 +88,10 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
     sameCoversSinceMs: report.Covers.join() === (last?.report.Covers.join() ?? "") ? last?.sameCoversSinceMs : nowMs,
     shortSinceMs: new Map(report.Groups.map((group) => [group.Name, shortSince(group)])),
   };
+}
+
+function runsOwnCount({ Own, Healthy, Current, Added, KeepsEarlier }: GroupReport): boolean {
+  return Added || (KeepsEarlier ? Healthy : Current) >= Own;
 }
 
 /** An instance that only awaits `min_healthy_time`, or its region's turn in a rollout, is not missing. */
