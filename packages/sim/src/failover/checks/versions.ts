@@ -49,9 +49,10 @@ export function* spread(history: History): Iterable<string> {
       !it.asked.isStopped &&
       it.placed.every((one) => one.revision !== revision) &&
       sinceWipe(history, it).some((was) => has(was, revision) && was.deployment?.Status === "blocked");
-    // A new registration of the revision begins the turns again, and a region that was wiped has to take a new one.
+    // A new registration of the revision begins the turns again, without a region whose nodes are down. A region that was
+    // wiped has to take a new turn.
     const isTrying = (it: Facts) =>
-      it.instances.some((one) => one.isPlaced && one.revision === revision) ||
+      (it.room > 0 && it.instances.some((one) => one.isPlaced && one.revision === revision)) ||
       (sinceWipe(history, it).find((was) => has(was, revision))?.asked.write ?? 0) >= asked.write;
     const first = others.find(
       (it) =>
