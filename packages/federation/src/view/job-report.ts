@@ -22,7 +22,7 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
   const { job } = entry;
   const live = Map.groupBy([...entry.allocations].filter(isPlaced), (it) => groupNameIn(job, it));
   const isStandby = !job.Stop && job.TaskGroups.every(({ Count }) => Count === 0);
-  const isBlocked = currentDeployment(view, job)?.Status === "blocked";
+  const isHalted = ["pending", "paused", "blocked", "failed"].includes(currentDeployment(view, job)?.Status ?? "");
   let NoNodes = false;
   const Groups = job.TaskGroups.map((group): GroupReport => {
     const placed = live.get(group.Name) ?? [];
@@ -54,7 +54,7 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
       Held: Blocked ? 0 : heldIn(view, entry, group.Name, Wanted - placed.length),
       Blocked,
       Added: start === undefined,
-      KeepsEarlier: !startsNewest || isBlocked,
+      KeepsEarlier: !startsNewest || isHalted,
     };
   });
   const covers = view.failovers.get(entry.key)?.Covers ?? [];

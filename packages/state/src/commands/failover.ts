@@ -109,10 +109,10 @@ export function keepMovedCounts(state: State, step: Step, job: JobState, before:
   addExtras(state, step, job, moves);
 }
 
-/** The healthy instances beyond a lowered count stay as extras, until the job has its total without them. */
+/** The instances beyond a lowered count stay as extras, until the job has its total without them. */
 export function keepLoweredCounts(state: State, step: Step, job: JobState, before: Job): void {
   if (!movesCounts(state, job.job)) return;
-  const running = [...job.allocations].filter((it) => !it.terminal && !it.isCanary && it.isHealthy !== false);
+  const running = [...job.allocations].filter((it) => !it.terminal && !it.isCanary);
   const moves = job.job.TaskGroups.flatMap((group) => {
     const { Name, Count = 1 } = group;
     const lowered = (groupOf(before, groupNameIn(before, { Job: job.job, TaskGroup: Name }))?.Count ?? 0) - Count;
