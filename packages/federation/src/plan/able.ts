@@ -31,19 +31,27 @@ export function regionsIn(view: FederationView, job: WholeJob, policy: FailoverP
     const [isHere, peer] = [named.name === view.region, view.peers.get(named.name)];
     const isHeard = isHere || peer?.report !== undefined;
     const seen = { ...named, isHere, isHeard, job: isHere ? job.here : peer?.job(job.key) };
-    if (policy === undefined) return { ...seen, cover: undefined, isDown: false };
-    const covered = job.decided.Covers.find(({ Region }) => Region === named.name);
-    const Since = covered?.Since ?? view.now;
-    const coverFor = (Reason: string, Drain = 0) => ({ Region: named.name, Reason, Since, Drain });
-    const reason = whyDown(view, job, policy, seen);
-    if (reason !== undefined)
-      return { ...seen, cover: coverFor(reason, isHere ? Since : drainIn(seen.job?.report, named.name)), isDown: true };
-    if (isHere) return { ...seen, cover: undefined, isDown: false };
-    if (covered !== undefined && !failsBack(job, policy, seen, peer)) return { ...seen, cover: covered, isDown: false };
-    const isShort =
-      policy.movesUnhealthy && job.here.report.Groups.some((it) => isMovable(view, job, policy, seen, it));
-    return { ...seen, cover: isShort ? coverFor("unhealthy") : undefined, isDown: false };
+    return { ...seen, cover: undefined, isDown: false, ...(policy && coverOf(view, job, policy, seen)) };
   });
+}
+
+function coverOf(
+  view: FederationView,
+  job: WholeJob,
+  policy: FailoverPolicy,
+  region: Seen,
+): Partial<Pick<JobRegion, "cover" | "isDown">> {
+  const { name, isHere } = region;
+  const covered = job.decided.Covers.find(({ Region }) => Region === name);
+  const Since = covered?.Since ?? view.now;
+  const coverFor = (Reason: string, Drain = 0) => ({ Region: name, Reason, Since, Drain });
+  if (isHere) return view.records.get(name)?.Draining ? { cover: coverFor("draining", Since), isDown: true } : {};
+  const reason = whyDown(view, job, policy, region);
+  if (reason !== undefined) return { cover: coverFor(reason, drainIn(region.job?.report, name)), isDown: true };
+  if (covered !== undefined && !failsBack(job, policy, region, view.peers.get(name))) return { cover: covered };
+  const isShort =
+    policy.movesUnhealthy && job.here.report.Groups.some((it) => isMovable(view, job, policy, region, it));
+  return isShort ? { cover: coverFor("unhealthy") } : {};
 }
 
 /**
@@ -96,7 +104,7 @@ export function groupIn({ here }: WholeJob, there: ObservedJob | undefined, name
 
 /** The drain of `region` that the reporting region has decided its counts for. */
 export function drainIn(report: JobReport | undefined, region: string): number {
-  return (report && own(report.Drains, region)) ?? 0;
+  return own(report?.Drains, region) ?? 0;
 }
 
 /** For how long the region has been heard, and could have had this region's newest version. */
@@ -106,8 +114,7 @@ export function awaitedForMs({ now }: FederationView, { submitTime, here }: Whol
 }
 
 function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolicy, region: Seen): string | undefined {
-  const { name, membership, isHere, job: there } = region;
-  if (isHere) return view.records.get(name)?.Draining ? "draining" : undefined;
+  const { name, membership, job: there } = region;
   const peer = view.peers.get(name);
   if (membership === "removed" || isFailed(view, name)) return "failed";
   if ((lostForMs(view, name) ?? -1) >= afterMs) return "unreachable";
@@ -144,6 +151,6 @@ function isMovable(
   here: GroupReport,
 ): boolean {
   const group = groupIn(job, region.job, here.Name);
-  const short = group && region.job ? region.job.shortfall(group.Name, policy.afterMs) - extrasOf(group) : 0;
-  return short > 0 && mayGrow(view, job, here);
+  const isShort = group !== undefined && (region.job?.shortfall(group.Name, policy.afterMs) ?? 0) > extrasOf(group);
+  return isShort && mayGrow(view, job, here);
 }

@@ -4,7 +4,7 @@
 // 1. The holder keeps the job until it is not able to run it, and another region is. Nothing moves back.
 // 2. The successor that the last holder named goes first, else that holder, then the job's following regions.
 // 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
-// 4. A short holder with healthy instances does not hand over to a region that was itself short in the last ten TTLs.
+// 4. A stuck holder with healthy instances does not hand over to a region that was itself stuck in the last ten TTLs.
 import { MILLISECOND } from "@steppe/model";
 import type { Ballot, SingletonReport } from "@steppe/proto";
 import type { FederationView } from "../view/view.ts";
@@ -21,8 +21,8 @@ export interface HolderPlan {
 export interface Handover {
   readonly reason: string;
   readonly successor: string;
-  /** It is for being short of instances. */
-  readonly isShort: boolean;
+  /** The holder cannot place the job, or keep it healthy. */
+  readonly isStuck: boolean;
 }
 
 export interface Reports {
@@ -46,8 +46,9 @@ export function planHolder(view: FederationView, job: WholeJob, singleton: Singl
   const { region, here, others } = reports;
   const reportOf = (name: string) => (name === region ? here : others.get(name));
   const last = newestBallot(allOf(reports));
-  const isPaused = isPausedBy(last, last && reportOf(last.Holder), here.Rollout);
-  const first = last === undefined ? "" : last.Successor || (last.Released ? "" : last.Holder);
+  const { Holder = "", Successor, Released } = last ?? {};
+  const isPaused = isPausedBy(last, reportOf(Holder), here.Rollout);
+  const first = Successor || (Released ? "" : Holder);
   const couldTake = (name: string) => {
     const report = reportOf(name);
     if (report === undefined) return others.has(name);
@@ -71,8 +72,8 @@ function handoverOf(
   const { region, here } = reports;
   const ttlMs = policy.ttl / MILLISECOND;
   const { Groups } = job.here.report;
-  const because = (why: string, isShort: boolean, successor: string | undefined) =>
-    successor === undefined ? undefined : { reason: `region "${region}" ${why}`, successor, isShort };
+  const because = (why: string, isStuck: boolean, successor: string | undefined) =>
+    successor === undefined ? undefined : { reason: `region "${region}" ${why}`, successor, isStuck };
   const next = successorOf(reports);
   if (here.Draining) return because("is draining", false, here.Paused ? region : next);
   if (here.Paused) return undefined;
@@ -80,7 +81,7 @@ function handoverOf(
   if (Groups.every(({ Own }) => Own === 0)) return because("has a count of 0", false, next);
   if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
 
-  // Healthy instances are not stopped for a region that has just been short too.
+  // Healthy instances are not stopped for a region that has just been stuck too.
   const better =
     successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
@@ -100,7 +101,7 @@ export function successorOf(
 ): string | undefined {
   return rotated(regionsOf(reports), reports.region).find((name) => {
     const report = reports.others.get(name);
-    return report !== undefined && report.Obstacle === "" && !report.Draining && accepts(report);
+    return report?.Obstacle === "" && !report.Draining && accepts(report);
   });
 }
 

@@ -1,7 +1,7 @@
 import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
 import { Deployment, RolloutProgress } from "@steppe/proto";
 import { expect, test } from "vitest";
-import { nextStep, type OtherRegion, type Situation, turnHolders } from "./next-step.ts";
+import { cautionOf, nextStep, type OtherRegion, type Situation } from "./next-step.ts";
 import { phaseOf } from "./turns.ts";
 
 const SUBMITTED = 100e9;
@@ -35,7 +35,7 @@ const situation = (given: Partial<Situation>): Situation => ({
   isCovered: false,
   isOrderNew: false,
   needsProof: true,
-  failedHere: undefined,
+  ownVetoes: [],
   resumesAs: "running",
   awaitsLease: false,
   lacksNodes: false,
@@ -58,7 +58,7 @@ test.each<[string, Partial<Situation>, string[]]>([
   ["right after it took the registration", { before: [unseen(SUBMITTED)], origin: "us" }, ["us"]],
   ["and removed", { before: [{ ...inTurn, membership: "removed" }] }, []],
 ])("a region that is lost %s", (_, given, holders) => {
-  expect(turnHolders(situation(given)).map(({ Region }) => Region)).toEqual(holders);
+  expect(cautionOf(situation(given)).holders.map(({ Region }) => Region)).toEqual(holders);
 });
 
 test("a hold outlasts the leader whatever its description says, and ends when the region answers", () => {

@@ -9,7 +9,7 @@
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";
-import { decideTurn, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
+import { decideTurn, isUnfinished, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 import type { Rollout } from "./whole-job.ts";
 
 /** A region is noticed to be gone a moment after it went. */
@@ -38,6 +38,8 @@ const WHY_HELD = {
 interface Hold extends RolloutHold {
   readonly Reason: keyof typeof WHY_HELD;
 }
+
+type Veto = "failed" | "reverted" | "superseded" | "stopped";
 
 /** Another region of the job. */
 export interface OtherRegion {
@@ -71,8 +73,8 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   readonly isOrderNew: boolean;
   /** The job has deployments, and instances to run. */
   readonly needsProof: boolean;
-  /** This region, if the version has failed here, and a scaling or a local start has made another deployment of it. */
-  readonly failedHere: string | undefined;
+  /** One, if the version has failed here, and a scaling or a local start has made another deployment of it. */
+  readonly ownVetoes: readonly Hold[];
   readonly awaitsLease: boolean;
   /** It has instances to run, and no node responds. Its scheduler may not have given up on those nodes yet. */
   readonly lacksNodes: boolean;
@@ -81,39 +83,77 @@ export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   readonly after: readonly OtherRegion[];
 }
 
+/** Everything that holds a version back only until it is proved. */
+interface Caution {
+  /** Rule 1. */
+  readonly holders: readonly Hold[];
+  /** Rule 2. What another region may have done to veto the version, the weightiest first. */
+  readonly vetoes: readonly Veto[];
+  /** The regions that a cover does not skip. */
+  readonly unskipped: readonly OtherRegion[];
+  /** Rule 3. */
+  readonly needsProof: boolean;
+  /** A drain left this region nothing to run, and the others have kept its turn. */
+  readonly resumesTurn: boolean;
+  readonly yieldsTurn: boolean;
+  readonly awaitsOrder: boolean;
+  /** A placement on a dead node proves nothing, and would count as a turn that the region has begun. */
+  readonly awaitsNodes: boolean;
+}
+
+const ONCE_PROVED: Caution = {
+  holders: [],
+  vetoes: ["reverted"],
+  unskipped: [],
+  needsProof: false,
+  resumesTurn: false,
+  yieldsTurn: false,
+  awaitsOrder: false,
+  awaitsNodes: false,
+};
+
+export function cautionOf(situation: Situation): Caution {
+  const { progress, strategy, before, after } = situation;
+  const others = [...before, ...after];
+  if ([progress, ...others.flatMap(({ last }) => last ?? [])].some(hasProved)) return ONCE_PROVED;
+  return {
+    holders: others.flatMap((it) => turnHeldBy(it, situation) ?? []),
+    vetoes: ["failed", "reverted", "superseded", "stopped"],
+    unskipped: others.filter((it) => isWaitedFor(it, situation)),
+    needsProof: situation.needsProof,
+    resumesTurn: isCoveredAfterTurn(situation) && situation.isOutdated,
+    yieldsTurn: situation.isCovered,
+    awaitsOrder: situation.isOrderNew && !!strategy?.MaxParallel,
+    awaitsNodes: situation.lacksNodes,
+  };
+}
+
 export function nextStep(situation: Situation): RolloutStep {
   const { deployment, strategy, before, after, release } = situation;
+  const { blocked, held, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
   const others = [...before, ...after];
-  const isProved = isProvedIn(situation);
-  const vetoes = others.flatMap((it) => vetoOf(it, situation, isProved) ?? []);
-  if (situation.failedHere !== undefined) vetoes.push({ Region: situation.failedHere, Reason: "failed" });
-  const isCoveredAfterTurn = deployment.Status === "blocked" && situation.progress.Placed && situation.isCovered;
-  // The other regions have kept the turn for this one, which a drain had left nothing to run.
-  if (isCoveredAfterTurn && situation.isOutdated && !isProved)
-    return { kind: "move", status: situation.resumesAs, description: DEPLOYMENT_DESCRIPTIONS.pendingForPeer };
-  const isPending = awaitsTurn(situation, isProved, vetoes);
-  const holders = isPending ? turnHolders(situation) : [];
+  const caution = cautionOf(situation);
+  if (caution.resumesTurn) return { kind: "move", status: situation.resumesAs, description: pendingForPeer };
+  const vetoes = [...others.flatMap((it) => vetoOf(it, situation, caution) ?? []), ...situation.ownVetoes];
+  const isPending = deployment.Status === "pending" || givesTurnBack(situation, caution, vetoes);
+  const [status, holders] = isPending ? ["pending", caution.holders] : [deployment.Status, []];
   const phaseFor = (it: OtherRegion): Phase => {
     // A region that keeps rejecting the job is not skipped like one that is away.
     if (it.phase === "away" && it.rejection !== undefined) return "failed";
     if (holders.some(({ Region }) => Region === it.name)) return "running";
-    return isSkipped(it, isProved, situation) ? "away" : it.phase;
+    return isSkipped(it, caution) ? "away" : it.phase;
   };
   const step = decideTurn({
-    status: isPending ? "pending" : deployment.Status,
+    status,
     maxParallel: strategy?.MaxParallel ?? 0,
     // A cover puts the region last, but a turn that it has had does not come after a failure for that.
-    onFailure: strategy?.OnFailure || (isCoveredAfterTurn ? "fail_local" : ""),
+    onFailure: strategy?.OnFailure || (isCoveredAfterTurn(situation) ? "fail_local" : ""),
     before: before.map(phaseFor),
     after: after.map(phaseFor),
   });
   const rejections = others.flatMap(({ name, rejection }) =>
     rejection === undefined ? [] : `region "${name}" refused the job: ${rejection}`,
   );
-  const stay = (status: "pending" | "blocked", texts: string[], holds: Hold[] = []): RolloutStep => {
-    return { kind: "move", status, description: texts.join("; "), holds };
-  };
-  const { blocked, held, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
 
   if (step.kind === "fail") return { ...step, description: [step.description, ...rejections].join("; ") };
   if (isPending) {
@@ -122,92 +162,101 @@ export function nextStep(situation: Situation): RolloutStep {
     const remedy = `${release} the deployment to continue, or register another version`;
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
     // A region that was skipped, or has a new leader, must first learn what the later ones have made of the version.
-    const awaitsReports =
-      others.some((it) => it.isAwaited) || (situation.isOrderNew && !isProved && !!strategy?.MaxParallel);
+    const awaitsReports = others.some((it) => it.isAwaited) || caution.awaitsOrder;
     if (step.kind === "wait" || situation.awaitsLease || awaitsReports) return stay("pending", [pendingForPeer]);
-    // A placement on a dead node proves nothing, and would count as a turn that the region has begun.
-    return situation.lacksNodes && !isProved
-      ? stay("pending", [pendingForPeer, "no node of this region responds"])
-      : step;
+    return caution.awaitsNodes ? stay("pending", [pendingForPeer, "no node of this region responds"]) : step;
   }
-  if (step.kind === "wait") return deployment.Status === "blocked" ? stay("blocked", [blocked, ...rejections]) : step;
-  if (step.status === "unblocking" && situation.needsProof && !isProved) {
-    if (situation.isOutdated) return stay("pending", [pendingForPeer]);
-    return stay("blocked", [blocked, "no region has proved this version", "unblock the deployment to accept it"]);
-  }
-  if (step.status !== "successful") return step;
+  if (step.kind === "wait") return status === "blocked" ? stay("blocked", [blocked, ...rejections]) : step;
+  if (step.status === "unblocking") return caution.needsProof ? withoutProof(situation) : step;
   const skipped = others
     .filter((it) => phaseFor(it) === "away")
     .map((it) => `region "${it.name}" ${WHY_SKIPPED[it.cover ?? it.membership]}, and was skipped`);
   return { ...step, description: [step.description, ...skipped].join("; ") };
 }
 
-function isProvedIn({ progress, before, after }: Situation): boolean {
-  return hasProved(progress) || [...before, ...after].some(({ last }) => last !== undefined && hasProved(last));
+function stay(status: "pending" | "blocked", texts: readonly string[], holds: readonly Hold[] = []): RolloutStep {
+  return { kind: "move", status, description: texts.join("; "), holds };
+}
+
+/** Rule 3. All turns are over. */
+function withoutProof({ isOutdated }: Situation): RolloutStep {
+  const { blocked, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
+  if (isOutdated) return stay("pending", [pendingForPeer]);
+  return stay("blocked", [blocked, "no region has proved this version", "unblock the deployment to accept it"]);
+}
+
+function isCoveredAfterTurn({ deployment, progress, isCovered }: Situation): boolean {
+  return deployment.Status === "blocked" && progress.Placed && isCovered;
 }
 
 /** A turn begins with its first placement. An operator's `unblock` overrules the holds. */
-function awaitsTurn(situation: Situation, isProved: boolean, vetoes: readonly Hold[]): boolean {
-  const { deployment, progress, holds, storesHolds, isCovered, needsProof } = situation;
-  if (deployment.Status !== "running") return deployment.Status === "pending";
-  const mayWait = storesHolds && holds.length === 0 && !progress.Placed && !progress.Idle;
-  return mayWait && needsProof && (vetoes.length > 0 || (isCovered && !isProved));
+function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: readonly Hold[]): boolean {
+  const { deployment, progress, holds, storesHolds, needsProof } = situation;
+  const isAboutToBegin = deployment.Status === "running" && !progress.Placed && !progress.Idle;
+  return isAboutToBegin && storesHolds && holds.length === 0 && needsProof && (vetoes.length > 0 || yieldsTurn);
+}
+
+/** A covered region is skipped, unless it has already run the version. */
+function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
+  const { cover, phase, last } = region;
+  const hasRun = (phase === "done" || phase === "over") && !last?.Idle;
+  return cover !== undefined && !hasRun && !unskipped.includes(region);
 }
 
 /**
- * A covered region is not waited for, unless it is trying an unproved version, which may be why it is covered. One that
- * has placed nothing gives its turn back, if the log version allows that. Covered regions take turns among themselves,
- * and before the second turn of a region that had nothing to run.
+ * An unproved version may be why the region that tries it is covered. A region that has placed nothing gives its turn
+ * back, if the log version allows that. Covered regions take turns among themselves, and before the second turn of a
+ * region that had nothing to run.
  */
-function isSkipped(region: OtherRegion, isProved: boolean, situation: Situation): boolean {
-  const { deployment, storesHolds, isCovered, before } = situation;
+function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
   const { cover, phase, last } = region;
   const goesFirst = deployment.Status === "blocked" || (isCovered && before.includes(region));
-  if (cover === undefined || (goesFirst && !isProved && cover !== "no-nodes")) return false;
-  if (phase === "done" || phase === "over") return last?.Idle ?? false;
-  return isProved || !(phase === "failed" || (phase === "running" && (last?.Placed || storesHolds)));
+  const isTrying = phase === "running" && (last?.Placed || storesHolds);
+  return isTrying || phase === "failed" || (goesFirst && cover !== "no-nodes");
 }
 
-/** Rule 1. The regions that keep their turn although they are gone. */
-export function turnHolders(situation: Situation): Hold[] {
-  const { before, after } = situation;
-  return (isProvedIn(situation) ? [] : [...before, ...after]).flatMap((it): Hold[] => {
-    if (it.cover && it.phase === "done" && it.last?.Placed) return [{ Region: it.name, Reason: "drained" }];
-    if (wasLostInTurn(it, situation)) return [{ Region: it.name, Reason: "lost" }];
-    return it.phase === "away" && it.mayBeRunning && before.includes(it)
-      ? [{ Region: it.name, Reason: "unheard" }]
-      : [];
-  });
+/** Rule 1. Set if the region keeps its turn although it is gone. */
+function turnHeldBy(region: OtherRegion, situation: Situation): Hold | undefined {
+  const { name: Region, cover, phase, last, mayBeRunning } = region;
+  if (cover && phase === "done" && last?.Placed) return { Region, Reason: "drained" };
+  if (wasLostInTurn(region, situation)) return { Region, Reason: "lost" };
+  const isUnheard = phase === "away" && mayBeRunning && situation.before.includes(region);
+  return isUnheard ? { Region, Reason: "unheard" } : undefined;
 }
 
 function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
-  const { holds, strategy, origin, submitTime, before, after } = situation;
+  const { strategy, origin, submitTime, before, after } = situation;
   const { name, membership, phase, isSilent, last, unreachableSince, cover } = region;
-  if (cover === "no-nodes" && !isSilent) return phase === "running" && last?.Placed === true;
-  if (!isSilent || membership === "removed" || last?.Idle) return false;
-  if (holds.some(({ Region, Reason }) => Region === name && Reason === "lost")) return true;
+  if (!isSilent) return cover === "no-nodes" && phase === "running" && last?.Placed === true;
+  if (membership === "removed" || last?.Idle) return false;
+  if (isRecorded(region, situation, "lost")) return true;
   if ([...before, ...after].some((it) => it.last?.LostInTurn.includes(name))) return true;
   if (phase !== "away" && unreachableSince === undefined) return false;
   if (last !== undefined && phaseOf(last.Status) !== "waiting") return last.Status === "running";
   const turn = before.indexOf(region);
-  const ahead = before.slice(0, turn).filter((it) => it.phase === "waiting" || it.phase === "running");
+  const ahead = before.slice(0, turn).filter((it) => isUnfinished(it.phase));
   if (turn < 0 || ahead.length >= (strategy?.MaxParallel ?? 0)) return false;
   // Its turn had come, so it may have begun unseen if it ever had the version.
   return last !== undefined || name === origin || (unreachableSince ?? 0) > submitTime + NOTICED_WITHIN;
 }
 
-/** Rule 2. A revert counts against a proved version too. What was recorded stands while the region is not heard. */
-function vetoOf(region: OtherRegion, { holds, strategy }: Situation, isProved: boolean): Hold | undefined {
-  const { name: Region, membership, isSilent, isAhead, last } = region;
-  const isRecorded = (Reason: string) => isSilent && holds.some((it) => it.Region === Region && it.Reason === Reason);
+/** A recorded hold stands while its region is not heard. */
+function isRecorded({ name, isSilent }: OtherRegion, { holds }: Situation, reason: Hold["Reason"]): boolean {
+  return isSilent && holds.some(({ Region, Reason }) => Region === name && Reason === reason);
+}
+
+/** Rule 2. */
+function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution): Hold | undefined {
+  const { name: Region, membership, isAhead, last } = region;
   const hasFailed = last?.Status === "failed";
-  const vetoes: [Hold["Reason"], boolean | undefined][] = [
-    ["failed", !isProved && strategy?.OnFailure !== "fail_local" && (hasFailed || isRecorded("failed"))],
-    ["reverted", !hasFailed && (last?.Reverted || isRecorded("reverted"))],
-    ["superseded", !isProved && isAhead],
-    ["stopped", !isProved && ((last?.Status === "cancelled" && last.Placed) || isRecorded("stopped"))],
-  ];
-  const [Reason] = vetoes.find(([, holds]) => holds) ?? [];
+  const isKnown = (veto: Veto, isReported: boolean | undefined) => isReported || isRecorded(region, situation, veto);
+  const applies = {
+    failed: situation.strategy?.OnFailure !== "fail_local" && isKnown("failed", hasFailed),
+    reverted: !hasFailed && isKnown("reverted", last?.Reverted),
+    superseded: isAhead,
+    stopped: isKnown("stopped", last?.Status === "cancelled" && last.Placed),
+  };
+  const Reason = vetoes.find((veto) => applies[veto]);
   return membership === "removed" || Reason === undefined ? undefined : { Region, Reason };
 }
 

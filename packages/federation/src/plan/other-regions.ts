@@ -20,12 +20,14 @@ const AWAY_AFTER_MS = 15_000;
 /** By then the other regions have heard of a change of covers, and this one of any turn that began before it. */
 const ORDER_KNOWN_AFTER_MS = 2_000;
 
+/** The others skip a covered region, so it goes last. A draining one goes first of those, since nodes can return unseen. */
+const TURN_ORDER = { none: 0, draining: 1, "no-nodes": 2, unhealthy: 2 } as const;
+
 type Cover = OtherRegion["cover"];
 
 export function situationOf(view: FederationView, job: WholeJob, rollout: Rollout, isWanted: boolean): Situation {
   const covered = coveredRegions(view, job, rollout);
-  // The others skip a covered region, so it goes last. A draining one goes first of those, since nodes can return unseen.
-  const rank = ({ name }: NamedRegion) => (covered.get(name) === "draining" ? 1 : covered.has(name) ? 2 : 0);
+  const rank = ({ name }: NamedRegion) => TURN_ORDER[covered.get(name) ?? "none"];
   const order = job.regions.toSorted((a, b) => rank(a) - rank(b));
   const turn = order.findIndex(({ name }) => name === view.region);
   const others = order
@@ -36,13 +38,14 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
     position < turn || skippers.includes(name) ? "before" : "after",
   );
   const observed = [job.here, ...job.regions.map(({ name }) => view.peers.get(name)?.job(job.key))];
+  const hasFailedHere = rollout.progress.Status === "failed" && startsEarlier(job);
   return {
     ...rollout,
     submitTime: job.submitTime,
     isCovered: covered.has(view.region),
     isOrderNew: observed.some((it) => (it?.sameCoversForMs ?? Infinity) < ORDER_KNOWN_AFTER_MS),
     needsProof: isWanted && job.needsProof,
-    failedHere: rollout.progress.Status === "failed" && startsEarlier(job) ? view.region : undefined,
+    ownVetoes: hasFailedHere ? [{ Region: view.region, Reason: "failed" }] : [],
     awaitsLease: isWanted && awaitsHolder(view, job),
     lacksNodes: job.failover !== undefined && job.here.report.NoNodes && !rollout.progress.Idle,
     before,
@@ -123,7 +126,8 @@ function otherRegionOf(
   const isOrigin = (origin ?? view.region) === view.region;
   const peer = view.peers.get(name);
   const there = peer?.progress(job.key);
-  const isSilent = there === undefined || there.Rollout < Rollout;
+  const { Rollout: itsRollout = -1, Status = "" } = there ?? {};
+  const isSilent = itsRollout < Rollout;
   // A wiped region rejects every request, and says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
   const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
@@ -148,12 +152,9 @@ function otherRegionOf(
       mayBeRunning,
     };
   }
-  if (!isSilent && there.Rollout > Rollout) return { ...known, cover, phase: "over", isAhead: true };
-  if (!isSilent) return { ...known, cover, phase: phaseOf(there.Status) };
-  if (peer === undefined) {
-    const isAway = membership === "removed" || awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS;
-    return { ...known, phase: isAway ? "away" : "waiting" };
-  }
-  const isAway = there !== undefined && awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS;
-  return { ...known, cover, phase: isAway ? "away" : "waiting", isAwaited: there === undefined };
+  const isAhead = itsRollout > Rollout;
+  if (!isSilent) return { ...known, cover, isAhead, phase: isAhead ? "over" : phaseOf(Status) };
+  const phase = awaitedForMs(view, job, peer) >= DELIVERED_WITHIN_MS ? "away" : "waiting";
+  if (peer === undefined) return { ...known, phase: membership === "removed" ? "away" : phase };
+  return there === undefined ? { ...known, cover, phase: "waiting", isAwaited: true } : { ...known, cover, phase };
 }

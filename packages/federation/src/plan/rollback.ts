@@ -1,14 +1,14 @@
 // The turns of a rollback that replaces healthy instances. Pure. They follow the rollout's order and `max_parallel`. The
 // version is proved, so nothing holds a rollback, and a region that is away is skipped.
 import type { OtherRegion, Situation } from "./next-step.ts";
-import { decideTurn, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
+import { decideTurn, isActive, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 
 export function rollbackStep({ deployment, strategy, progress, before, after }: Situation): RolloutStep {
   const failsAll = strategy?.OnFailure === "fail_all" && progress.Status === "failed";
   const phaseFor = ({ phase, last }: OtherRegion): Phase => {
     if (phase === "failed") return phaseOf(last?.LocalStatus ?? "");
     // Such a region has yet to hear of the failure, and will roll back too.
-    return failsAll && ["waiting", "running", "done"].includes(phase) ? "waiting" : "over";
+    return failsAll && isActive(phase) ? "waiting" : "over";
   };
   return decideTurn({
     status: deployment.Status,

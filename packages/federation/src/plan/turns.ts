@@ -1,5 +1,5 @@
 // Whose turn it is in a rollout over several regions. Pure.
-import { DEPLOYMENT_DESCRIPTIONS } from "@steppe/model";
+import { DEPLOYMENT_DESCRIPTIONS, own } from "@steppe/model";
 import type { RolloutHold } from "@steppe/proto";
 
 /**
@@ -46,45 +46,48 @@ export const AFTER_BATCH: Readonly<Record<"complete" | "failed", RolloutStep>> =
 /** What this region's deployment does next. Each region decides for itself, from what the others report. */
 export function decideTurn({ status, maxParallel, onFailure, before, after }: Turns): RolloutStep {
   const others = [...before, ...after];
-  if (others.includes("failed")) {
-    if (onFailure === "fail_all") return FAIL;
-    if (onFailure === "" && before.includes("failed")) return FAIL;
-    // What is complete stays so until a user unblocks it: the regions no longer agree.
-    if (status === "blocked") return WAIT;
-  }
+  const failsWith = own({ fail_all: others, "": before }, onFailure);
+  if (failsWith?.includes("failed")) return FAIL;
   switch (status) {
     case "pending": {
-      const ahead = before.filter((it) => it === "waiting" || it === "running").length;
+      const ahead = before.filter(isUnfinished).length;
       const besides = after.filter((it) => it === "running").length;
       if (maxParallel > 0 && ahead + besides >= maxParallel) return WAIT;
       return { kind: "move", status: "running", description: DEPLOYMENT_DESCRIPTIONS.running };
     }
     case "blocked":
-      if (others.some((it) => it === "waiting" || it === "running")) return WAIT;
+      // After a failure the regions no longer agree, so a complete deployment waits for a user to unblock it.
+      if (others.some(isUnfinished) || others.includes("failed")) return WAIT;
       return { kind: "move", status: "unblocking", description: DEPLOYMENT_DESCRIPTIONS.unblocking };
     case "unblocking":
       // From here on only an outcome that all know of may come.
-      if (others.some((it) => it === "waiting" || it === "running" || it === "done")) return WAIT;
+      if (others.some(isActive)) return WAIT;
       return { kind: "move", status: "successful", description: DEPLOYMENT_DESCRIPTIONS.successful };
     default:
       return WAIT;
   }
 }
 
+const PHASES: Readonly<Record<string, Phase>> = {
+  initializing: "waiting",
+  pending: "waiting",
+  paused: "waiting",
+  running: "running",
+  blocked: "done",
+  failed: "failed",
+};
+
 /** The phase of a region that reports this status. */
 export function phaseOf(status: string): Phase {
-  switch (status) {
-    case "initializing":
-    case "pending":
-    case "paused":
-      return "waiting";
-    case "running":
-      return "running";
-    case "blocked":
-      return "done";
-    case "failed":
-      return "failed";
-    default:
-      return "over";
-  }
+  return own(PHASES, status) ?? "over";
+}
+
+/** The region's turn is still to come, or under way. */
+export function isUnfinished(phase: Phase): boolean {
+  return phase === "waiting" || phase === "running";
+}
+
+/** The region's deployment can still fail. */
+export function isActive(phase: Phase): boolean {
+  return isUnfinished(phase) || phase === "done";
 }

@@ -129,7 +129,7 @@ test.each<[string, Record<string, Report>, More, object]>([
     {},
     { kind: "keep" },
   ],
-  ["it cannot place", {}, { stuckForMs: 15_000 }, { kind: "stop", successor: "eu", isShort: true }],
+  ["it cannot place", {}, { stuckForMs: 15_000 }, { kind: "stop", successor: "eu", isStuck: true }],
   [
     "it places a part, and so did the other",
     { eu: { WasShort: true } },

@@ -52,7 +52,7 @@ function whileHeld(given: SingletonCase, { Ballot: ballot }: SingletonLease): Si
     kind: "stop",
     reason,
     successor,
-    isShort: false,
+    isStuck: false,
   });
   const isLater = ({ Vote }: SingletonReport) =>
     (Vote?.Ballot?.Epoch ?? 0) >= (ballot?.Epoch ?? 0) && !sameLease(Vote?.Ballot, ballot);

@@ -173,7 +173,7 @@ export class SingletonLeader {
           { ...ballot, Successor: step.successor },
           "stopping",
           step.reason,
-          this.#ifStored({ Short: step.isShort }),
+          this.#ifStored({ Short: step.isStuck }),
         );
       case "release": {
         const { isGranted, problems } = await quorum.release(withPause(this.#context.state, ballot));

@@ -11,7 +11,7 @@ import {
 } from "@steppe/state";
 import type { Pass } from "../pass.ts";
 import type { Wanted } from "./changes.ts";
-import { isCanarying, type JobRollout } from "./rollout.ts";
+import { isCanarying, isInstance, type JobRollout } from "./rollout.ts";
 import { Updates } from "./updates.ts";
 
 export interface GroupFailover {
@@ -60,7 +60,7 @@ export function failoverOf(
   const waitsForTurn = job.Version === jobView.rolloutVersion && !rollout.isStalled && !isDraining;
   const had = jobView.version(job.Version - 1)?.Stop ? 0 : (before.Count ?? 1);
   // A raised count can turn extra instances into the region's own. A later takeover adds to these inherited instances.
-  const inherited = allocations.filter((it) => runsSinceBefore(it, job)).length;
+  const inherited = allocations.filter((it) => isInstance(it) && it.CreateIndex < job.JobModifyIndex).length;
   const guaranteed = waitsForTurn ? Math.max(had + count - (group.Count ?? 1), inherited + count - own) : count;
   const isFallbackFailing = allocations.some((it) => it.Job.Version === fallback.Version && isUnreplacedFailure(it));
   const toFallback = new Updates(fallback);
@@ -97,21 +97,21 @@ export function fitsNoNode(pass: Pass, { active }: JobRollout, group: TaskGroup)
 
 /** A deployment's verdict is final, but an allocation that missed its healthy deadline may have run well since. */
 function hasRecovered(allocation: AllocationView, { Update }: TaskGroup, now: number): boolean {
-  const { ClientStatus, isHealthy, FailingChecks, TaskForms, ModifyTime } = allocation;
-  if (ClientStatus !== "running" || isHealthy !== false || FailingChecks?.Unhealthy || Update?.HealthCheck === "manual")
-    return false;
+  const { isHealthy, TaskForms, ModifyTime } = allocation;
+  if (!isPassing(allocation) || isHealthy !== false || Update?.HealthCheck === "manual") return false;
   const isSteady = now - ModifyTime >= (Update?.MinHealthyTime ?? 0);
   return Object.values(TaskForms).every(({ State, Restarts }) => Restarts === 0 || (State === "running" && isSteady));
 }
 
-function startsWell({ ClientStatus, isHealthy, FailingChecks, TaskForms, RescheduleTracker }: AllocationView): boolean {
+function startsWell(allocation: AllocationView): boolean {
+  const { isHealthy, TaskForms, RescheduleTracker } = allocation;
   const isFirstRun =
     RescheduleTracker === undefined && Object.values(TaskForms).every(({ Restarts }) => Restarts === 0);
-  return isFirstRun && ClientStatus === "running" && isHealthy === undefined && !FailingChecks?.Unhealthy;
+  return isFirstRun && isPassing(allocation) && isHealthy === undefined;
 }
 
-function runsSinceBefore({ terminal, isCanary, CreateIndex }: AllocationView, version: Job): boolean {
-  return !terminal && !isCanary && CreateIndex < version.JobModifyIndex;
+function isPassing({ ClientStatus, FailingChecks }: AllocationView): boolean {
+  return ClientStatus === "running" && !FailingChecks?.Unhealthy;
 }
 
 /** How to place the group's missing instance number `position`, counted from 0. Undefined if the instance must wait. */

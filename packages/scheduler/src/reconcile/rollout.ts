@@ -23,6 +23,26 @@ import { Updates } from "./updates.ts";
  */
 export type RolloutStatus = "none" | "running" | "paused" | "failed" | "done";
 
+/** What a deployment's status means to the scheduler. */
+interface Stage {
+  readonly status: RolloutStatus;
+  readonly isFrozen: boolean;
+  /** Undefined if the deployment's holds decide. */
+  readonly isStalled: boolean | undefined;
+}
+
+const STAGES: Readonly<Record<string, Stage>> = {
+  none: { status: "none", isFrozen: false, isStalled: false },
+  initializing: { status: "running", isFrozen: true, isStalled: false },
+  pending: { status: "paused", isFrozen: true, isStalled: undefined },
+  running: { status: "running", isFrozen: false, isStalled: false },
+  paused: { status: "paused", isFrozen: true, isStalled: false },
+  blocked: { status: "running", isFrozen: true, isStalled: true },
+  unblocking: { status: "running", isFrozen: true, isStalled: false },
+  failed: { status: "failed", isFrozen: true, isStalled: true },
+};
+const DONE: Stage = { status: "done", isFrozen: false, isStalled: false };
+
 /** The rollout as it applies to one task group. */
 export interface GroupRollout {
   readonly status: RolloutStatus;
@@ -69,7 +89,8 @@ export class JobRollout {
   constructor({ view, job, jobView }: Pass) {
     this.movesCounts = failoverPolicyOf(job) !== undefined || movesCounts(view, job);
     const latest = view.deployments.latest(job.Namespace, job.ID);
-    const own = latest !== undefined && latest.deployment === currentDeployment(view, job);
+    const current = latest?.deployment === currentDeployment(view, job) ? latest : undefined;
+    const { Status = "none", IsMultiregion = false, Holds = [] } = current?.deployment ?? {};
     const failed = latest?.deployment.IsMultiregion && latest.deployment.Status === "failed" ? latest : undefined;
     // Scaling or a local start creates a new version. That version must also wait for the region's turn, or it would
     // roll out an unproved or rejected registration.
@@ -78,19 +99,16 @@ export class JobRollout {
       logSupports(view.logVersion, "plan") &&
       job.Rollout === jobView.rollout &&
       (!job.Proved || failed !== undefined);
-    const isRegistered =
-      jobView.rolloutVersion === job.Version || isInDoubt || (own && latest.deployment.IsMultiregion);
+    const isRegistered = jobView.rolloutVersion === job.Version || isInDoubt || IsMultiregion;
     this.regional = jobView.rollout !== 0 && isRegistered && regionsOf(job).length > 1;
     this.#deploys = hasDeployments(job.Type);
-    this.active = own && latest.active ? latest.deployment : undefined;
-    this.status = own ? statusOf(latest) : "none";
-    this.waits = own ? isHeldByOthers(latest) : this.regional || rollsBackInTurn(view, jobView, failed);
-    this.isStalled =
-      this.status === "failed" ||
-      this.active?.Status === "blocked" ||
-      (this.active?.Status === "pending" && this.active.Holds.length > 0);
-    this.#isFrozen = this.movesCounts && own && this.status !== "done" && latest.deployment.Status !== "running";
-    this.takesTurns = this.regional && !this.#deploys && (own || needsTurn(jobView));
+    this.active = current?.active ? current.deployment : undefined;
+    const { status, isFrozen, isStalled = Holds.length > 0 } = own(STAGES, Status) ?? DONE;
+    this.status = status;
+    this.isStalled = isStalled;
+    this.#isFrozen = this.movesCounts && isFrozen;
+    this.waits = current ? isHeldByOthers(current) : this.regional || rollsBackInTurn(view, jobView, failed);
+    this.takesTurns = this.regional && !this.#deploys && (current !== undefined || needsTurn(jobView));
   }
 
   of(group: TaskGroup): GroupRollout {
@@ -117,8 +135,7 @@ function rollsBackInTurn({ logVersion }: StateView, { job }: JobView, failed: De
   if (failed?.deployment.ModifyIndex !== job.JobModifyIndex || !logSupports(logVersion, "regionalRollback"))
     return false;
   const updates = new Updates(job);
-  const isAtStake = (it: AllocationView) =>
-    !it.terminal && !it.isCanary && it.isHealthy && updates.of(it) === "destructive";
+  const isAtStake = (it: AllocationView) => isInstance(it) && it.isHealthy && updates.of(it) === "destructive";
   return [...failed.allocations].some((it) => it.Job.Multiregion?.Strategy?.MaxParallel && isAtStake(it));
 }
 
@@ -128,12 +145,6 @@ function needsTurn({ job, allocations }: JobView): boolean {
   return ![...allocations].some(({ Job }) => Job.Version === job.Version && Job.CreateIndex === job.CreateIndex);
 }
 
-function statusOf({ active, deployment }: DeploymentView): RolloutStatus {
-  if (deployment.Status === "failed") return "failed";
-  if (!active) return "done";
-  return deployment.Status === "paused" || deployment.Status === "pending" ? "paused" : "running";
-}
-
 /** Whether the allocation is an unpromoted canary of the active deployment. */
 export function isCanaryOf(allocation: AllocationView, { deploymentId }: GroupRollout): boolean {
   return deploymentId !== "" && allocation.DeploymentID === deploymentId && isCanary(allocation);
@@ -141,6 +152,11 @@ export function isCanaryOf(allocation: AllocationView, { deploymentId }: GroupRo
 
 export function isCanary(allocation: AllocationView): boolean {
   return allocation.isCanary;
+}
+
+/** Whether the allocation counts towards its group's count. */
+export function isInstance({ terminal, isCanary }: AllocationView): boolean {
+  return !terminal && !isCanary;
 }
 
 export function isCanarying(state: DeploymentState | undefined): boolean {
@@ -164,14 +180,17 @@ export function beginDeployment(
   { regional, status, waits }: JobRollout,
 ): Deployment {
   const canarying = Object.values(groups).filter(isCanarying);
+  const [Status, StatusDescription] = waits
+    ? ["pending", DEPLOYMENT_DESCRIPTIONS.pendingForPeer]
+    : ["running", describe(canarying)];
   return Deployment.create({
     ID: context.random.id(),
     Namespace: job.Namespace,
     JobID: job.ID,
     TaskGroups: groups,
     IsMultiregion: regional && status === "none",
-    Status: waits ? "pending" : "running",
-    StatusDescription: waits ? DEPLOYMENT_DESCRIPTIONS.pendingForPeer : describe(canarying),
+    Status,
+    StatusDescription,
     EvalPriority: evaluation.Priority,
   });
 }

@@ -85,6 +85,6 @@ export const ignorePause: Decide = withHolder(({ isPaused }, { region }) =>
 
 export const stopForAnyLoss: Decide = withHolder((_, { region, records }) =>
   [...records.values()].some(({ Unreachable }) => Unreachable)
-    ? { handover: { reason: "a voter is lost", successor: region, isShort: false } }
+    ? { handover: { reason: "a voter is lost", successor: region, isStuck: false } }
     : {},
 );
