@@ -108,8 +108,10 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
   const declared = job.newest.StoppedGlobally ? [] : (named?.Counts ?? []);
   const own = isCurrent ? reported : declared.map(({ Name, Count }) => ({ Name, Own: Count }));
   const groups = own.map(({ Name, Own: known }) => {
-    const Own = isReachable ? known : Math.max(known, ...countsKnownElsewhere(job, source.Region, Name));
     const running = isReachable ? reported.find((it) => it.Name === renamed(Name, own, reported)) : undefined;
+    // A region in its turn has yet to restore its count after a rollback elsewhere, but already keeps the instances.
+    const elsewhere = countsKnownElsewhere(job, source, Name);
+    const Own = Math.max(known, Math.min(Math.max(...elsewhere), isReachable ? (running?.Wanted ?? 0) : Infinity));
     // After a rollback, regions can have different names for one group.
     return GroupReport.create({ ...running, Name: renamed(Name, own, job.naming.Groups), Own: isPassive ? 0 : Own });
   });
@@ -124,7 +126,10 @@ function rowOf(source: RegionJobs, job: JobStatuses, isPassive: boolean): Row {
     Running: isReachable ? sum(reported, "Running") : 0,
     Healthy: isReachable ? sum(reported, "Healthy") : 0,
     LastRunning: isReachable ? 0 : sum(reported, "Running"),
-    TakenOver: reported.reduce((total, group) => total + extrasOf(group), 0),
+    TakenOver: (isCurrent && isReachable && !isPassive ? groups : reported).reduce(
+      (total, it) => total + extrasOf(it),
+      0,
+    ),
     Covers: local?.Covers.filter(({ Region }) => Region !== source.Region) ?? [],
     Blocked: reported.some(({ Blocked }) => Blocked),
     Differences: jobs === undefined ? [] : differences(local, named !== undefined, job.newest),
@@ -173,12 +178,16 @@ function reasonOf(
   return reasons.find(([, holds]) => holds)?.[0] ?? "unhealthy";
 }
 
-/** With failover, regions learn each other's counts. Some may have missed the last scaling before the region was lost. */
-function countsKnownElsewhere({ all, newest }: JobStatuses, region: string, group: string): number[] {
+/**
+ * With failover, regions learn each other's counts, though some may have missed the last scaling before the region was
+ * lost. Without it they know the counts of their own version, which only a region that responds can confirm.
+ */
+function countsKnownElsewhere({ all, newest }: JobStatuses, of: RegionJobs, group: string): number[] {
   if (newest.StoppedGlobally) return [];
   return all
-    .filter(({ source, Failover, Rollout }) => source.Contact === "reachable" && Failover && Rollout === newest.Rollout)
-    .flatMap(({ Named }) => Named.find(({ Region }) => Region === region)?.Counts ?? [])
+    .filter(({ source, Rollout }) => source.Contact === "reachable" && Rollout === newest.Rollout)
+    .filter(({ Failover }) => Failover || of.Contact === "reachable")
+    .flatMap(({ Named }) => Named.find(({ Region }) => Region === of.Region)?.Counts ?? [])
     .flatMap(({ Name, Count }) => (Name === group ? Count : []));
 }
 
