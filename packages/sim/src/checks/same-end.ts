@@ -17,12 +17,11 @@ export function hasUpdate({ commands }: { readonly commands: readonly OfUpdate[]
 
 /** Undefined if the plan has no such update. */
 export function withoutUpdate(plan: Plan): Plan | undefined {
-  const { failover, singleton } = plan;
-  const isOther = ({ isOfUpdate }: OfUpdate) => !isOfUpdate;
-  if (failover && hasUpdate(failover))
-    return { ...plan, failover: { ...failover, commands: failover.commands.filter(isOther) } };
-  if (singleton && hasUpdate(singleton))
-    return { ...plan, singleton: { ...singleton, commands: singleton.commands.filter(isOther) } };
+  for (const kind of ["failover", "singleton"] as const) {
+    const { commands = [], ...scenario } = plan[kind] ?? {};
+    if (hasUpdate({ commands }))
+      return { ...plan, [kind]: { ...scenario, commands: commands.filter((it) => !it.isOfUpdate) } };
+  }
   return undefined;
 }
 

@@ -4,6 +4,7 @@
 import { isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Deployment, Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
+import { MISFITS } from "../workload/misfits.ts";
 import type { Task, TaskNode } from "../world/task-node.ts";
 import type { Region, World } from "../world/world.ts";
 import { SAMPLE_MS } from "./history.ts";
@@ -46,7 +47,7 @@ export interface Facts {
   readonly known: ReadonlyMap<string, Known>;
   /** The sum of those counts, which no rollback takes below what the operator has asked for. */
   readonly total: number;
-  /** How many instances fit on its live nodes. */
+  /** How many instances of the revision that it would start fit on its live nodes. */
   readonly room: number;
   /** It has a leader, and all its processes are alive. */
   readonly isIntact: boolean;
@@ -85,6 +86,9 @@ export interface Facts {
   /** A local command has cancelled its deployment of the newest registration. */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
+  /** `canaries` and `placed` together. */
+  readonly live: readonly Instance[];
+  readonly canaries: readonly Instance[];
   /** Without canaries, as is `healthy`. */
   readonly placed: readonly Instance[];
   readonly healthy: number;
@@ -114,7 +118,8 @@ export function factsOf(
     const instances = [...(entry?.allocations ?? [])]
       .filter((it) => kindOf(it.TaskGroup) === group)
       .map((it) => instanceOf(it, nodes.find(({ nodeId }) => nodeId === it.NodeID)?.tasks.get(it.ID), kernel.nowMs));
-    const placed = instances.filter((it) => it.isPlaced && !it.isCanary);
+    const live = instances.filter(({ isPlaced }) => isPlaced);
+    const placed = live.filter(({ isCanary }) => !isCanary);
     const reaches = links.get(name) ?? [];
     const hears = withinTwoHops(links, name);
     const asked = model.askedOf(name);
@@ -140,10 +145,9 @@ export function factsOf(
     const hasGhost = nodes.some(({ life, nodeId }) => life === undefined && registered.get(nodeId)?.Status === "ready");
     const isRecovering =
       asked.spec.flaw === "" && placed.some((it) => it.awaitsRestart && it.revision === asked.spec.revision);
-    const isFlawed =
-      region.flaws.length > 0 ||
-      (asked.spec.flaw !== "" && !(hasFallback && model.scenario.rollout !== "at once")) ||
-      isRecovering;
+    const flaw = hasFallback && model.scenario.rollout !== "at once" ? "" : asked.spec.flaw;
+    const isFlawed = region.flaws.length > 0 || flaw !== "" || isRecovering;
+    const perNode = MISFITS.some((it) => it === flaw) ? 0 : Math.floor(options.nodeCpu / TASK_CPU);
     const deployment = deployments.latest("default", JOB_ID)?.deployment;
     const allDeployments = [...(deployments.ofJob("default", JOB_ID)?.entries ?? [])].map((it) => it.deployment);
     const isCanarying = Object.values(deployment?.TaskGroups ?? {}).some(
@@ -159,7 +163,7 @@ export function factsOf(
         sum([...known.values()], ({ least }) => least),
         group === "main" ? model.rollbackTotal : 0,
       ),
-      room: nodes.filter(({ life }) => life !== undefined).length * Math.floor(options.nodeCpu / TASK_CPU),
+      room: nodes.filter(({ life }) => life !== undefined).length * perNode,
       isIntact: links.has(name) && region.machines.every(({ life }) => life !== undefined),
       isAble: !isFlawed && !asked.isStopped && !hasGhost,
       hasSeveralClocks: region.servers.length > 1,
@@ -190,6 +194,8 @@ export function factsOf(
         asked.isPurged === true ||
         allDeployments.some((it) => it.JobVersion === entry?.rolloutVersion && it.Status === "cancelled"),
       instances,
+      live,
+      canaries: live.filter(({ isCanary }) => isCanary),
       placed,
       healthy: placed.filter(({ isHealthy }) => isHealthy).length,
       covers: covers.map((it) => it.Region),
@@ -237,13 +243,18 @@ function instanceOf(allocation: AllocationView, task: Task | undefined, nowMs: n
   };
 }
 
-export function hasCanary({ instances }: Facts): boolean {
-  return instances.some(({ isCanary, isPlaced }) => isCanary && isPlaced);
+export function ofRevision(instances: readonly Instance[], revision: number): Instance[] {
+  return instances.filter((it) => it.revision === revision);
 }
 
-/** A later registration does not name the region, which keeps what it runs. */
-export function isDropped({ name, asked }: Facts, all: readonly Facts[]): boolean {
-  return all.some((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
+/** Whether another sample's list has the instance. */
+export function isAmong({ id }: Instance, instances: readonly Instance[]): boolean {
+  return instances.some((it) => it.id === id);
+}
+
+/** The regions with a later registration that drops this one. Such a registration is never delivered to it. */
+export function droppersOf({ name, asked }: Facts, all: readonly Facts[]): Facts[] {
+  return all.filter((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {
@@ -252,12 +263,10 @@ export function sum<T>(items: readonly T[], of: (item: T) => number): number {
 
 /** An instance is shown by its revision, with `c` if it is a canary and `?` if it is not healthy. */
 export function describeFacts(all: readonly Facts[]): string {
-  const describe = ({ name, own, asked, instances, covers, deployment }: Facts) => {
+  const describe = ({ name, own, asked, live, covers, deployment }: Facts) => {
     const { Status = "successful", Holds = [] } = deployment ?? {};
     const rollout = Status === "successful" ? [] : [Status, ...Holds.map((it) => `${it.Region} ${it.Reason}`)];
-    const shown = instances
-      .filter(({ isPlaced }) => isPlaced)
-      .map((it) => `${it.revision}${it.isCanary ? "c" : ""}${it.isHealthy ? "" : "?"}`);
+    const shown = live.map((it) => `${it.revision}${it.isCanary ? "c" : ""}${it.isHealthy ? "" : "?"}`);
     const wish = asked.isStopped ? "stopped" : `${own} of revision ${asked.spec.revision}`;
     return `${name} (${[wish, ...rollout].join(", ")}) [${shown.join(" ")}]${covers.length > 0 ? ` covers ${covers}` : ""}`;
   };

@@ -81,10 +81,12 @@ export class History {
     return false;
   }
 
-  /** A majority cannot reach it, or it has no node. A `judge` counts the regions that it knows, and its failed ones reach nobody. */
+  /** A majority cannot reach it, or it has no node. A `judge` counts the regions that it knows, and those that it knows to be failed reach nobody. */
   isLost({ reaches, room }: Facts, judge?: Facts): boolean {
     const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
-    const against = voters.filter(({ name }) => judge?.failed.includes(name) || !reaches.includes(name));
+    const told = this.now.filter(({ name }) => judge?.mayReach.includes(name));
+    const failed = [judge, ...told].flatMap((it) => it?.failed ?? []);
+    const against = voters.filter(({ name }) => failed.includes(name) || !reaches.includes(name));
     return against.length > voters.length / 2 || room === 0;
   }
 

@@ -46,6 +46,8 @@ export class Model {
   open: Write | undefined;
   /** From a rollback until the next command: the least total that any command has asked for. Otherwise 0. */
   rollbackTotal = 0;
+  /** The last command that was applied to its own region only. */
+  #lastLocal: Write | undefined;
   #leastTotal = Infinity;
   readonly #world: World;
   readonly scenario: Scenario;
@@ -96,7 +98,7 @@ export class Model {
     const isAccepted = await send();
     this.observe();
     this.open = undefined;
-    if (isAccepted && ![...this.writes.values()].includes(write)) this.#applyLocally(write);
+    if (isAccepted && ![...this.writes.values(), this.#lastLocal].includes(write)) this.#applyLocally(write);
     const { write: newest } = this.askedOf(origin.name);
     const counts = this.#world.regions.map(({ name }) =>
       this.countOf(this.after(newest, this.askedOf(name), name), name),
@@ -160,9 +162,11 @@ export class Model {
     });
   }
 
-  #applyLocally({ effect, origin: { name } }: Write): void {
+  #applyLocally(write: Write): void {
+    const { name } = write.origin;
+    this.#lastLocal = write;
     const before = this.askedOf(name);
-    this.#asked.set(name, { ...effect(before, name), write: before.write });
+    this.#asked.set(name, { ...write.effect(before, name), write: before.write });
   }
 }
 

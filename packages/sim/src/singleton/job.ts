@@ -91,6 +91,11 @@ export function isFlawed(job: Job): boolean {
   return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
 }
 
+/** A version that fits no node may still have a `large` group that does. */
+export function crashes(job: Job): boolean {
+  return job.TaskGroups[0]?.Tasks[0]?.Env.FLAW === "crashes";
+}
+
 /** The time that a launch is for, since the start of the simulation. One that is made up for may have a later second in its ID. */
 export function launchMs({ ID }: Job): number {
   const ms = Number(ID.split("-").at(-1)) * 1000 - START_NS / MILLISECOND;

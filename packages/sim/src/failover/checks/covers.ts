@@ -1,5 +1,5 @@
 // Counts move only for a reason, and only where a majority can see it.
-import { type Facts, hasCanary } from "../facts.ts";
+import { type Facts, isAmong } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import type { Asked } from "../model.ts";
 
@@ -11,7 +11,7 @@ export function* takeover(history: History, groups: readonly History[]): Iterabl
     const { name, covers, placed } = region;
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
-      const isOrdered = history.hasLasted(other, 0, (it) => it.isDraining || it.isFailed);
+      const isOrdered = history.hasLasted(other, 0, isOrderedOut);
       // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
@@ -21,21 +21,30 @@ export function* takeover(history: History, groups: readonly History[]): Iterabl
       if (!isOrdered && !isEarlyByClocks && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
-    if (placed.length <= before.placed.length) continue;
     // An instance that is kept for the total, after a failback or a move of counts, is replaced like any other.
-    if (placed.every((it) => it.isRescheduled || before.placed.some(({ id }) => id === it.id))) continue;
-    const earlier = history.whileIntact(name, RECOVER_MS).filter((it) => it.placed !== placed);
-    if (earlier.some((it) => it.covers.length === 0 && it.placed.length >= placed.length)) continue;
-    const hasReason = (it: Facts) => it.covers.length > 0 || hasCanary(it);
-    if (!history.of(name, NOTICE_MS).some((it) => hasReason(it) || it.own >= placed.length))
+    if (placed.length <= Math.max(before.placed.length, keptOf(before, region))) continue;
+    const earlier = history.whileIntact(name, RECOVER_MS).slice(0, -1);
+    const kept = earlier.filter((it) => it.covers.length === 0).map((it) => it.placed.length);
+    const lately = history.of(name, NOTICE_MS);
+    const hasReason = lately.some((it) => it.covers.length > 0 || it.canaries.length > 0);
+    if (!hasReason && placed.length > Math.max(...kept, ...lately.map(({ own }) => own)))
       yield `${name} starts extra instances, and covers no region`;
   }
 }
 
+export function isOrderedOut({ isDraining, isFailed }: Facts): boolean {
+  return isDraining || isFailed;
+}
+
+function keptOf(before: Facts, { placed }: Facts): number {
+  return placed.filter((it) => it.isRescheduled || isAmong(it, before.placed)).length;
+}
+
 /** A region that flaps, is unhealthy, is behind or runs a reverted revision gets nothing back. */
 export function* failback(history: History): Iterable<string> {
-  for (const [before, { name, covers, asked, lastStop }] of history.steps) {
-    if (asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop) continue;
+  for (const [before, region] of history.steps) {
+    if (wasStopped(before, region)) continue;
+    const { name, covers, asked } = region;
     const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
     const isWell = (it: Facts) => {
       const good = it.placed.filter(({ seemsHealthy }) => seemsHealthy);
@@ -58,6 +67,10 @@ export function* failback(history: History): Iterable<string> {
         yield `${name} fails back to ${other}, which has an older registration`;
     }
   }
+}
+
+export function wasStopped(before: Facts, { asked, lastStop }: Facts): boolean {
+  return asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop;
 }
 
 /** Without a majority a region changes nothing. It may end its own drain, and so return to its own count. */

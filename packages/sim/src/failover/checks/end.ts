@@ -1,21 +1,14 @@
 // How a run has to end. Nobody repairs a bad update first.
-import { hasUpdate } from "../../checks/same-end.ts";
 import { type Facts, sum } from "../facts.ts";
 import { type History, outdated } from "../history.ts";
 
 /** Every region runs its own count, healthy. Where an update was given up, an earlier revision may do that. */
 export function isAsAsked(history: History, isSide: boolean): boolean {
-  const { now, scenario } = history;
+  const { now } = history;
   if (now.some((it) => awaitsWrite(it, history)) || newestWrite(now) === 0) return false;
-  // Nobody promotes the canary of an update whose end is compared, so counts that have moved stay where they were.
-  if (hasUpdate(scenario) && now.some(awaitsPromotion))
-    return (
-      now.every((it) => it.covers.length === 0 && it.healthy === it.placed.length) &&
-      sum(now, (it) => it.healthy - it.own) === 0
-    );
   const isGivenUp = now.some((it) => hasGivenUp(it) || it.asked.write < newestWrite(now));
   const isHalted = (it: Facts) => isGivenUp && ["pending", "blocked", "failed"].includes(it.deployment?.Status ?? "");
-  const hasNoGoodRevision = (it: Facts) => !it.hasFallback && (it.asked.spec.flaw !== "" || isHalted(it));
+  const hasNoGoodRevision = (it: Facts) => lacksGoodRevision(it, isHalted(it));
   // Such a region stays covered, and so does one whose revision an operator has reverted elsewhere. A removed group runs on.
   const mayExceed = now.some(
     (it) => hasNoGoodRevision(it) || wasRevertedByHand(it, history) || (isSide && isHalted(it)),
@@ -28,12 +21,22 @@ export function isAsAsked(history: History, isSide: boolean): boolean {
   );
 }
 
+/** `isHalted`: the region may not start its newest revision. */
+export function lacksGoodRevision({ hasFallback, asked }: Facts, isHalted: boolean): boolean {
+  return !hasFallback && (asked.spec.flaw !== "" || isHalted);
+}
+
+/** Such a turn lasts until the progress deadline. */
+export function isTryingFlaw({ asked, deployment }: Facts): boolean {
+  return asked.spec.flaw !== "" && deployment?.Status === "running";
+}
+
 export function hasGivenUp({ hasFailedDeployment, hasLeftRollout, asked }: Facts): boolean {
   return hasFailedDeployment || hasLeftRollout || asked.revertedFrom !== undefined;
 }
 
-export function awaitsPromotion({ instances }: Facts): boolean {
-  return instances.some((it) => it.isCanary && it.isPlaced && it.isHealthy);
+export function awaitsPromotion({ canaries }: Facts): boolean {
+  return canaries.some(({ isHealthy }) => isHealthy);
 }
 
 /** While a region is cut off, more than the total may run. */

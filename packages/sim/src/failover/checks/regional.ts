@@ -1,5 +1,5 @@
 // A region runs what was asked of it, and nothing but a new revision restarts an instance.
-import { type Facts, sum } from "../facts.ts";
+import { type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, RECOVER_MS } from "../history.ts";
 import { dbOf, revisionOf } from "../job.ts";
 
@@ -24,15 +24,10 @@ export function* version({ now, model, scenario }: History): Iterable<string> {
 /** An up-to-date instance stops only to lower the count. */
 export function* restart(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
-    const kept = new Set(placed.map(({ id }) => id));
-    const gone = before.placed.filter((it) => it.isHealthy && it.revision === asked.spec.revision && !kept.has(it.id));
+    const gone = ofRevision(before.placed, asked.spec.revision).filter((it) => it.isHealthy && !isAmong(it, placed));
     if (gone.length <= Math.max(0, before.placed.length - placed.length)) continue;
-    const isOther = (it: Facts) => it.asked.isStopped || it.asked.spec.revision !== asked.spec.revision;
-    if (
-      history.of(name, RECOVER_MS).some((it) => !it.isIntact) ||
-      history.of(name, NOTICE_MS).some((it) => isOther(it) || !it.isAble)
-    )
-      continue;
-    yield `${name} replaced a healthy allocation`;
+    const isSteady = (it: Facts) => it.isAble && it.asked.spec.revision === asked.spec.revision;
+    if (history.of(name, RECOVER_MS).every((it) => it.isIntact) && history.of(name, NOTICE_MS).every(isSteady))
+      yield `${name} replaced a healthy allocation`;
   }
 }

@@ -51,11 +51,7 @@ export function watchStatus(world: World, groups: readonly History[], fromMs: nu
 
 function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): Iterable<string> {
   const mostIn = (history: History, name: string) =>
-    Math.max(
-      ...history
-        .of(name, TIMEOUT_MS)
-        .map(({ instances }) => instances.filter((it) => it.isPlaced && it.seemsHealthy).length),
-    );
+    Math.max(...history.of(name, TIMEOUT_MS).map(({ live }) => live.filter((it) => it.seemsHealthy).length));
   const mostOf = (name: string) => sum(groups, (history) => mostIn(history, name));
   for (const { Region, Healthy } of Regions)
     if (Healthy > mostOf(Region))

@@ -1,20 +1,19 @@
 // The job keeps its total of healthy instances while there is a way to.
-import { type Facts, sum } from "../facts.ts";
+import { droppersOf, type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
+import { wasStopped } from "./covers.ts";
+import { isTryingFlaw, lacksGoodRevision } from "./end.ts";
 
 /** No failback, drain or move of counts stops a healthy instance that the total needs. */
 export function* stop(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, instances, placed, asked, own } = region;
-    const stopped = instances.filter(
-      (it) => it.isStopped && before.placed.some((was) => was.id === it.id && was.isHealthy),
-    );
-    const replaced = placed.filter(({ id }) => !before.instances.some((was) => was.id === id)).length;
-    if (stopped.length === 0 || placed.length >= before.placed.length) continue;
+    const healthy = before.placed.filter(({ isHealthy }) => isHealthy);
+    const stopped = instances.filter((it) => it.isStopped && isAmong(it, healthy));
+    const replaced = placed.filter((it) => !isAmong(it, before.instances)).length;
+    if (placed.length >= before.placed.length || wasStopped(before, region)) continue;
     const lately = history.of(name, NOTICE_MS);
-    const promoted = placed.filter(({ id }) =>
-      lately.some((was) => was.instances.some((it) => it.isCanary && it.id === id)),
-    );
+    const promoted = placed.filter((it) => lately.some(({ canaries }) => isAmong(it, canaries)));
     // A canary that was just promoted replaces one instance, and the update, whose `max_parallel` is 1, one more.
     const isUpdate = stopped.every(({ revision }) => revision !== asked.spec.revision);
     if (isUpdate && stopped.length <= promoted.length + Math.min(replaced, 1)) continue;
@@ -23,15 +22,11 @@ export function* stop(history: History): Iterable<string> {
       const moved = sum(others, ([other, { least }]) => Math.max(0, least - (was.known.get(other)?.most ?? 0)));
       return moved === 0 ? was.own > own : was.own - own - moved >= stopped.length - replaced;
     };
-    const isLowered = history.model.rollbackTotal === 0 && lately.some(isLoweredSince);
-    if (asked.isStopped || region.lastStop !== before.lastStop || isLowered) continue;
+    if (history.model.rollbackTotal === 0 && lately.some(isLoweredSince)) continue;
     // A rolling update may have one instance down.
-    const isUpdating =
-      outdated(region) > 0 && placed.some((it) => !it.isHealthy && it.revision === asked.spec.revision);
+    const isUpdating = outdated(region) > 0 && ofRevision(placed, asked.spec.revision).some((it) => !it.isHealthy);
     const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
-    // A registration that drops the region sets the job's total, but is never delivered to that region.
-    const dropping = history.now.filter((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
-    const total = Math.min(...[...lately, ...dropping].map((it) => it.total));
+    const total = Math.min(...[...lately, ...droppersOf(region, history.now)].map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
 }
@@ -55,11 +50,10 @@ export function* total(history: History): Iterable<string> {
   // What an update adds waits for its turn, unless a region is covered and a proved revision can stand in. A bad revision
   // keeps the instances that it is tried on until its progress deadline.
   const isCovering = now.some(({ covers }) => covers.length > 0);
-  const isUndecided = ({ awaitsTurn, hasFailedDeployment, hasFallback, deployment, asked, reaches }: Facts) =>
-    hasFallback
-      ? (awaitsTurn && !isCovering) ||
-        (asked.spec.flaw !== "" && deployment?.Status === "running" && reaches.length > 0)
-      : awaitsTurn || hasFailedDeployment || asked.spec.flaw !== "";
+  const isUndecided = (it: Facts) =>
+    lacksGoodRevision(it, it.awaitsTurn || it.hasFailedDeployment) ||
+    (it.awaitsTurn && !isCovering) ||
+    (isTryingFlaw(it) && it.reaches.length > 0);
   if (now.some(isUndecided)) return;
   for (const members of history.majorities()) {
     const takers = members.filter(({ name }) => members.every(({ asked }) => name in asked.spec.counts));

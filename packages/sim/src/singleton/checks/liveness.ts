@@ -4,7 +4,7 @@ import type { MissedLaunch } from "@steppe/proto";
 import { START_NS } from "../../kernel/life.ts";
 import { describeRun, isRunning, type TaskRun } from "../../world/lease-node.ts";
 import type { Region, World } from "../../world/world.ts";
-import { isFlawed, JOB_ID, launchMs, PERIOD_MS, revisionOf } from "../job.ts";
+import { crashes, isFlawed, JOB_ID, launchMs, PERIOD_MS, revisionOf } from "../job.ts";
 import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
@@ -86,7 +86,7 @@ export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario
   // A region whose update has failed or is held runs the last proved version, and need not run a group that the update adds.
   const { Status, Holds = [] } = state?.deployments.latest("default", JOB_ID)?.deployment ?? {};
   const isHalted = Status === "failed" || Holds.length > 0 || (Status === "blocked" && regions.some(hasFailed));
-  const isRight = (it: TaskRun) => !isFlawed(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
+  const isRight = (it: TaskRun) => !crashes(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
   const isOwed = (group: string) => !isHalted || group !== "large";
   const count = job.TaskGroups.filter(({ Name }) => isOwed(Name)).reduce((sum, { Count = 1 }) => sum + Count, 0);
   return count > 0 && running.filter(({ group }) => isOwed(group)).length === count && running.every(isRight)
