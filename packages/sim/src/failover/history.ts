@@ -50,6 +50,7 @@ export class History {
         it.isFailed,
         it.asked,
         it.awaitsTurn,
+        it.hasFailedDeployment,
         outdated(it),
       ]),
     );

@@ -80,7 +80,8 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
   await watchUntil(calmMs + CALM_LEAST_MS);
   const isCompared = hasUpdate(scenario);
   while (!hasFailed() && !isSettled() && kernel.nowMs < calmMs + CALM_MOST_MS) {
-    for (const { name } of isCompared ? [] : history.now.filter(awaitsPromotion))
+    const waiting = groups.flatMap(({ now }) => now.filter(awaitsPromotion)).map(({ name }) => name);
+    for (const name of isCompared ? [] : new Set(waiting))
       operator.give({ kind: "promote", region: name, atMs: kernel.nowMs });
     await watchUntil(kernel.nowMs + TEND_MS);
   }

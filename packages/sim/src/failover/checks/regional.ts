@@ -24,7 +24,10 @@ export function* version({ now, model, scenario }: History): Iterable<string> {
 /** An up-to-date instance stops only to lower the count. */
 export function* restart(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
-    const gone = ofRevision(before.placed, asked.spec.revision).filter((it) => it.isHealthy && !isAmong(it, placed));
+    // A deployment that fails takes back the instances that it has not yet seen to be healthy.
+    const known = history.of(name, NOTICE_MS)[0]?.placed.filter(({ isHealthy }) => isHealthy) ?? [];
+    const healthy = ofRevision(before.placed, asked.spec.revision).filter((it) => it.isHealthy && isAmong(it, known));
+    const gone = healthy.filter((it) => !isAmong(it, placed));
     if (gone.length <= Math.max(0, before.placed.length - placed.length)) continue;
     const isSteady = (it: Facts) => it.isAble && it.asked.spec.revision === asked.spec.revision;
     if (history.of(name, RECOVER_MS).every((it) => it.isIntact) && history.of(name, NOTICE_MS).every(isSteady))

@@ -53,8 +53,8 @@ function holdsTurn(history: History, other: Facts, { name, asked, hears }: Facts
   if (origin === name && !hasHeard(history, name, other.name)) return false;
   if (origin === other.name && !hears.includes(origin) && history.isLost(start)) return false;
   if (turn.some((it) => it.asked.write === asked.write && failsAlone(history, it))) return false;
-  if (other.room > 0 && ofRevision(other.live, revision).length > 0) return true;
-  // A new registration of the revision begins the turns again.
+  if (!history.isLost(other) && ofRevision(other.live, revision).length > 0) return true;
+  // A new registration of the revision begins the turns again, without a region that is lost.
   return start.asked.write >= asked.write && !turn.some(hasPassedTurnOn);
 }
 
@@ -73,7 +73,7 @@ function retakesTurn(history: History, { name, asked }: Facts, from: Facts): boo
 /** Both have run a deployment of the same registration for long enough to notice, and in contact from its start. */
 function sharesTurn(history: History, region: Facts, other: Facts): boolean {
   const isInTurn = ({ deployment, asked }: Facts) =>
-    deployment?.Status === "running" && asked.write === region.asked.write;
+    deployment?.Status === "running" && asked.write === region.asked.write && asked.revertedFrom === undefined;
   return (
     [region, other].every(({ name }) => history.of(name, NOTICE_MS).every(isInTurn)) &&
     hasHeard(history, other.name, region.name, history.model.ageOf(region.asked.write))
