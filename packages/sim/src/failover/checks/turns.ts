@@ -24,8 +24,13 @@ export function* rollout(history: History): Iterable<string> {
     if (status === "running" || other.asked.write < region.asked.write) return false;
     return isStalled(other) || (hasGivenUp(other) && !(status === "pending" && failsAlone(history, other)));
   };
-  // Regions that all hear each other, and are between turns, have nothing to wait out.
-  const isBetweenTurns = now.every((it) => isInContact(it, history) && !history.of(it.name, NOTICE_MS).some(isInTurn));
+  // Regions that all hear each other, have the same registration and are between turns have nothing to wait out.
+  const isBetweenTurns = now.every(
+    (it) =>
+      isInContact(it, history) &&
+      it.asked.write === now[0]?.asked.write &&
+      !history.of(it.name, NOTICE_MS).some(isInTurn),
+  );
   const patienceMs = isBetweenTurns ? 2 * NOTICE_MS : Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS;
   // A turn lasts until every group has been updated, and the history is that of one group.
   const hasProgressed = (it: Facts) => history.of(it.name, patienceMs).some((was) => updatedIn(was) < updatedIn(it));
