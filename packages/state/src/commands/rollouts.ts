@@ -1,11 +1,22 @@
 // Registrations and global stops of multiregion jobs. Each region writes only to its own log: a write for other regions
 // stays in the outbox (`state.owed`) until they have it. `Rollout`, a timestamp, orders a job's writes.
 import { DAY, isRegionalJob, regionsOf } from "@steppe/model";
-import type { DeregisterJob, Outcome, OweAgain, OwedCopies, RegisterCopy, SettleCopies, StopCopy } from "@steppe/proto";
+import type {
+  DeregisterJob,
+  Job,
+  Outcome,
+  OweAgain,
+  OwedCopies,
+  RegisterCopy,
+  SettleCopies,
+  StopCopy,
+} from "@steppe/proto";
 import { type JobKey, jobKey } from "../changes.ts";
 import { logSupports } from "../log-version.ts";
 import type { State } from "../state.ts";
 import { done, refuse, type Step } from "../step.ts";
+import type { JobState } from "../tables/jobs.ts";
+import { failsOver } from "../wanted-count.ts";
 import { deregisterJob } from "./deregister-job.ts";
 import { keepLoweredCounts, keepMovedCounts } from "./failover.ts";
 import { termPassed } from "./lease.ts";
@@ -38,8 +49,7 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   const job = state.jobs.get(Namespace, ID);
   if (outcome.Refusal !== undefined || job === undefined) return outcome;
   if (replaced && command.Owed) keepMovedCounts(state, step, job, replaced, command.Owed);
-  // A move that was undone may be registered again, and then differs in no count from the registration before it.
-  if (replaced && logSupports(state.logVersion, "regionalRollback") && hasRestoredCounts(job, replaced))
+  if (replaced && logSupports(state.logVersion, "regionalRollback") && mayHideMove(state, job, replaced))
     keepLoweredCounts(state, step, job, replaced);
   job.rollout = Rollout;
   job.rolloutVersion = job.job.Version;
@@ -49,6 +59,15 @@ export function registerCopy(state: State, step: Step, command: RegisterCopy): O
   recordAndEnqueue(state, command.Owed && { ...command.Owed, Promoted: false }, Rollout);
   if (command.Owed?.Promoted) promoteRegistration(state, step, job, command.Owed.Regions);
   return { ...outcome, Rollout };
+}
+
+/**
+ * Whether a registration may move counts without differing from the registration before it. A move that was undone can be
+ * registered again. And without failover, a region does not know which counts the others have preserved.
+ */
+function mayHideMove(state: State, job: JobState, replaced: Job): boolean {
+  const hasPreserved = state.registrations.get(job.key)?.Write?.Counts.some(({ Since }) => Since !== undefined);
+  return hasRestoredCounts(job, replaced) || (hasPreserved === true && !failsOver(state, job.job));
 }
 
 /**
