@@ -1,4 +1,4 @@
-// `power-loss` and `corrupt` in a cluster of containers. The tests share it, in order.
+// The faults of disks in a cluster of containers. The tests share it, in order.
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -115,6 +115,39 @@ test("corrupt truncates a file in the volume of a service that is down", async (
 
   expect(damage).toMatchObject([{ path: expect.stringMatching(/incr\.aof$/), effect: "truncated" }]);
   await eventually(() => expect(cli("safe", "get", "order")).toBe(""));
+});
+
+test("a service's volume can be full, failing and slow, unless it is the user's own directory", async () => {
+  const write = [
+    "exec",
+    `${cluster.networkName}-compose-unsafe-1`,
+    "dd",
+    "if=/dev/zero",
+    "of=/data/file",
+    "count=1",
+    "conv=fsync",
+  ];
+  for (const [kind, error] of [
+    ["fill-disk", "No space left"],
+    ["fail-disk", "Input/output error"],
+  ] as const) {
+    const { id } = await cluster.apply(`${kind} unsafe`);
+    expect(() => docker(...write)).toThrow(error);
+    await cluster.undo(id);
+  }
+  await expect(cluster.apply("fail-disk shared")).rejects.toThrow("has no lossy disk");
+  const { id } = await cluster.apply("slow-disk unsafe -latency 1m");
+  docker(...write.toSpliced(1, 0, "--detach"));
+  await eventually(async () => {
+    await cluster.refresh();
+    expect(cluster.faults.at(-1)?.diskHits).toMatchObject([{ path: "/data/file", calls: 1 }]);
+  });
+
+  expect(await cluster.powerLoss("unsafe")).toContainEqual(
+    expect.objectContaining({ path: "/data/file", effect: "lost file" }),
+  );
+  await cluster.undo(id);
+  await cluster.restart("unsafe");
 });
 
 describe("a machine without power is silent", () => {

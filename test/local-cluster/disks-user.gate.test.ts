@@ -32,6 +32,8 @@ const ARGUMENTS = [
   "store.hcl",
   "-fault",
   "power-loss job:store -at 1s -for 1s",
+  "-fault",
+  "slow-disk job:store -latency 20ms -writes -at 0s",
   "-duration",
   "3s",
   "-report",
@@ -56,6 +58,7 @@ test("a run with power-loss mounts its disks, reports the lost bytes, and leaves
 
   expect(code, output).toBe(0);
   expect(output).toMatch(/On us\/client-1, .* lost or changed: .*store\/local\/synced \(lost writes, \d+ bytes\)/);
+  expect(output).toMatch(/calls? of the service met the fault, the last on .*local\/synced/);
   expect(readFileSync(join(home, "out/index.html"), "utf8")).toMatch(/Lost and changed files.*store\/local\/synced/s);
   await eventually(() => expect(processes()).toBe(""));
 });

@@ -1,9 +1,10 @@
-// `power-loss` and `corrupt` on the files of real tasks.
+// The faults of disks, on the files of real tasks.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runChaos } from "@steppe/chaos";
 import { Cluster } from "@steppe/cluster/testing";
 import { eventually } from "@steppe/runtime/internal";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -192,6 +193,47 @@ test("corrupt changes the chosen file of a machine that is down, and nothing tha
   expect([damaged.length, bytes > 0, filesIn(outside)["other.db"]]).toEqual([10 - bytes, true, "outside"]);
   await cluster.restart(NODE);
   await eventually(() => expect(fs.readFileSync(join(outside, "seen"))).toEqual(damaged));
+});
+
+test("a slow sync delays no other file, and a power loss takes what it was to save", async () => {
+  const { id } = await cluster.apply(`slow-disk ${NODE} -latency 1m`);
+  const meanwhile = `until [ -e ${outside}/go ]; do sleep 0.05; done; echo 1 >local/other`;
+  const local = await run("slow", `[ -e ${outside}/go ] || { echo data >local/wal; sync local/wal & ${meanwhile}; }`);
+  await eventually(async () => {
+    await cluster.refresh();
+    expect(cluster.faults[0]?.diskHits).toContainEqual(
+      expect.objectContaining({ path: expect.stringMatching(/wal$/) }),
+    );
+  });
+  fs.writeFileSync(join(outside, "go"), "");
+  await eventually(() => expect(filesIn(local)).toEqual({ wal: "data\n", other: "1\n" }));
+
+  const damage = await cluster.powerLoss(NODE);
+
+  expect(damage).toContainEqual(expect.objectContaining({ path: expect.stringMatching(/wal$/), effect: "lost file" }));
+  await cluster.undo(id);
+  await cluster.restart(NODE);
+});
+
+test("a slow, full or failing disk counts as a hit only if the service has met it", async () => {
+  const append = "dd if=/dev/zero of=local/wal bs=4k count=1 oflag=append conv=notrunc,fsync status=none";
+  await run("appender", `while sleep 0.05; do ${append} 2>>${outside}/errors; done`);
+  const faults = [
+    "slow-disk @ -latency 50ms",
+    "fill-disk @",
+    "fail-disk @ -files wal -count 1",
+    "fail-disk @ -files none",
+  ];
+  const steps = faults.map((it, n) => ({ do: it.replace("@", "job:appender"), atMs: 1_500 * n, forMs: 1_500 }));
+
+  const result = await runChaos(cluster, { steps, durationMs: 6_000 });
+
+  expect(result.faults.map(({ hasHit }) => hasHit)).toEqual([true, true, true, false]);
+  expect(result.faults[2]).toMatchObject({ allocations: [{ job: "appender" }], diskHits: [{ calls: 1 }] });
+  expect(result.notes).toContainEqual(expect.stringMatching(/-files none.* was met by nothing under test/));
+  expect(result.notes).toContainEqual(expect.stringContaining("add a `power-loss` after it"));
+  expect(filesIn(outside).errors).toMatch(/No space left on device.*Input\/output error/s);
+  expect(cluster.faults).toEqual([]);
 });
 
 test("a wiped machine gets a new lossy disk", async () => {

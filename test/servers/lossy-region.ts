@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { until } from "@steppe/runtime/internal";
 import { DiskServer } from "../../packages/cluster/src/disks/disk-server.ts";
-import type { Disk } from "../../packages/cluster/src/disks/disks.ts";
+import type { Disk, Impairment } from "../../packages/cluster/src/disks/disks.ts";
 import { type Machine, Machines } from "../support/machines.ts";
 import { put, startAll, untilHealthy } from "./replicated.ts";
 
@@ -36,6 +36,16 @@ export class LossyRegion implements AsyncDisposable {
   /** As the kernel does by itself after some time. */
   async sync(): Promise<void> {
     await this.#disks.change(this.servers.map(diskOf), { kind: "sync" });
+  }
+
+  /** Impairs the machines' disks until a few calls have met the fault. */
+  async impair(machines: readonly Machine[], impairment: Impairment): Promise<void> {
+    const rules = [{ ...impairment, id: 1, disks: machines.map(diskOf) }];
+    await until("the servers meet the fault", async () => {
+      const hits = await this.#disks.impair(rules, []);
+      return hits.reduce((sum, { calls }) => sum + calls, 0) >= (impairment.latencyMs ? 20 : 2);
+    });
+    await this.#disks.impair([], []);
   }
 
   /** With a seed, some of the unsynced data survives or is torn. */

@@ -5,11 +5,17 @@ import { expect, test } from "vitest";
 import { runSteppe } from "../support/steppe.ts";
 import { filesOf } from "./disk-faults.ts";
 import { LossyRegion } from "./lossy-region.ts";
-import { playPowerLosses } from "./majority-sync.ts";
+import { playImpairment, playPowerLosses } from "./majority-sync.ts";
 import { expectVariables, put, startAll, untilHealthy } from "./replicated.ts";
 
 test("a majority serves every acknowledged write after each of twelve power losses", () =>
   playPowerLosses(Array.from({ length: 12 }, (_, n) => 1000 * SEED + n)));
+
+test.for([
+  ["slow", { calls: ["sync"], latencyMs: 200 }],
+  ["full", { calls: ["allocate"] }],
+  ["failing", { calls: ["sync"] }],
+] as const)("three servers keep every acknowledged write on %s disks", ([, impairment]) => playImpairment(impairment));
 
 test.each(["majority", "journal"])(
   "with durability %s, a power loss just after the log was replaced does not leave NATS stuck",

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually, seededRandom, until } from "@steppe/runtime/internal";
 import { expect } from "vitest";
+import type { Impairment } from "../../packages/cluster/src/disks/disks.ts";
 import { call, type Json } from "../support/api.ts";
 import type { Machine } from "../support/machines.ts";
 import { LossyRegion } from "./lossy-region.ts";
@@ -37,6 +38,20 @@ export async function playPowerLosses(seeds: readonly number[], onLoss?: (loss: 
     onLoss?.(loss);
   }
   await untilHealthy(region.servers);
+}
+
+/** Impairs the disk of one server, and then those of all. A power loss of all follows, to show what the disks really have. */
+export async function playImpairment(impairment: Impairment): Promise<void> {
+  await using region = await LossyRegion.start(CONFIG);
+  const { servers } = region;
+  await using writers = new Writers(servers);
+  for (const victims of [servers.slice(0, 1), servers]) {
+    await region.impair(victims, impairment);
+    await Promise.all(servers.map((it) => returnAndServe(it, writers)));
+    await writers.untilAcknowledged(30);
+  }
+  await region.cutPower(servers);
+  await Promise.all(servers.map((it) => returnAndServe(it, writers)));
 }
 
 async function play(region: LossyRegion, writers: Writers, seed: number): Promise<PowerLoss> {

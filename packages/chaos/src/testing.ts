@@ -9,6 +9,7 @@ export type {
   ClientActivity,
   ContainerSample,
   ContainerTimeline,
+  Effort,
   Expectation,
   ExpectationKind,
   ExpectationResult,

@@ -3,20 +3,24 @@ import { createConnection } from "node:net";
 import type { Duplex } from "node:stream";
 import {
   type Corruption,
+  type Disk,
   type DiskChange,
   type DiskReply,
+  type DiskRule,
   type FileDamage,
   type LastWrite,
   outcomeOf,
   type PowerLossOptions,
+  type RuleHit,
   type Uncovered,
 } from "./disks/disks.ts";
 import { ActiveFaults, type Fault, type Outcome } from "./faults/active-faults.ts";
 import type { ComposeContainer, ComposeOptions, ComposeService } from "./faults/compose-services.ts";
+import { ImpairedDisks } from "./faults/impaired-disks.ts";
 import type { Joined } from "./faults/joined.ts";
 import {
   type FaultKind,
-  LOSSY_DISKS,
+  missingDisks,
   OPERATION_KINDS,
   OPERATIONS,
   type Operation,
@@ -96,7 +100,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   readonly containers: ContainerSettings | undefined;
   /** Undefined for a cluster of processes that was started without `network` or `latency`. */
   readonly network: NetworkSettings | undefined;
-  /** Whether it supports `power-loss`. */
+  /** Whether it supports `power-loss`, `slow-disk`, `fill-disk` and `fail-disk`. */
   readonly lossyDisks: boolean;
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
@@ -117,6 +121,9 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       links: this.links,
       apiProxy: this.apiProxy,
       containers,
+      impairedDisks: this.lossyDisks
+        ? new ImpairedDisks({ disksOf: (it) => this.lossyDisksOf(it), impair: (...args) => this.impairDisks(...args) })
+        : undefined,
       joined: () => this.joined,
       process: (id) => this.process(id),
       reserve: (ids, until) => this.reserve(ids, until),
@@ -159,6 +166,13 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** The operations that this kind of cluster supports. `check` may still reject one. */
   get operations(): readonly OperationKind[] {
     return OPERATION_KINDS.filter((kind) => this.#missingFor(kind) === undefined);
+  }
+
+  /** Updates the processes' states after changes from outside, such as `docker stop`, and the `diskHits` of faults. */
+  override async refresh(): Promise<void> {
+    await super.refresh();
+    // A lost disk server must not keep the operator from restarting the cluster. Its hits stay as they were.
+    if (!this.hasEnded) await this.#faults.context.impairedDisks?.refresh().catch(() => undefined);
   }
 
   /** Returns a process by its ID, such as `eu/server-1`. Throws if it does not exist. */
@@ -259,7 +273,13 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
       // Only a running container shows what it has mounted.
       gaps.push(losesPower && this.checkDisks ? await this.checkDisks(operation.target) : []);
     }
-    const { faults, stoppedAt } = await this.#apply(...operations);
+    const { impairedDisks } = this.#faults.context;
+    const crashing = operations.flatMap((it) =>
+      OPERATIONS[it.kind].outage === "crashed" && "target" in it ? it.target : [],
+    );
+    const apply = (): Promise<Outcome> => this.#apply(...operations);
+    const isHalting = crashing.length > 0 && impairedDisks?.isSlow;
+    const { faults, stoppedAt } = await (isHalting ? impairedDisks.halt(crashing, apply) : apply());
     const results = operations.map(async (operation, n) => ({
       fault: faults[n],
       ...(stoppedAt && { stoppedAt: stoppedAt.toISOString() }),
@@ -408,6 +428,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** `target` is a region, a process, or the machine of a Compose service. */
   protected abstract changeDisks(target: string, change: DiskChange): Promise<DiskReply>;
 
+  protected abstract lossyDisksOf(target: string): Promise<Disk[]>;
+
+  /** As `impair` of `DiskServer`. */
+  protected abstract impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
+
   /** Rejects if a machine of the target does not run on its lossy disks. Resolves as `uncovered` in `Performed`. */
   protected checkDisks?(target: string): Promise<Uncovered[]>;
 
@@ -437,13 +462,12 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   }
 
   #missingFor(kind: OperationKind): string | undefined {
-    const { needsContainers, needsNetwork, needsLossyDisks } = OPERATIONS[kind];
-    if (needsLossyDisks && !this.lossyDisks) return LOSSY_DISKS;
+    const { needsContainers, needsNetwork } = OPERATIONS[kind];
     if (needsContainers && this.containers === undefined) return "containers: use -docker, or ContainerCluster";
     if (needsNetwork && this.network === undefined) {
       return "a cluster with its own network: start it with -network or -docker, or with the library's network option";
     }
-    return undefined;
+    return missingDisks(kind, { ...this.containers, lossyDisks: this.lossyDisks });
   }
 
   /** The first region holds the tokens. If its data was deleted, the ledger could not even read what was lost. */

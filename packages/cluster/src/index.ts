@@ -14,7 +14,7 @@ export { type ClusterEvent, type ClusterStatus, Controls, type ProcessStatus } f
 export { type AnyCluster, type Recipe, runDaemon } from "./daemon/daemon.ts";
 export { readState } from "./daemon/state-file.ts";
 export { reap, takeDown } from "./daemon/take-down.ts";
-export { describeDamage } from "./disks/disks.ts";
+export { describeDamage, describeDiskHits } from "./disks/disks.ts";
 export { formatDuration, parseDuration } from "./duration.ts";
 export {
   ALL_OTHERS,
@@ -29,7 +29,7 @@ export {
   servicesNamed,
   shortName,
 } from "./faults/compose-services.ts";
-export { isFault, LOSSY_DISKS, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
+export { isFault, missingDisks, OPERATION_KINDS, OPERATIONS } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";
 export { formatOperation, parseOperation, readOperation } from "./faults/read-operation.ts";
 export { processesTargeted, splitByState } from "./faults/targets.ts";

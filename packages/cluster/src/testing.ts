@@ -7,7 +7,16 @@ export { ContainerCluster, type ContainerClusterState } from "./backends/docker/
 export type { ContainerOptions } from "./backends/docker/plan.ts";
 export { Cluster, type ClusterState } from "./backends/process/cluster.ts";
 export type { BaseCluster, CutOptions, NetworkSettings, Performed, Region } from "./base-cluster.ts";
-export type { Corruption, FileDamage, LastWrite, PowerLossOptions, Uncovered } from "./disks/disks.ts";
+export type {
+  Corruption,
+  DiskHit,
+  FailDiskOptions,
+  FileDamage,
+  LastWrite,
+  PowerLossOptions,
+  SlowDiskOptions,
+  Uncovered,
+} from "./disks/disks.ts";
 export type { Fault } from "./faults/active-faults.ts";
 export type {
   ComposeContainer,

@@ -27,6 +27,7 @@ import {
   type Violation,
   type WorkloadResult,
 } from "../schema/result.ts";
+import { effortOf } from "./effort.ts";
 
 export interface WorkloadHistory extends Guarantees {
   readonly name: string;
@@ -152,7 +153,12 @@ function relateToFaults(operation: Span, faults: readonly FaultTimes[]): string 
  * What the report shows of a history. `intervalMs` is the time between the operations of a client that keeps its rate, and
  * `durationMs` the length of the test.
  */
-export function workloadResult(judged: WorkloadJudgement, intervalMs: number, durationMs: number): WorkloadResult {
+export function workloadResult(
+  judged: WorkloadJudgement,
+  intervalMs: number,
+  durationMs: number,
+  faults: readonly FaultRecord[] = [],
+): WorkloadResult {
   const { history, longestLagMs } = judged;
   const { name, model, operations } = history;
   const byClient = new Map<string, Operation[]>();
@@ -165,7 +171,9 @@ export function workloadResult(judged: WorkloadJudgement, intervalMs: number, du
     name,
     model,
     clients,
-    ...(model === "exclusive" && { holderChanges: countHolderChanges(operations) }),
+    ...(model === "exclusive"
+      ? { holderChanges: countHolderChanges(operations) }
+      : { effort: effortOf(ofTest(operations, durationMs), faults) }),
     ...(longestLagMs !== undefined && { longestLagMs }),
   };
 }

@@ -12,7 +12,7 @@ export function describeSearch(search: SearchResult): string {
   const { finding, result, trials, seed } = search;
   const summary = finding === undefined ? describeCoverage(search) : describeFinding(finding, seed);
   const repeats = trials.flatMap((it) => (it.repeated ? `Trial ${it.number} was repeated alone: ${it.repeated}.` : []));
-  const text = printable([...summary, ...repeats].join("\n"));
+  const text = printable([...summary, ...repeats, ...search.notes.map((it) => `Note: ${it}`)].join("\n"));
   if (result === undefined) return text;
   if (search.verdict !== "passed") return `${describeResult(result)}\n\n${text}`;
   // In a search that passed, an inconclusive trial is a footnote.
@@ -88,10 +88,22 @@ function describePassed(passed: readonly Trial[]): string[] {
       .sort()
       .map((text) => `${String(hits.filter((it) => it === text).length).padStart(5)} × ${text}`),
     ...(misses === 0 ? [] : [`${counted(misses, "more step")} hit nothing under test.`]),
+    ...describeEfforts(passed),
     ...(changes.length === 0
       ? []
       : [`The role changed hands ${changed}, in ${changes.filter(Boolean).length} of these trials.`]),
   ];
+}
+
+function describeEfforts(passed: readonly Trial[]): string[] {
+  return (passed[0]?.efforts ?? []).map(({ workload }, n) => {
+    const efforts = passed.flatMap((it) => it.efforts[n] ?? []);
+    const total = (field: "operations" | "overlapping"): number => efforts.reduce((sum, it) => sum + it[field], 0);
+    const inFlight = efforts.flatMap((it) => it.inFlight);
+    const overlapping = `${counted(total("overlapping"), "acknowledged one")} overlapped`;
+    const atSteps = `${inFlight.filter(Boolean).length} of ${counted(inFlight.length, "step")} had some in flight`;
+    return `Workload ${workload} ran ${counted(total("operations"), "operation")}; ${overlapping}, and ${atSteps}.`;
+  });
 }
 
 function inSeconds(ms: number): string {

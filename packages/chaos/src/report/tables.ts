@@ -1,6 +1,7 @@
 // The page's tables: the exact figures behind the timeline.
 import { lengthOf, longest, type Outage, percentile } from "@steppe/checkers";
-import type { WriteCounts } from "@steppe/cluster";
+import { describeDiskHits, type WriteCounts } from "@steppe/cluster";
+import { describeEffort } from "../expectations/effort.ts";
 import {
   type ChaosResult,
   effectMsOf,
@@ -49,7 +50,13 @@ export function workloadTable({ workloads = [] }: ChaosResult): Content {
   const rows = workloads.flatMap(({ name, model, clients }) =>
     clients.map((it) => [`${name} (${model})`, it.name, it.ok, it.failed, it.unknown, it.error ?? "–"]),
   );
-  return longTable("clients", ["Workload", "Client", "Acknowledged", "Not done", "Unknown", "Last error"], rows);
+  const efforts = workloads.map(({ name, effort }) => effort && markup`<p>${name}: ${describeEffort(effort)}</p>`);
+  const clients = longTable(
+    "clients",
+    ["Workload", "Client", "Acknowledged", "Not done", "Unknown", "Last error"],
+    rows,
+  );
+  return clients && [efforts, clients];
 }
 
 export function probeTable(probes: readonly ProbeResult[]): Content {
@@ -106,6 +113,7 @@ export function faultTable(faults: readonly FaultRecord[]): Content {
         markup`<code>${text}</code>`,
         operations.map((it) => markup`<p class="faint"><code>${it}</code></p>`),
         error !== undefined && markup`<p class="violated">Failed: ${error}</p>`,
+        describeDiskHits(fault.diskHits ?? []).map((it) => markup`<p class="faint">${it}</p>`),
         fault.leaks?.map((it) => markup`<p class="unchecked">Had a way round it: ${it}</p>`),
       ],
       formatTime(effectMsOf(fault)),

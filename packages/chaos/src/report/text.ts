@@ -1,6 +1,7 @@
 import { join, posix } from "node:path";
 import { seconds } from "@steppe/checkers";
-import { describeDamage } from "@steppe/cluster";
+import { describeDamage, describeDiskHits } from "@steppe/cluster";
+import { describeEffort } from "../expectations/effort.ts";
 import type { HistoryCheck } from "../history/history-file.ts";
 import { type ChaosResult, type ExpectationResult, type FaultRecord, withoutIncidentals } from "../schema/result.ts";
 import { shellQuote } from "../shell-quote.ts";
@@ -18,7 +19,7 @@ export function describeResult(result: ChaosResult): string {
   const shown = withoutIncidentals(result);
   const { expectations, notes, report, durationMs } = shown;
   const sections = [
-    describeSteps(result.faults),
+    [...describeSteps(result.faults), ...(durationMs === 0 ? [] : describeWorkloads(result))],
     durationMs === 0 ? [] : expectations.flatMap(describeExpectation),
     notes.map((note) => `Note: ${note}`),
     [describeVerdict(shown), ...(report === undefined ? [] : describeReport(report))],
@@ -38,14 +39,23 @@ function describeSteps(steps: readonly FaultRecord[]): string[] {
   const lines = steps
     .slice(0, STEPS_SHOWN)
     .map((it) =>
-      [formatStep(it, HITS_SHOWN), ...describeWrites(it), ...describeDamage(it.damage ?? [])].join(
-        `\n${" ".repeat(STATUS_WIDTH)}`,
-      ),
+      [
+        formatStep(it, HITS_SHOWN),
+        ...describeWrites(it),
+        ...describeDamage(it.damage ?? []),
+        ...describeDiskHits(it.diskHits ?? []),
+      ].join(`\n${" ".repeat(STATUS_WIDTH)}`),
     );
   const rest = steps.slice(STEPS_SHOWN);
   const misses = rest.filter(({ hasHit }) => hasHit === false);
   if (rest.length > 0) lines.push(`and ${rest.length} more, of which ${misses.length} hit nothing under test`);
   return lines.map((it) => `${"step".padEnd(STATUS_WIDTH)}${it}`);
+}
+
+function describeWorkloads({ workloads = [] }: ChaosResult): string[] {
+  return workloads.flatMap(({ name, effort }) =>
+    effort ? `${"workload".padEnd(STATUS_WIDTH)}${name}: ${describeEffort(effort)}` : [],
+  );
 }
 
 /** Only the reader can tell whether these files are the data, or merely a log. */

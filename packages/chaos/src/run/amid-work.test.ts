@@ -1,5 +1,6 @@
 // The order of the clients' operations around steps and errors, against stores in memory.
 import { EventEmitter, once } from "node:events";
+import { setTimeout } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { Step, Workload } from "../schema/scenario.ts";
 import { FakeCluster, ShopCluster } from "./testing/fake-cluster.ts";
@@ -113,4 +114,30 @@ test("at the default rate, a fault lands while a client makes one operation afte
   expect(await new FakeCluster().run({ workloads: [workload], steps: [{ atMs: 0, run }] })).toMatchObject({
     verdict: "passed",
   });
+});
+
+test("no operation is in flight during an idle step, and the clients go on afterwards", async () => {
+  const [events, values] = [new EventEmitter(), [] as string[]];
+  let begun = 0;
+  const write = async (value: string) => {
+    begun++;
+    await setTimeout(5);
+    values.push(value);
+    events.emit("write");
+  };
+  const written = () => once(events, "write");
+  const run = async () => {
+    const done = values.length;
+    await setTimeout(20);
+    expect(begun).toBe(done);
+  };
+  const { faults } = await new FakeCluster().run({
+    workloads: [{ ...COMMON, name: "set", model: "set", write, read: () => [...values] }],
+    steps: [
+      { atMs: 0, run: written },
+      { atMs: 1, idle: true, run },
+      { atMs: 2, run: written },
+    ],
+  });
+  expect(faults.map(({ error }) => error)).toEqual([undefined, undefined, undefined]);
 });

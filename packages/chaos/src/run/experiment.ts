@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isRead } from "@steppe/checkers";
 import { formatDuration } from "@steppe/cluster";
 import { messageOf } from "../errors.ts";
+import { notesOnEffort } from "../expectations/effort.ts";
 import { type Decision, decideRun } from "../expectations/verdict.ts";
 import { judgeWorkload, type WorkloadJudgement, workloadResult } from "../expectations/workloads.ts";
 import { judgeWrites } from "../expectations/writes.ts";
@@ -215,7 +216,10 @@ export class Experiment {
       ...notesOnWrites(ledger, ofWrites),
     ];
     const intervalsMs = new Map(workloads.map(({ workload, pacer }) => [workload.name, pacer.usualIntervalMs]));
-    const activity = judged.map((it) => workloadResult(it, intervalsMs.get(it.history.name) ?? 0, seen.durationMs));
+    const activity = judged.map((it) =>
+      workloadResult(it, intervalsMs.get(it.history.name) ?? 0, seen.durationMs, faults),
+    );
+    if (verdict === "passed") notes.push(...notesOnEffort([{ workloads: activity, faults }]));
     return {
       ...emptyResult(plan, { verdict, error }),
       ...seen,

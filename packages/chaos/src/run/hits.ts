@@ -6,8 +6,17 @@
 // 2. A singleton's tasks depend on their lease, so a fault on their node agent or their region's servers hits them too.
 // 3. A fault that spares tasks hits the control plane of the jobs' regions. Any fault on servers does so if their
 //    region has a singleton or a batch job, or if the run tests only Steppe's API.
+// 4. A slow, full or failing lossy disk hits, of all those, only the ones whose calls have met it.
 import { counted } from "@steppe/checkers";
-import { isFault, isSingleton, type JobSpec, OPERATIONS, type Operation, processesTargeted } from "@steppe/cluster";
+import {
+  type DiskHit,
+  isFault,
+  isSingleton,
+  type JobSpec,
+  OPERATIONS,
+  type Operation,
+  processesTargeted,
+} from "@steppe/cluster";
 import { untestedDisks } from "../expectations/untested-disks.ts";
 import { abbreviate, formatStep } from "../report/format.ts";
 import { nameOf, type PlannedStep } from "../scenario/steps.ts";
@@ -26,7 +35,9 @@ import { kindOf } from "../workloads/probe-kinds.ts";
 import type { RunContext } from "./context.ts";
 import { jobsIn } from "./leftovers.ts";
 
-type Hits = { -readonly [Key in "allocations" | "alsoHit" | "leaks" | "uncovered" | "hasHit"]?: FaultRecord[Key] };
+export type Hits = {
+  -readonly [Key in "allocations" | "alsoHit" | "leaks" | "uncovered" | "diskHits" | "hasHit"]?: FaultRecord[Key];
+};
 
 interface Reach {
   readonly nodes: readonly string[];
@@ -66,9 +77,25 @@ export function addHits(record: Hits, hits: Hits): void {
   if (hits.allocations !== undefined) record.allocations = [...allocations.values()];
   if (alsoHit.size > 0) record.alsoHit = [...alsoHit];
   if (hits.leaks?.length) record.leaks = [...new Set([...(record.leaks ?? []), ...hits.leaks])];
+  if (hits.diskHits !== undefined) record.diskHits = hits.diskHits;
   if (hits.uncovered?.length) record.uncovered = hits.uncovered;
   record.hasHit =
     (record.leaks ?? record.uncovered) === undefined && Boolean(record.hasHit || hits.hasHit || alsoHit.size > 0);
+}
+
+/** Rule 4. `reach` is what the fault could have hit. A host volume does not tell its users apart. */
+export function hitsOfCalls(context: RunContext, reach: Hits, diskHits: readonly DiskHit[]): Hits {
+  const ofServices = diskHits.filter(({ isOfSteppe }) => !isOfSteppe);
+  const allocations = (reach.allocations ?? []).filter(({ id, node }) =>
+    ofServices.some(({ allocation, machine }) => (allocation ? allocation === id : machine === node)),
+  );
+  const ofCompose = ofServices.filter(({ machine }) => !context.target.parts.some(({ id }) => id === machine));
+  const alsoHit = [
+    ...ofCompose.map(({ machine }) => `the disk of ${machine}`),
+    ...(ofServices.length < diskHits.length ? (reach.alsoHit ?? []) : []),
+  ];
+  const hasHit = allocations.some((it) => isUnderTest(context, it));
+  return { allocations, alsoHit, diskHits, hasHit };
 }
 
 /** `running` are the allocations that ran when the test began. `applied` is undefined if it did not run to its end. */
@@ -128,15 +155,16 @@ function agentsAt(context: RunContext, operation: Operation): string[] {
   return processesAt(context, operation).flatMap(({ id, role }) => (role === "client" ? id : []));
 }
 
-function reachesTasks(operation: Operation): boolean {
-  const { reachesTasks = false, rules } = OPERATIONS[operation.kind];
+function reachesTasks({ target }: RunContext, operation: Operation): boolean {
+  const { reachesTasks = false, impairsDisks, rules } = OPERATIONS[operation.kind];
+  if (impairsDisks) return target.lossyDisks === true;
   return reachesTasks || (rules?.(operation).some((it) => it.reachesTasks) ?? false);
 }
 
 function reachOf(context: RunContext, operation: Operation): Reach {
   const { scope } = OPERATIONS[operation.kind];
   const nodes = agentsAt(context, operation);
-  if (reachesTasks(operation)) return { nodes };
+  if (reachesTasks(context, operation)) return { nodes };
   if (scope === "region") return { nodes, spares: ({ spec }) => spec?.Meta?.steppe_failover_after === undefined };
   if (scope !== "processes" || context.target.containers === undefined) return { nodes: [] };
   // A node agent shares its container with its tasks, except for those that have their own.
@@ -155,7 +183,7 @@ function reachOfLeases({ target: { parts, composeServices } }: RunContext, opera
 
 /** A probe that the user has placed behind the fault tests what a client there sees. */
 function probesHit(context: RunContext, operation: Operation): string[] {
-  if (OPERATIONS[operation.kind].scope !== "links" || !reachesTasks(operation)) return [];
+  if (OPERATIONS[operation.kind].scope !== "links" || !reachesTasks(context, operation)) return [];
   // A region without a node stands for itself.
   const places = [...agentsAt(context, operation), ...endsOf(operation)];
   const firstNodeOf = (name?: string) => context.target.parts.find((it) => it.region === name && it.role === "client");
@@ -174,7 +202,7 @@ function controlPlanesHit(context: RunContext, operation: Operation, tested: rea
   const hasServices = Boolean(context.target.composeServices?.length);
   const isRegional = endsOf(operation).some((it) => context.regions.includes(it));
   const isForTasks =
-    reachesTasks(operation) && (agentsAt(context, operation).length > 0 || (hasServices && isRegional));
+    reachesTasks(context, operation) && (agentsAt(context, operation).length > 0 || (hasServices && isRegional));
   const isHit = ({ id, region, role }: TargetProcess): boolean => {
     if (!hasJobs) return !isForTasks || (!hasServices && testsApi(context));
     if (role === "client") return !isForTasks && tested.some(({ node }) => node === id);

@@ -20,13 +20,15 @@ import { COMMAND_TIMEOUT_MS, runCommand } from "../workloads/command.ts";
 import { Aim } from "./aim.ts";
 import type { RunContext } from "./context.ts";
 import { DiskEffects } from "./disk-effects.ts";
-import { addHits, findHits } from "./hits.ts";
+import { addHits, findHits, type Hits, hitsOfCalls } from "./hits.ts";
 import { runWithUndo } from "./undo-guard.ts";
 
 interface Injection {
   readonly record: { -readonly [Key in keyof FaultRecord]: FaultRecord[Key] };
   /** The cluster's IDs of its faults. A step that names a job has one for each node. */
   readonly ids: number[];
+  /** For a slow, full or failing lossy disk: what may meet it. */
+  reach?: Hits;
   /** Set while the fault is in effect. */
   undo?: (() => unknown) | undefined;
 }
@@ -112,10 +114,12 @@ export class Injector {
     await inContext(step, `could not undo "${record.text}"`, async () => {
       try {
         await this.#updateHits([injection]);
+        await this.#settleCalls(injection);
         await undo();
       } catch (error) {
         // A fault with a count may have hit its last request just now, and so ended by itself.
-        if (step.do !== undefined && "count" in step.do && this.#inEffect(injection).length === 0) return;
+        if (step.do !== undefined && "count" in step.do && !injection.reach && this.#inEffect(injection).length === 0)
+          return;
         record.error = messageOf(error);
         throw error;
       }
@@ -133,6 +137,7 @@ export class Injector {
     const isOnPackets = ({ operation }: Fault): boolean => OPERATIONS[operation.kind].needsNetwork === true;
     for (const injection of this.#injections.values()) {
       if (leaks.length > 0 && this.#inEffect(injection).some(isOnPackets)) addHits(injection.record, { leaks });
+      if (injection.undo !== undefined) this.#recordCalls(injection);
       if (injection.undo === undefined || injection.ids.length === 0 || this.#inEffect(injection).length > 0) continue;
       injection.undo = undefined;
       injection.record.undoMs = undoMs;
@@ -154,7 +159,8 @@ export class Injector {
     const regions = new Set(operations.flatMap((it) => endsOf(it).slice(0, 1)).map(regionOf));
     if (regions.size === 1) [record.region] = regions;
     if (selectorsOf(written).length > 0) record.operations = operations.map(formatOperation);
-    addHits(record, await findHits(this.#context, operations));
+    if (OPERATIONS[written.kind].impairsDisks && this.#context.target.lossyDisks) injection.reach = {};
+    addHits(injection.reach ?? record, await findHits(this.#context, operations));
     if (operations.length === 0) {
       const isPair = selectorsOf(written).length > 1;
       record.error = `it matches no running allocation${isPair ? "s on different nodes" : ""}`;
@@ -222,6 +228,26 @@ export class Injector {
         `"${record.text}" at ${seconds(record.startMs)} matched no request: API faults affect only your own clients, such as command probes.`,
       );
     }
+  }
+
+  /** Before a fault of disks ends. A task that has started meanwhile may have met it too. */
+  async #settleCalls(injection: Injection): Promise<void> {
+    const { target, note } = this.#context;
+    const { record, reach } = injection;
+    if (reach === undefined) return;
+    const operations = this.#inEffect(injection).map(({ operation }) => operation);
+    addHits(reach, { allocations: (await findHits(this.#context, operations)).allocations });
+    await target.refresh();
+    this.#recordCalls(injection);
+    if (record.hasHit) return;
+    note(
+      `"${record.text}" at ${seconds(record.startMs)} was met by nothing under test: no service made a call that it affects. Keep the data in the task's directory or in a volume, and let the fault last until the service syncs or needs a new block.`,
+    );
+  }
+
+  #recordCalls(injection: Injection): void {
+    const calls = this.#inEffect(injection).flatMap(({ diskHits = [] }) => diskHits);
+    if (injection.reach) addHits(injection.record, hitsOfCalls(this.#context, injection.reach, calls));
   }
 
   #inEffect({ ids }: Injection): Fault[] {

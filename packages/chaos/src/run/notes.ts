@@ -33,10 +33,12 @@ export function notesOnOtherJobs(context: RunContext, running: readonly Allocati
   return [`These jobs are not part of the scenario, and may have answered its probes: ${names}.`];
 }
 
-/** One note for each of these kinds of fault that leaves the traffic of tasks alone. */
+/** One note for each of these kinds of fault that leaves the traffic of tasks alone, or needs a power loss to show its effect. */
 export function notesOnKinds(kinds: readonly OperationKind[]): string[] {
   return [...new Set(kinds)].flatMap((kind) => {
-    const { counterpart } = OPERATIONS[kind];
+    const { counterpart, powerLoss } = OPERATIONS[kind];
+    if (powerLoss && !kinds.includes("power-loss"))
+      return `Reads still return what \`${kind}\` has kept from the disk. To test durability too, add a \`power-loss\` ${powerLoss} it.`;
     if (counterpart === undefined) return [];
     return `Tasks were not affected by \`${kind}\`, which acts only on Steppe's own connections. To test their traffic too, use \`${counterpart}\`.`;
   });

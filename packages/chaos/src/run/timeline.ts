@@ -139,13 +139,14 @@ export class Timeline {
   }
 
   /** A command or function may be a fault, too. */
-  #surgingAt({ do: operation }: PlannedStep): Pacer[] {
-    if (operation !== undefined && !isFault(operation.kind)) return [];
+  #surgingAt({ do: operation, idle }: PlannedStep): Pacer[] {
+    if (idle || (operation !== undefined && !isFault(operation.kind))) return [];
     return this.#context.workloads.map(({ pacer }) => pacer).filter(({ canSurge }) => canSurge);
   }
 
   async #apply(step: PlannedStep, pacers: readonly Pacer[]): Promise<void> {
     if (step.settle) await this.steadyState.regain();
+    const resumes = step.idle ? await Promise.all(this.#context.workloads.map((it) => it.pause())) : [];
     for (const it of pacers) it.startSurge();
     try {
       await this.#advanceTo(step.atMs);
@@ -154,6 +155,7 @@ export class Timeline {
       if (this.plan.steps.includes(step)) await this.injector.apply(step);
     } finally {
       for (const it of pacers) it.endSurge();
+      for (const resume of resumes) resume();
     }
   }
 

@@ -90,6 +90,7 @@ export const FIELDS = {
     at: ["atMs", types.MOMENT],
     do: ["do", types.OPERATION],
     for: ["forMs", types.SPAN],
+    idle: ["idle", types.SWITCH],
     settle: ["settle", types.SWITCH],
     ...ONE_COMMAND,
     undo: ["undo", types.TEXT],

@@ -3,7 +3,7 @@ import {
   ALL_OTHERS,
   checkServices,
   driversOf,
-  LOSSY_DISKS,
+  missingDisks,
   NEEDS_DOCKER_JOBS,
   OPERATIONS,
   type Operation,
@@ -88,7 +88,7 @@ export function withRequirements(plan: Plan): Plan {
   const { cluster, project, jobs } = plan;
   const kinds = [...plan.steps.flatMap((it) => it.do?.kind ?? []), ...operationsUsedBy(plan.kinds ?? [])];
   const needsNetwork = cluster.latency !== undefined || kinds.some((it) => OPERATIONS[it].needsNetwork);
-  const lossyDisks = cluster.lossyDisks ?? kinds.some((it) => OPERATIONS[it].needsLossyDisks);
+  const lossyDisks = cluster.lossyDisks ?? kinds.some((it) => missingDisks(it, cluster));
   const hasDockerJobs = jobs.some((job) => driversOf(job).includes("docker"));
   // Processes with a network of their own, which lossy disks imply, cannot run containers.
   const docker =
@@ -233,14 +233,9 @@ function rehearse(steps: readonly PlannedStep[], layout: Layout): void {
     if (written === undefined) continue;
     inContext(step, `step "${nameOf(step)}"`, () => {
       const operation = withStandIns(written, layout);
-      const {
-        states = [],
-        leavesState: state,
-        needsContainers,
-        needsNetwork,
-        needsLossyDisks,
-      } = OPERATIONS[operation.kind];
-      if (needsLossyDisks && !layout.shape.lossyDisks) throw new Error(`${operation.kind} requires ${LOSSY_DISKS}`);
+      const { states = [], leavesState: state, needsContainers, needsNetwork } = OPERATIONS[operation.kind];
+      const missing = missingDisks(operation.kind, layout.shape);
+      if (missing !== undefined) throw new Error(`${operation.kind} requires ${missing}`);
       if (needsContainers && !layout.shape.docker)
         throw new Error(`${operation.kind} requires a cluster in containers (-docker)`);
       if (needsNetwork && !layout.shape.docker && !layout.shape.network) {

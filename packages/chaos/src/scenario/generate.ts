@@ -29,6 +29,8 @@ export interface RandomOptions extends Pick<Scenario, "kinds" | "overlap" | "aim
   readonly durationMs: number;
 }
 
+type Timing = Pick<PlannedStep, "atMs" | "settle"> & { readonly forMs: number };
+
 /** The longest outlast a node's heartbeat, so that its allocations are replaced. */
 const FAULT_SECONDS: readonly number[] = [6, 8, 10, 12, 15, 20, 30];
 /** Long enough for most systems to fail over. */
@@ -36,6 +38,8 @@ const SWEEP_SECONDS: readonly number[] = [10, 12, 15];
 /** With a singleton, faults are measured in leases. They end before its tasks do, around its expiry, or well after. */
 const FAULT_LEASES: readonly number[] = [0.6, 0.8, 1, 1.2, 1.6, 1.6, 2];
 const SWEEP_LEASES = 1.6;
+/** See `race`. The longer calm gives a missing value the time to raise an alarm. */
+const RACE = { rounds: 10, forMs: 3_000, calmMs: 2_000, idleEvery: 9, idleCalmMs: 8_000 };
 const CALM_SECONDS: readonly number[] = [4, 6, 8];
 /** Values of parameters, by their field or else by their type. Other parameters keep their defaults. */
 const VALUES = new Map<string, readonly unknown[]>([
@@ -50,6 +54,8 @@ const VALUES = new Map<string, readonly unknown[]>([
 ]);
 /** A pattern on many instances has many variants, which differ little. */
 const SWEEP_VARIANTS_MAX = 3;
+/** A sweep tries each kind in its plain form, without these. */
+const VARIANT_SWITCHES: readonly string[] = ["oneWay", "writes", "reads"];
 
 export function randomSteps(options: RandomOptions, layout: Layout): PlannedStep[] {
   const choose = chooser(options.seed);
@@ -66,7 +72,7 @@ export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: 
   const choose = chooser(options.seed);
   const all = regionsToHit(options, layout);
   const regions = all.filter((it) => instancesIn(it, options, layout).length > 0);
-  const { scope, sparesRegions } = OPERATIONS[kind];
+  const { scope, sparesRegions, powerLoss } = OPERATIONS[kind];
   const hasInstances = sparesRegions || (regions.length === 1 && scope !== "region");
   const targets = regions.flatMap((region) => {
     const instances = hasInstances ? instancesIn(region, options, layout) : [];
@@ -76,10 +82,27 @@ export function sweepSteps(kind: OperationKind, options: RandomOptions, layout: 
   });
   targets.push(...holderTargets(kind, options).map((target) => ({ region: all[0] ?? "", target })));
   const next = dealer(targets, choose);
-  return sweep(targets.length, options, choose, () => {
+  const draw = (): Variant => {
     const { region, target } = next();
     const drawn = drawOperation(kind, region, { ...options, overlap: true }, layout, choose);
-    return [{ do: { ...aimedAt(target, drawn, options), ...("oneWay" in drawn && { oneWay: false }) } }];
+    const plain = VARIANT_SWITCHES.filter((it) => Object.hasOwn(drawn, it)).map((it) => [it, false]);
+    return [{ do: { ...aimedAt(target, drawn, options), ...Object.fromEntries(plain) } }];
+  };
+  const isRace = powerLoss === "during" && options.kinds?.includes("power-loss") && targets.length > 0;
+  return isRace ? race(targets.length, options, draw) : sweep(targets.length, options, choose, draw);
+}
+
+/**
+ * A power loss on a slow disk tests one instant, which may not be a critical one, so this sweep has many short rounds.
+ * Some find the service idle, because further writes may sync what an earlier one has left unsynced.
+ */
+function race(targets: number, options: RandomOptions, draw: () => Variant): PlannedStep[] {
+  let atMs = LEAD_IN_MS;
+  return Array.from({ length: Math.max(targets, RACE.rounds) }).flatMap((_, n) => {
+    const idle = n % RACE.idleEvery === 0;
+    const steps = stepsOf(draw(), { atMs, forMs: RACE.forMs, ...(n > 0 && { settle: true }) }, options);
+    atMs += RACE.forMs + (idle ? RACE.idleCalmMs : RACE.calmMs);
+    return steps.map((it) => (idle && it === steps.at(-1) ? { ...it, idle } : it));
   });
 }
 
@@ -97,7 +120,7 @@ function sweep(length: number, options: RandomOptions, choose: Choose, draw: (n:
     const forMs = Math.max(choose(SWEEP_SECONDS) * 1000, Math.round(longestLeaseMs(options) * SWEEP_LEASES));
     const timing = { atMs, forMs, ...(n > 0 && { settle: true }) };
     atMs += timing.forMs + choose(CALM_SECONDS) * 1000;
-    return stepsOf(variant, timing);
+    return stepsOf(variant, timing, options);
   });
 }
 
@@ -136,17 +159,40 @@ function regionsToHit(options: RandomOptions, layout: Layout): string[] {
 }
 
 /** Only the first step waits for a recovery. A `wipe` needs a crash around it. */
-function stepsOf(variant: Variant, timing: Pick<PlannedStep, "atMs" | "forMs" | "settle">): PlannedStep[] {
+function stepsOf(variant: Variant, timing: Timing, options: RandomOptions): PlannedStep[] {
   const { settle: _, ...together } = timing;
   return variant.flatMap((step, n): PlannedStep | PlannedStep[] => {
     const { do: operation } = step;
     const own = n === 0 ? timing : together;
-    if (!operation || !OPERATIONS[operation.kind].isDestructive || !("target" in operation)) return { ...own, ...step };
+    if (!operation || !("target" in operation)) return { ...own, ...step };
+    const { isDestructive, powerLoss } = OPERATIONS[operation.kind];
+    if (powerLoss && options.kinds?.includes("power-loss")) return withPowerLoss(operation, own, options);
+    if (!isDestructive) return { ...own, ...step };
     return [
       { ...own, do: { kind: "crash", target: operation.target } },
       { atMs: timing.atMs, do: operation },
     ];
   });
+}
+
+/** The power loss takes the last third of the fault's time. If it comes `after`, the disk works again in the second third. */
+function withPowerLoss(
+  operation: Operation & { readonly target: string },
+  timing: Timing,
+  { overlap }: RandomOptions,
+): PlannedStep[] {
+  const { atMs, forMs } = timing;
+  const thirdMs = Math.ceil(forMs / 3);
+  const loss = {
+    atMs: atMs + forMs - thirdMs,
+    forMs: thirdMs,
+    do: { kind: "power-loss", target: operation.target },
+  } as const;
+  if (OPERATIONS[operation.kind].powerLoss === "during") return [{ ...timing, do: operation }, loss];
+  return [
+    { ...timing, forMs: thirdMs, do: operation },
+    { ...loss, ...(!overlap && { settle: true }) },
+  ];
 }
 
 /** One fault after another in these regions, each undone before the next and before the end. */
@@ -171,7 +217,7 @@ function drawLane(options: RandomOptions, layout: Layout, regions: readonly stri
       ? choose(variantsOf(kind, options, layout, choose))
       : [{ do: drawAimed(kind as OperationKind, nextRegion(), options, layout, choose) }];
     const timing = { atMs, forMs, ...(!overlap && steps.length > 0 && { settle: true }) };
-    steps.push(...stepsOf(variant, timing));
+    steps.push(...stepsOf(variant, timing, options));
     atMs += forMs + choose(CALM_SECONDS) * secondMs;
   }
   return steps;
@@ -292,12 +338,12 @@ function drawOperation(
       (scope !== "links" || others.length > 0) &&
       choose([true, false]));
   const target = isWhole ? region : choose(candidates.sort());
-  const fields = parameters.map(({ field, type, isRequired }) => {
+  const fields = parameters.map(({ field, type, isRequired, draws }) => {
     if (field === "target") return [field, target];
     // The user's choice. A draw would also change what every seed gives.
     if (field === "ext4") return [field, undefined];
     if (type === "name" && isRequired) return [field, isWhole && others.length > 0 ? choose(others) : "*"];
-    return [field, choose(VALUES.get(field) ?? VALUES.get(type) ?? [undefined])];
+    return [field, choose(draws ?? VALUES.get(field) ?? VALUES.get(type) ?? [undefined])];
   });
   return readOperation({ kind, ...Object.fromEntries(fields) });
 }

@@ -28,6 +28,7 @@ export type TimelineEvent =
 /** The report shows this much of the healthy service before the first fault. */
 export const LEAD_IN_MS = 2_000;
 const TIMING_FLAG = /\s--?(at|for)(?:=|\s+)(\S+)/g;
+const IDLE_FLAG = /\s--?idle(?!\S)/;
 
 export function leadIn(durationMs: number): number {
   return Math.min(LEAD_IN_MS, Math.floor(durationMs / 10));
@@ -40,7 +41,7 @@ export function nameOf(step: ParsedStep): string {
 /** As `-fault` takes it: `crash eu -at 5s -for 10s`. */
 export function formatTiming(step: PlannedStep): string {
   const { atMs, forMs } = step;
-  return `${nameOf(step)} -at ${MOMENT.write?.(atMs)}${forMs === undefined ? "" : ` -for ${formatDuration(forMs)}`}`;
+  return `${nameOf(step)} -at ${MOMENT.write?.(atMs)}${forMs === undefined ? "" : ` -for ${formatDuration(forMs)}`}${step.idle ? " -idle" : ""}`;
 }
 
 /** False for a command that only prepares or inspects something. */
@@ -118,5 +119,9 @@ export function timelineOf(steps: readonly PlannedStep[], checks: readonly Check
 function splitTiming(text: string): Step {
   const timing = new Map([...text.matchAll(TIMING_FLAG)].map(([, name, value]) => [name, value]));
   const errorFor = (name: string, problem: string): Error => new Error(`-${name} ${problem}`);
-  return { ...readFields(FIELDS.step, (name) => timing.get(name), errorFor), do: text.replace(TIMING_FLAG, "") };
+  return {
+    ...readFields(FIELDS.step, (name) => timing.get(name), errorFor),
+    ...(IDLE_FLAG.test(text) && { idle: true }),
+    do: text.replace(TIMING_FLAG, "").replace(IDLE_FLAG, ""),
+  };
 }

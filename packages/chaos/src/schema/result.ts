@@ -1,6 +1,6 @@
 // What a chaos run observed, as plain JSON. Every `atMs`, `startMs` and `endMs` counts from `startedAt`.
 import type { Dependency, Outage } from "@steppe/checkers";
-import type { FileDamage, LastWrite, Uncovered, WriteCounts } from "@steppe/cluster";
+import type { DiskHit, FileDamage, LastWrite, Uncovered, WriteCounts } from "@steppe/cluster";
 
 /** The outcome of a run. `error` means that it violated nothing, but could not be carried out or checked as written. */
 export type Verdict = "passed" | "violated" | "error" | "interrupted";
@@ -124,10 +124,22 @@ export interface WorkloadResult {
   readonly name: string;
   readonly model: string;
   readonly clients: readonly ClientActivity[];
+  /** Absent for `exclusive`. */
+  readonly effort?: Effort;
   /** For `exclusive`: how often the role went from one instance to another. */
   readonly holderChanges?: number;
   /** For `set`: the longest that a value was missing from a read once it was acknowledged or read. Lost values are left out. */
   readonly longestLagMs?: number;
+}
+
+/** How hard a workload looked. The operations before and after the test are left out. */
+export interface Effort {
+  readonly operations: number;
+  readonly acknowledged: number;
+  /** How many of the acknowledged operations overlapped another of those. */
+  readonly overlapping: number;
+  /** For each of the run's `faults`: how many operations were in flight when it took effect. */
+  readonly inFlight: readonly number[];
 }
 
 /** The operations of one client, counted by their outcome. Those before and after the test are left out. */
@@ -180,6 +192,8 @@ export interface FaultRecord {
   readonly lastWrites?: readonly LastWrite[] | undefined;
   /** For `power-loss`: the data of services that it could not take. It then counts as having hit nothing. */
   readonly uncovered?: readonly Uncovered[] | undefined;
+  /** For `slow-disk`, `fill-disk` and `fail-disk` on lossy disks: the calls that met it. Without any, it hit nothing. */
+  readonly diskHits?: readonly DiskHit[] | undefined;
   /** Whether it hit something under test. Absent for a command or function, whose effect Steppe cannot observe. */
   readonly hasHit?: boolean | undefined;
 }

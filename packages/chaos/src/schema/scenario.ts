@@ -130,9 +130,12 @@ export interface Workload extends CommandOptions, Located {
   readonly failureCodes?: readonly number[];
   /** The regions that have clients. Default: all. */
   readonly regions?: readonly string[];
-  /** The number of clients in each region. Default: one on each node. */
+  /** The number of clients in each region. Default: one on each node; with `client`, at least 3 in all, or 10 for `list-append`. */
   readonly clients?: number;
-  /** Operations per second of each client, at most; `Infinity` for no limit. Default: 5, and more while a fault is injected. */
+  /**
+   * Operations per second of each client, at most; `Infinity` for no limit. Default: 5, and more while a fault is
+   * injected. A `client` of `list-append` begins much faster.
+   */
   readonly rate?: number;
   /** The timeout of each operation. Default: 2 s. */
   readonly timeoutMs?: number;
@@ -260,6 +263,8 @@ export interface Step extends ScenarioCommand, Located {
   readonly forMs?: number;
   /** First wait until jobs and probes have recovered from earlier faults. */
   readonly settle?: boolean;
+  /** Pause the clients of workloads until it has taken effect. By default they speed up instead. */
+  readonly idle?: boolean;
 }
 
 /** A kind of random fault that runs your command, such as one that removes a member from your service. */

@@ -1,5 +1,5 @@
 // What `steppe chaos search` found, as plain JSON.
-import type { ChaosResult, Verdict } from "./result.ts";
+import type { ChaosResult, Effort, Verdict } from "./result.ts";
 
 export interface SearchResult {
   /** `error` means that the search is inconclusive: see `decideSearch`. */
@@ -13,6 +13,8 @@ export interface SearchResult {
   readonly finding: Finding | undefined;
   /** Without a finding: the violations that the service may not have caused. Each prevents a pass. */
   readonly unconfirmed: readonly Unconfirmed[];
+  /** Why a pass is weak evidence, if it is. */
+  readonly notes: readonly string[];
   /** Of the trial whose report was kept. */
   readonly result: ChaosResult | undefined;
 }
@@ -26,6 +28,8 @@ export interface Trial {
   readonly faults: readonly { readonly text: string; readonly hasHit: boolean }[];
   /** How many operations of its workloads were. */
   readonly acknowledged: number;
+  /** By workload. */
+  readonly efforts: readonly (Effort & { readonly workload: string })[];
   /** How often the roles of its `exclusive` workloads changed hands; undefined without one. */
   readonly holderChanges: number | undefined;
   /** Whether the test began, but a workload could not be checked. */

@@ -1,4 +1,6 @@
 // The result of a search, from its last state. Pure.
+
+import { notesOnEffort } from "../expectations/effort.ts";
 import { decideSearch, hasUncheckedWorkload } from "../expectations/verdict.ts";
 import { formatTiming } from "../scenario/steps.ts";
 import type { ChaosResult } from "../schema/result.ts";
@@ -8,7 +10,7 @@ import { outcomeOf, type Run, violates } from "./runs.ts";
 import type { SearchSettings, SearchState } from "./state-machine.ts";
 
 type Ended = Run & { readonly result: ChaosResult };
-type Summary = Pick<SearchResult, "verdict" | "trials" | "finding" | "unconfirmed">;
+type Summary = Pick<SearchResult, "verdict" | "trials" | "finding" | "unconfirmed" | "notes">;
 
 export function summarize(state: SearchState, settings: SearchSettings): Summary {
   const { reported, isInterrupted } = state;
@@ -25,6 +27,7 @@ export function summarize(state: SearchState, settings: SearchSettings): Summary
     trials: [...others, ...(found ? [found] : [])].map(trialOf),
     finding: found && reported && findingOf(state, found, reported, settings),
     unconfirmed,
+    notes: found ? [] : notesOnEffort(others.map(({ result }) => result).filter(({ verdict }) => verdict === "passed")),
   };
 }
 
@@ -64,6 +67,7 @@ function trialOf({ trial, result, repeated, doubt }: Ended): Trial {
     error,
     faults: faults.map(({ text, hasHit = true }) => ({ text, hasHit })),
     acknowledged: workloads.flatMap((it) => it.clients).reduce((sum, { ok }) => sum + ok, 0),
+    efforts: workloads.flatMap(({ name, effort }) => (effort ? { workload: name, ...effort } : [])),
     holderChanges: holderChangesOf(result),
     isUnchecked: hasUncheckedWorkload(result),
     repeated: repeated && doubt ? `${repeated}; even alone, ${doubt}` : repeated,

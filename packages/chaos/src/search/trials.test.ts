@@ -90,3 +90,16 @@ test.for([
 ])("%s is rejected where it has nothing to act on", async ([kind = "", message]) => {
   await expect(trialsOf(IN_THREE_REGIONS, [kind])).rejects.toThrow(message);
 });
+
+test("the power fails while a disk is slow, and after it has failed, if power-loss is among the kinds", async () => {
+  const planOf = await trialsOf(IN_THREE_REGIONS, ["slow-disk", "fail-disk", "fill-disk", "power-loss"]);
+  const relations = [0, 1].map((n) => {
+    const [{ atMs = 0, forMs = 0, do: fault } = {}, loss] = planOf(n).steps;
+    return `${loss?.do?.kind} ${(loss?.atMs ?? 0) < atMs + forMs ? "during" : "after"} ${fault?.kind}`;
+  });
+  expect(relations).toEqual(["power-loss during slow-disk", "power-loss after fail-disk"]);
+  for (let n = 0; n < 30; n++) fitPlan(planOf(n), newLayout(planOf(n)));
+
+  const { steps, cluster } = (await trialsOf(IN_THREE_REGIONS, ["fail-disk"]))(0);
+  expect([new Set(steps.map((it) => it.do?.kind)), cluster.lossyDisks]).toEqual([new Set(["fail-disk"]), true]);
+});

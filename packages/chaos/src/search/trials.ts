@@ -52,7 +52,7 @@ export function planTrials(scenario: Plan, seed: number, asked?: readonly string
   const common = { ...base, steps, checks: scenario.checks.filter(applies) };
   const ofOperations = (n: number): PlannedStep[] => {
     const kind = kinds[n];
-    if (kind !== undefined) return sweepSteps(kind, optionsOf(n), layout);
+    if (kind !== undefined) return sweepSteps(kind, { ...optionsOf(n), kinds }, layout);
     return randomSteps({ ...optionsOf(n), kinds, overlap: (n - kinds.length + 1) % OVERLAP_EVERY === 0 }, layout);
   };
   const withPatterns = (n: number): PlannedStep[] => {

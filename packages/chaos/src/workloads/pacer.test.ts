@@ -33,3 +33,12 @@ test("a surge wakes a waiting client, and so does the end of the workload", asyn
 test("a rate that is set allows no surge", () => {
   expect([WORKLOAD, { ...WORKLOAD, rate: 5 }].map((it) => new Pacer(it, () => 0).canSurge)).toEqual([true, false]);
 });
+
+test("a long-lived client of transactions begins fast, which adds a bounded number of operations to a long run", () => {
+  let [nowMs, count] = [0, 0];
+  const pacer = new Pacer({ name: "lists", model: "list-append", client: "client" }, () => nowMs);
+  for (; nowMs < 30_000; count++) nowMs = pacer.dueAfter(nowMs);
+  expect(count).toBeGreaterThan(5_000);
+  for (; nowMs < 3_600_000; count++) nowMs = pacer.dueAfter(nowMs);
+  expect(count).toBeLessThan(5 * 3_600 + 20_000);
+});

@@ -2,6 +2,9 @@
 //
 // At the default rate a client is idle nearly all the time, so a fault would hit no operation. The clients therefore
 // surge while a fault is injected. A `rate` that the user has set is a limit, and holds throughout.
+//
+// Anomalies of isolation need no fault, but thousands of transactions that overlap. So a long-lived client of transactions
+// begins fast, and takes minutes to slow down to the default rate.
 import { setTimeout as sleep, setImmediate as yieldTurn } from "node:timers/promises";
 import type { Workload } from "../schema/scenario.ts";
 
@@ -11,36 +14,40 @@ const STAGGER_MAX_MS = 200;
 const SURGE_INTERVAL_MS = 1;
 /** The interval grows by this share of a surge's age, so that even a slow step adds only about a thousand operations. */
 const SURGE_DECAY = 0.003;
+/** The same for that beginning, which then adds fewer than 20,000 operations to a run of any length. */
+const OPENING_DECAY = 0.0003;
 
 export class Pacer {
   /** Between the operations of one client, outside a surge. */
   readonly usualIntervalMs: number;
   readonly canSurge: boolean;
+  readonly #beginsFast: boolean;
   readonly #now: () => number;
   readonly #waits = new Set<AbortController>();
   #surge = { startMs: -Infinity, endMs: -Infinity };
   #isStopped = false;
 
-  constructor({ model, rate }: Workload, now: () => number) {
+  constructor({ model, rate, client }: Workload, now: () => number) {
     this.usualIntervalMs = 1000 / (rate ?? DEFAULT_RATE);
     this.canSurge = rate === undefined && model !== "exclusive";
+    this.#beginsFast = this.canSurge && model === "list-append" && client !== undefined;
     this.#now = now;
   }
 
   /** Clients in step would only ever overlap, and never see each other's finished operations. */
   firstDue(): number {
-    return this.#now() + Math.random() * Math.min(this.usualIntervalMs, STAGGER_MAX_MS);
+    return this.#now() + Math.random() * Math.min(this.#intervalMs, STAGGER_MAX_MS);
   }
 
   /** When a client's next operation is due, if its last one was due at `lastMs`. */
   dueAfter(lastMs: number): number {
     const nowMs = this.#now();
     const { startMs, endMs } = this.#surge;
-    if (lastMs >= endMs + this.usualIntervalMs) return lastMs + this.usualIntervalMs;
+    if (lastMs >= endMs + this.#intervalMs) return lastMs + this.#intervalMs;
     // The end of a surge leaves the clients in step.
     if (!this.isSurging) return this.firstDue();
     const intervalMs = SURGE_INTERVAL_MS + (nowMs - startMs) * SURGE_DECAY;
-    return Math.min(lastMs, nowMs) + Math.min(intervalMs, this.usualIntervalMs);
+    return Math.min(lastMs, nowMs) + Math.min(intervalMs, this.#intervalMs);
   }
 
   get isSurging(): boolean {
@@ -66,6 +73,13 @@ export class Pacer {
     const waitMs = dueMs - this.#now();
     await (waitMs > 0 && !this.#isStopped ? this.#sleep(waitMs) : yieldTurn());
     return !this.#isStopped;
+  }
+
+  get #intervalMs(): number {
+    return Math.min(
+      this.usualIntervalMs,
+      this.#beginsFast ? SURGE_INTERVAL_MS + this.#now() * OPENING_DECAY : Infinity,
+    );
   }
 
   async #sleep(ms: number): Promise<void> {

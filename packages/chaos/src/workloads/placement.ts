@@ -18,6 +18,9 @@ export interface Caller extends PlacedClient {
   readonly instance: Instance | undefined;
 }
 
+/** In all regions together. Most bugs need operations that overlap, and those of isolation need several at once. */
+const LONG_LIVED_CLIENTS_MIN = { set: 3, register: 3, "list-append": 10, exclusive: 0 } as const;
+
 export class Placement {
   /** The clients that write and read throughout the run. An `exclusive` workload has only readers. */
   readonly workers: readonly PlacedClient[];
@@ -32,9 +35,11 @@ export class Placement {
     this.#context = context;
     this.#workload = workload;
     this.#regions = workload.regions ?? context.regions;
+    const least = workload.client === undefined ? 0 : LONG_LIVED_CLIENTS_MIN[workload.model];
+    const share = Math.ceil(least / this.#regions.length);
     this.workers = (workload.model === "exclusive" ? [] : this.#regions).flatMap((region) => {
       const nodes = this.#nodesIn(region);
-      return Array.from({ length: workload.clients ?? nodes.length }, (_, n) =>
+      return Array.from({ length: workload.clients ?? Math.max(nodes.length, share) }, (_, n) =>
         this.#add(region, nodes[n % nodes.length]),
       );
     });

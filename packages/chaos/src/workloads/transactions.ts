@@ -6,24 +6,36 @@ import { Values } from "./values.ts";
 /** Few keys at a time, so that transactions conflict. */
 const ACTIVE_KEYS = 4;
 /** A key is then replaced, because every read returns its whole list. */
-const APPENDS_PER_KEY = 32;
-const STEPS_MAX = 4;
+const LONG_LIST = 32;
+/** Creating a list takes other paths in a store than appending to it, so all active lists but one end early. */
+const SHORT_LISTS: readonly number[] = [2, 3];
+/** The final read has a step for each list. Once it has this many, or may take this long, new lists are long. */
+const SHORT_UNTIL = { keys: 5_000, readAllMs: 3_000 };
+const STEP_COUNTS: readonly number[] = [1, 2, 2, 3, 3, 4];
+/** More appends would mostly abort each other. */
+const APPEND_SHARE = 0.4;
 
 export class Transactions {
   readonly #values: Values;
-  /** For each key so far, how many appends were acknowledged. */
-  readonly #appends = new Map<string, number>();
+  /** For each key so far, how many more appends it takes. */
+  readonly #appendsLeft = new Map<string, number>();
   readonly #active: string[];
+  #fastestMs: number | undefined;
 
   constructor(values: Values) {
     this.#values = values;
-    this.#active = Array.from({ length: ACTIVE_KEYS }, () => this.#newKey());
+    this.#active = Array.from({ length: ACTIVE_KEYS }, () => this.#newKey(LONG_LIST));
+  }
+
+  /** An estimate, which takes the fastest transaction so far for one step. */
+  get readAllMs(): number {
+    return this.#appendsLeft.size * (this.#fastestMs ?? 0);
   }
 
   next(mayAppend: boolean): Request {
-    const steps = Array.from({ length: 1 + randomBelow(STEPS_MAX) }, (): TransactionStep => {
-      const key = this.#active[randomBelow(ACTIVE_KEYS)] ?? "";
-      return mayAppend && Math.random() < 0.5 ? ["append", key, this.#values.next()] : ["read", key];
+    const steps = Array.from({ length: anyOf(STEP_COUNTS) }, (): TransactionStep => {
+      const key = anyOf(this.#active);
+      return mayAppend && Math.random() < APPEND_SHARE ? ["append", key, this.#values.next()] : ["read", key];
     });
     return { op: "transaction", steps };
   }
@@ -45,26 +57,32 @@ export class Transactions {
   }
 
   readAll(): Request {
-    return { op: "transaction", steps: [...this.#appends.keys()].map((key) => ["read", key]) };
+    return { op: "transaction", steps: [...this.#appendsLeft.keys()].map((key) => ["read", key]) };
   }
 
   /** Failed appends do not count: an outage would retire the very lists that its fault may have damaged. */
-  countCommitted({ steps = [] }: Request): void {
+  countCommitted({ steps = [] }: Request, tookMs: number): void {
+    this.#fastestMs = Math.min(this.#fastestMs ?? tookMs, tookMs);
     for (const [action, key] of steps) {
       if (action !== "append") continue;
-      const appends = (this.#appends.get(key) ?? 0) + 1;
-      this.#appends.set(key, appends);
-      if (appends === APPENDS_PER_KEY) this.#active[this.#active.indexOf(key)] = this.#newKey();
+      const left = (this.#appendsLeft.get(key) ?? 0) - 1;
+      this.#appendsLeft.set(key, left);
+      if (left === 0) this.#replace(this.#active.indexOf(key));
     }
   }
 
-  #newKey(): string {
-    const key = this.#values.key(this.#appends.size);
-    this.#appends.set(key, 0);
+  #replace(slot: number): void {
+    const isShort = slot > 0 && this.#appendsLeft.size < SHORT_UNTIL.keys && this.readAllMs < SHORT_UNTIL.readAllMs;
+    this.#active[slot] = this.#newKey(isShort ? anyOf(SHORT_LISTS) : LONG_LIST);
+  }
+
+  #newKey(length: number): string {
+    const key = this.#values.key(this.#appendsLeft.size);
+    this.#appendsLeft.set(key, length);
     return key;
   }
 }
 
-function randomBelow(limit: number): number {
-  return Math.floor(Math.random() * limit);
+function anyOf<T>(items: readonly T[]): T {
+  return items[Math.floor(Math.random() * items.length)] as T;
 }

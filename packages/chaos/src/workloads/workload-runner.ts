@@ -30,6 +30,8 @@ export type Recorded = Operation<Request & { readonly instance?: string; readonl
 
 /** For a read of a whole set. */
 const LONG_TIMEOUT_MS = 10_000;
+/** A read of all lists may take this many times its estimate. */
+const READ_ALL_MARGIN = 10;
 /** Keeps a client without a rate limit from filling the history with refused connections. */
 const BACKOFF_MS = 10;
 /** How far a client may fall behind its rate and still catch up. Timers are too coarse to pace each fast operation. */
@@ -62,6 +64,9 @@ export class WorkloadRunner {
   readonly #logged = new Map<string, { readonly isUsual: boolean; readonly atMs: number }>();
   /** The clients that have had a write acknowledged since the latest step. */
   readonly #writers = new Set<PlacedClient>();
+  /** The latest operation of each client. */
+  readonly #latest = new Map<PlacedClient, Promise<Recorded>>();
+  #paused: Promise<void> | undefined;
   #isWriting = true;
   #lastStepMs = 0;
   #loops: readonly Promise<void>[] = [];
@@ -87,7 +92,11 @@ export class WorkloadRunner {
 
   /** One read of each instance, which the caller has to record. */
   async readAll(): Promise<Recorded[]> {
-    const timeoutMs = Math.max(this.workload.timeoutMs, LONG_TIMEOUT_MS);
+    const timeoutMs = Math.max(
+      this.workload.timeoutMs,
+      LONG_TIMEOUT_MS,
+      Math.ceil(READ_ALL_MARGIN * (this.#transactions?.readAllMs ?? 0)),
+    );
     const request = this.#transactions?.readAll() ?? { op: "read" };
     return await Promise.all((await this.placement.callers()).map((it) => this.perform(it, request, timeoutMs)));
   }
@@ -102,6 +111,19 @@ export class WorkloadRunner {
   noticeStep(): void {
     this.#lastStepMs = this.#context.exactNow();
     this.#writers.clear();
+  }
+
+  /** Resolves once no operation is in flight, with the function that lets the clients go on after a step. */
+  async pause(): Promise<() => void> {
+    let resume = (): void => {};
+    this.#paused = new Promise((resolve) => {
+      resume = resolve;
+    });
+    await Promise.all(this.#latest.values());
+    return () => {
+      this.noticeStep();
+      resume();
+    };
   }
 
   /** The clients go on reading. A write to a register would hide a value that the service loses as it comes back. */
@@ -167,6 +189,8 @@ export class WorkloadRunner {
     let dueMs = this.pacer.firstDue();
     let readDueMs = dueMs + READ_PAUSE_MS;
     while (await this.#waitUntil(this.#isWriting ? dueMs : Math.max(dueMs, readDueMs))) {
+      const instances = nearest(await this.placement.instances(), worker.region);
+      await this.#paused;
       const isReadDue =
         model === "set"
           ? exactNow() >= readDueMs && turns.read < turns.write
@@ -174,13 +198,14 @@ export class WorkloadRunner {
       const request: Request =
         this.#transactions?.next(this.#isWriting && !this.#isObserver(worker)) ??
         (isReadDue || !this.#isWriting ? { op: "read" } : this.#nextWrite(known));
-      const instances = nearest(await this.placement.instances(), worker.region);
       const instance = instances[turns[request.op]++ % instances.length];
-      const operation = await this.perform({ ...worker, instance }, request);
+      const performed = this.perform({ ...worker, instance }, request);
+      this.#latest.set(worker, performed);
+      const operation = await performed;
       this.record(operation);
       const isOk = operation.outcome === "ok";
       if (isOk && !isRead(request)) this.#writers.add(worker);
-      if (isOk) this.#transactions?.countCommitted(request);
+      if (isOk) this.#transactions?.countCommitted(request, exactNow() - operation.start);
       if (isRead(request) && (isOk || this.#hasOnlyNetworkFaults())) checkedMs = operation.start;
       else if (!isOk) checkedMs = -Infinity;
       if (isRead(request)) readDueMs = exactNow() + pauseAfter(operation);

@@ -4,7 +4,7 @@ import { closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, re
 import { join } from "node:path";
 import { namesIn } from "../host/files.ts";
 import { type Corruption, type Disk, type FileDamage, NODE_RECORDS } from "./disks.ts";
-import { isOfSteppe } from "./ownership.ts";
+import { fileFilter, isOfSteppe } from "./ownership.ts";
 import { type Random, seeded, withoutIds } from "./random.ts";
 
 interface Candidate extends Pick<FileDamage, "path" | "isOfSteppe"> {
@@ -33,7 +33,7 @@ export function corrupt(disks: readonly Disk[], corruption: Corruption): FileDam
 
 function candidatesOn(disk: Disk, glob: string | undefined): Candidate[] {
   const { path: root, prefix, isNode } = disk;
-  const pattern = glob === undefined ? undefined : patternOf(glob);
+  const isWanted = fileFilter(disk, glob);
   const device = lstatSync(`${root}/.`, { throwIfNoEntry: false })?.dev;
   const walk = (name: string): Candidate[] => {
     const [file, path] = [join(root, name), join(prefix, name)];
@@ -41,23 +41,11 @@ function candidatesOn(disk: Disk, glob: string | undefined): Candidate[] {
     if (info === undefined || info.dev !== device || (isNode && NODE_RECORDS.test(name))) return [];
     if (info.isDirectory()) return namesIn(file).flatMap((it) => walk(join(name, it)));
     const isOwn = isOfSteppe(disk, name);
-    const isWanted = pattern?.test(path) ?? (!isNode || !isOwn);
-    return isWanted && info.isFile() && info.size > 0 && info.nlink === 1
+    return isWanted(name) && info.isFile() && info.size > 0 && info.nlink === 1
       ? [{ file, path, ...(isOwn && { isOfSteppe: true }) }]
       : [];
   };
   return namesIn(root).flatMap(walk);
-}
-
-/** Not `path.matchesGlob`, which Node 20.16 lacks. */
-function patternOf(glob: string): RegExp {
-  const wildcards = new Map([
-    ["**/", "(.*/)?"],
-    ["**", ".*"],
-    ["*", "[^/]*"],
-    ["?", "[^/]"],
-  ]);
-  return new RegExp(`(^|/)${glob.replace(/\*\*\/?|[^\w/]/g, (it) => wildcards.get(it) ?? `\\${it}`)}$`, "s");
 }
 
 function damageFile(

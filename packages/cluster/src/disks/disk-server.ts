@@ -2,13 +2,15 @@
 //
 // After a power loss has undone the unsynced changes, the disk is mounted anew, which empties the kernel's caches.
 import { once } from "node:events";
-import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, write } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
 import { createMutex } from "@steppe/model/mutex";
 import { corrupt } from "./corrupt.ts";
-import type { DiskThreadData } from "./disk-thread.ts";
-import type { Disk, DiskChange, DiskOutcome, FileDamage, LastWrite } from "./disks.ts";
+import type { DiskThreadData, ThreadReply, ThreadRequest } from "./disk-thread.ts";
+import type { Disk, DiskChange, DiskOutcome, DiskRule, FileDamage, LastWrite, RuleHit } from "./disks.ts";
+import { evictionOf } from "./fuse.ts";
+import { addHit, type CountedRule } from "./impairments.ts";
 import { fileOf, O_PATH } from "./inodes.ts";
 import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 
@@ -20,7 +22,9 @@ export class DiskServer {
   readonly #mounts = new Map<string, Mount>();
   /** By the path of the disk, and then by allocation. They outlast a mount. */
   readonly #lastWrites = new Map<string, Map<string | undefined, LastWrite>>();
+  readonly #hits = new Map<string, RuleHit>();
   readonly #inOrder = createMutex();
+  #rules: readonly (DiskRule & CountedRule)[] = [];
 
   /** Except for `mount` and `sync`, nothing may be using the disks. Only those that were mounted are so afterwards. */
   change(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
@@ -44,6 +48,21 @@ export class DiskServer {
     });
   }
 
+  /**
+   * Replaces the rules, which outlast a mount. `halting` are the paths of the disks whose machines are about to go down.
+   * Resolves with all hits of these rules so far, once every disk obeys them.
+   */
+  impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
+    return this.#inOrder(async () => {
+      const matchesOf = (id: number): BigInt64Array =>
+        this.#rules.find((it) => it.id === id)?.matches ?? new BigInt64Array(new SharedArrayBuffer(8));
+      this.#rules = rules.map((it) => ({ ...it, matches: matchesOf(it.id) }));
+      await this.#sendRules([...this.#mounts.keys()], halting);
+      for (const [key, { id }] of this.#hits) if (!rules.some((it) => it.id === id)) this.#hits.delete(key);
+      return [...this.#hits.values()];
+    });
+  }
+
   /** Whether the process, in whatever mount namespace, has the disk's current mount. Undefined if it has exited. */
   isMountedIn(pid: number, { path }: Disk): boolean | undefined {
     const device = mountsOf("self")?.findLast((it) => it.path === path)?.device;
@@ -59,8 +78,17 @@ export class DiskServer {
     });
   }
 
-  async #changeMount(mount: Mount, change: DiskChange): Promise<readonly FileDamage[]> {
-    const { damage, lastWrites = [] } = await mount.change(change);
+  async #sendRules(paths: readonly string[], halting: readonly string[]): Promise<void> {
+    for (const mount of paths.flatMap((it) => this.#mounts.get(it) ?? [])) {
+      const { path } = mount.disk;
+      const rules = this.#rules.filter(({ disks }) => disks.some((it) => it.path === path));
+      await this.#changeMount(mount, { kind: "impair", rules, isHalting: halting.includes(path) });
+    }
+  }
+
+  async #changeMount(mount: Mount, change: ThreadRequest): Promise<readonly FileDamage[]> {
+    const { damage, lastWrites, hits } = await mount.change(change);
+    for (const hit of hits) addHit(this.#hits, hit);
     const known = this.#lastWrites.get(mount.disk.path) ?? new Map<string | undefined, LastWrite>();
     for (const write of lastWrites) known.set(write.allocation, write);
     this.#lastWrites.set(mount.disk.path, known);
@@ -70,12 +98,18 @@ export class DiskServer {
   async #mount(disks: readonly Disk[]): Promise<void> {
     for (const { path } of disks) this.#mounts.delete(path);
     await Promise.all(disks.map(async (disk) => this.#mounts.set(disk.path, await Mount.open(disk))));
+    if (this.#rules.length > 0)
+      await this.#sendRules(
+        disks.map(({ path }) => path),
+        [],
+      );
   }
 }
 
 class Mount {
   readonly disk: Disk;
   readonly #thread: Worker;
+  readonly #device: number;
   /** Rejects if the thread has failed. */
   readonly #ended: Promise<unknown>;
   /** A descriptor of the mount, which leads there even after its directory was deleted. */
@@ -84,6 +118,7 @@ class Mount {
   private constructor(data: DiskThreadData) {
     const { disk, device, root } = data;
     this.disk = disk;
+    this.#device = device;
     this.#top = openSync(disk.path, O_PATH);
     this.#thread = new Worker(THREAD, { workerData: data });
     this.#ended = once(this.#thread, "exit").finally(() => {
@@ -103,13 +138,16 @@ class Mount {
     return mount;
   }
 
-  /** Any change but `sync` ends the mount. */
-  async change(change: DiskChange): Promise<DiskOutcome> {
+  /** Any change but `sync` and `impair` ends the mount. */
+  async change(change: ThreadRequest): Promise<ThreadReply> {
     const reply = once(this.#thread, "message");
     this.#thread.postMessage(change);
     const woken = statfs(fileOf({ fd: this.#top }));
     const [[outcome]] = await Promise.all([reply, woken]);
-    if (change.kind !== "sync") await this.#ended;
+    if (change.kind === "impair") {
+      // The write fails for an inode that the kernel has forgotten.
+      for (const id of outcome.cached) await new Promise((done) => write(this.#device, evictionOf(id), done));
+    } else if (change.kind !== "sync") await this.#ended;
     return outcome;
   }
 }

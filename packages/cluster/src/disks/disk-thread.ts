@@ -1,7 +1,8 @@
 // The thread that serves one mount. It blocks between requests, and reads its messages whenever `statfs` was called.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
-import type { Disk, DiskChange, DiskOutcome } from "./disks.ts";
+import type { Disk, DiskChange, DiskOutcome, RuleHit } from "./disks.ts";
 import { FuseServer } from "./fuse.ts";
+import type { CountedRule } from "./impairments.ts";
 import { LossyDisk } from "./lossy-disk.ts";
 
 export interface DiskThreadData {
@@ -9,6 +10,17 @@ export interface DiskThreadData {
   /** The descriptors of /dev/fuse and of the real directory, which the main thread closes. */
   readonly device: number;
   readonly root: number;
+}
+
+export type ThreadRequest =
+  | DiskChange
+  | { readonly kind: "impair"; readonly rules: readonly CountedRule[]; readonly isHalting: boolean };
+
+export interface ThreadReply extends Required<DiskOutcome> {
+  /** Since the last reply. */
+  readonly hits: readonly RuleHit[];
+  /** The inodes whose cached pages would keep their reads from failing. */
+  readonly cached: readonly number[];
 }
 
 const { disk, device, root } = workerData as DiskThreadData;
@@ -19,11 +31,22 @@ const server = new FuseServer(device, lossy);
 port.postMessage([]);
 for (;;) {
   server.serve();
-  const change: DiskChange | undefined = receiveMessageOnPort(port)?.message;
+  const change: ThreadRequest | undefined = receiveMessageOnPort(port)?.message;
   if (change === undefined) continue;
+  const { impairments, inodes } = lossy;
   if (change.kind === "sync") lossy.syncAll();
+  if (change.kind === "impair") {
+    impairments.set(change.rules);
+    server.delayed.update({ ...change, isSlow: change.rules.some(({ latencyMs }) => latencyMs) });
+  }
   const damage = change.kind === "power-loss" ? lossy.losePower(change) : [];
-  port.postMessage({ damage, lastWrites: lossy.lastWrites } satisfies DiskOutcome);
+  const cached = impairments.mayFail("read") ? inodes.all.flatMap((it) => (it.dataFd === undefined ? [] : it.id)) : [];
+  port.postMessage({
+    damage,
+    lastWrites: lossy.lastWrites,
+    hits: impairments.takeHits(),
+    cached,
+  } satisfies ThreadReply);
   // After any other change, what the kernel has cached is wrong, and the disk is mounted anew.
-  if (change.kind !== "sync") break;
+  if (change.kind !== "sync" && change.kind !== "impair") break;
 }

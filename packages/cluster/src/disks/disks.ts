@@ -31,6 +31,48 @@ export interface PowerLossOptions {
   readonly ext4?: boolean;
 }
 
+/** Which calls `slow-disk` delays. */
+export interface SlowDiskOptions {
+  readonly latencyMs: number;
+  /** Delays every write too. Default: only syncs. */
+  readonly writes?: boolean;
+}
+
+/** Which calls `fail-disk` fails. Default: all syncs. */
+export interface FailDiskOptions {
+  /** Fails writes instead. */
+  readonly writes?: boolean;
+  /** Fails reads instead. */
+  readonly reads?: boolean;
+  /** As in `Corruption`. */
+  readonly files?: string;
+  /** Fails only this many calls. */
+  readonly count?: number;
+}
+
+/** `allocate` is any call that needs a new block. */
+export type DiskCall = "sync" | "write" | "read" | "allocate";
+
+/** What makes a disk slow, full or failing. */
+export interface Impairment extends Pick<FailDiskOptions, "files" | "count"> {
+  readonly calls: readonly DiskCall[];
+  /** Without it, the calls fail. */
+  readonly latencyMs?: number;
+}
+
+export interface DiskRule extends Impairment {
+  /** The fault's. */
+  readonly id: number;
+  readonly disks: readonly Disk[];
+}
+
+/** The calls of one allocation, volume or process that a `slow-disk`, `fill-disk` or `fail-disk` has delayed or failed. */
+export interface DiskHit extends Omit<LastWrite, "time">, Pick<FileDamage, "isOfSteppe"> {
+  readonly calls: number;
+}
+
+export type RuleHit = DiskHit & Pick<DiskRule, "id">;
+
 export type DiskChange =
   | { readonly kind: "mount" | "remount" | "sync" }
   | ({ readonly kind: "power-loss" } & PowerLossOptions)
@@ -98,6 +140,14 @@ export function describeDamage(damage: readonly FileDamage[], filesMax = 3): str
     ...byMachine(ofServices, filesMax),
     ...byMachine(ofSteppe, filesMax).map((it) => `Steppe's own files: ${it}`),
   ];
+}
+
+/** A line for each allocation, volume or process. */
+export function describeDiskHits(hits: readonly DiskHit[]): string[] {
+  return hits.map(
+    ({ machine, path, calls, isOfSteppe }) =>
+      `On ${machine}, ${calls} call${calls === 1 ? "" : "s"} of ${isOfSteppe ? "Steppe" : "the service"} met the fault, the last on ${shortPath(path)}.`,
+  );
 }
 
 function byMachine(damage: readonly FileDamage[], filesMax: number): string[] {

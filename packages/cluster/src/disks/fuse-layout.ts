@@ -29,6 +29,10 @@ export const OPCODES = {
   SYNCFS: 50,
 } as const;
 
+/** Not a request: the caller of another one has got a signal. */
+export const INTERRUPT = 36;
+export const NOTIFY_INVAL_INODE = 2;
+
 export const IN_HEADER = { opcode: 4, unique: 8, nodeId: 16, uid: 24, gid: 28, end: 40 } as const;
 export const OUT_HEADER = { unique: 8, end: 16 } as const;
 export const DIRENT = { end: 24 } as const;

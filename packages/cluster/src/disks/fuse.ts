@@ -5,9 +5,11 @@
 // another, as from CREATE on MKNOD.
 import * as fs from "node:fs";
 import { constants as os } from "node:os";
-import { DIRENT, IN, IN_HEADER, OPCODES, OUT_HEADER } from "./fuse-layout.ts";
-import { dataFdOf, type Entry, fail, fileAt, fileOf, type Inode } from "./inodes.ts";
-import { mknod } from "./linux.ts";
+import { DelayedRequests } from "./delayed-requests.ts";
+import type { DiskCall } from "./disks.ts";
+import { DIRENT, IN, IN_HEADER, INTERRUPT, NOTIFY_INVAL_INODE, OPCODES, OUT_HEADER } from "./fuse-layout.ts";
+import { type Entry, fail, fileAt, fileOf, type Inode } from "./inodes.ts";
+import { mknod, readWithin } from "./linux.ts";
 import type { LossyDisk } from "./lossy-disk.ts";
 
 interface Request {
@@ -27,8 +29,14 @@ const [SET_MODE, SET_UID, SET_GID, SET_SIZE, SET_ATIME, SET_MTIME] = [1, 2, 4, 8
 const [RENAME_NOREPLACE, FALLOC_KEEP_SIZE, FSYNC_FDATASYNC, SETGID] = [1, 1, 1, 0o2000];
 /** How long the kernel may miss what a program outside the mount has changed. */
 const CACHE_SECONDS = 1;
+const SLOW_CALLS = new Map<number, DiskCall>([
+  [OPCODES.FSYNC, "sync"],
+  [OPCODES.FSYNCDIR, "sync"],
+  [OPCODES.WRITE, "write"],
+]);
 
 export class FuseServer {
+  readonly delayed: DelayedRequests = new DelayedRequests();
   readonly #device: number;
   readonly #disk: LossyDisk;
   readonly #input = Buffer.allocUnsafeSlow(WRITE_MAX + 8_192);
@@ -48,19 +56,35 @@ export class FuseServer {
   /** Blocks, and returns only after a STATFS. So another thread can get this one's attention by calling `statfs`. */
   serve(): void {
     for (let opcode = 0; opcode !== OPCODES.STATFS; ) {
-      const length = unlessInterrupted(() => fs.readSync(this.#device, this.#input, 0, this.#input.length, null));
+      for (const request of this.delayed.takeDue()) this.#reply(request, ...this.#handle(request));
+      const length = unlessInterrupted(() => readWithin(this.#device, this.#input, this.delayed.nextDueInMs));
       if (length === undefined) continue;
       opcode = this.#input.readUInt32LE(IN_HEADER.opcode);
-      const [errno, body] = this.#handle(opcode, this.#input.subarray(IN_HEADER.end, length));
-      if (WITHOUT_REPLY.includes(opcode)) continue;
-      const header = words(OUT_HEADER.end + body.length, -errno, 0, 0);
-      this.#input.copy(header, OUT_HEADER.unique, IN_HEADER.unique, IN_HEADER.nodeId);
-      unlessInterrupted(() => fs.writevSync(this.#device, [header, body]));
+      this.#receive(opcode, this.#input.subarray(0, length));
     }
   }
 
-  #handle(opcode: number, body: Buffer): [errno: number, body: Buffer] {
-    const input = this.#input;
+  #receive(opcode: number, request: Buffer): void {
+    const call = SLOW_CALLS.get(opcode);
+    const { inodes, impairments } = this.#disk;
+    const delayMs = call && impairments.delayMs(call, inodes.get(long(request, IN_HEADER.nodeId)).entries[0]);
+    if (delayMs) this.delayed.add(request.readBigUInt64LE(IN_HEADER.unique), request, delayMs);
+    else if (WITHOUT_REPLY.includes(opcode)) this.#handle(request);
+    else if (opcode !== INTERRUPT) this.#reply(request, ...this.#handle(request));
+    else {
+      const aborted = this.delayed.signal(request.readBigUInt64LE(IN_HEADER.end));
+      if (aborted !== undefined) this.#reply(aborted, os.errno.EINTR, words());
+    }
+  }
+
+  #reply(request: Buffer, errno: number, body: Buffer): void {
+    const header = words(OUT_HEADER.end + body.length, -errno, 0, 0);
+    request.copy(header, OUT_HEADER.unique, IN_HEADER.unique, IN_HEADER.nodeId);
+    unlessInterrupted(() => fs.writevSync(this.#device, [header, body]));
+  }
+
+  #handle(input: Buffer): [errno: number, body: Buffer] {
+    const [opcode, body] = [input.readUInt32LE(IN_HEADER.opcode), input.subarray(IN_HEADER.end)];
     try {
       const handler = this.#handlers.get(opcode) ?? fail("ENOSYS");
       const inode = this.#disk.inodes.get(long(input, IN_HEADER.nodeId) || 1);
@@ -79,7 +103,7 @@ export class FuseServer {
 
   #createHandlers(): Record<keyof typeof OPCODES, Handler> {
     const disk = this.#disk;
-    const { inodes } = disk;
+    const { inodes, impairments } = disk;
     const remove: Handler = (it) => disk.remove(entryOf(it));
     const rename = (it: Request, at: number): void =>
       disk.rename(entryOf(it, at), {
@@ -130,7 +154,7 @@ export class FuseServer {
           it,
           IN.mkdir.end,
           it.body.readUInt32LE(IN.mkdir.mode) | (fs.fstatSync(it.inode.fd).mode & SETGID),
-          (file) => fs.mkdirSync(file),
+          (file) => (impairments.fails("allocate", entryOf(it, IN.mkdir.end)) ? fail("ENOSPC") : fs.mkdirSync(file)),
         ),
       LINK: (it) => {
         const entry = entryOf(it, IN.link.end);
@@ -144,16 +168,14 @@ export class FuseServer {
       RENAME2: (it) =>
         it.body.readUInt32LE(IN.rename2.flags) === RENAME_NOREPLACE ? rename(it, IN.rename2.end) : fail("EINVAL"),
       READ: ({ inode, body }) =>
-        this.#output.subarray(
-          0,
-          fs.readSync(dataFdOf(inode), this.#output, 0, body.readUInt32LE(IN.read.size), long(body, IN.read.offset)),
-        ),
+        disk.read(inode, long(body, IN.read.offset), this.#output.subarray(0, body.readUInt32LE(IN.read.size))),
       WRITE: ({ inode, body }) => words(disk.write(inode, long(body, IN.write.offset), body.subarray(IN.write.end)), 0),
       FALLOCATE({ inode, body }) {
         const mode = body.readUInt32LE(IN.fallocate.mode);
-        const end = long(body, IN.fallocate.offset) + long(body, IN.fallocate.length);
+        const [offset, length] = [long(body, IN.fallocate.offset), long(body, IN.fallocate.length)];
         if (mode > FALLOC_KEEP_SIZE) fail("EOPNOTSUPP");
-        if (mode === 0 && end > fs.fstatSync(inode.fd).size) disk.truncate(inode, end);
+        disk.reserve(inode, offset, length);
+        if (mode === 0 && offset + length > fs.fstatSync(inode.fd).size) disk.truncate(inode, offset + length);
       },
       FSYNC: ({ inode, body }) =>
         disk.sync(inode, body.readUInt32LE(IN.fsync.flags) & FSYNC_FDATASYNC ? "fdatasync" : "fsync"),
@@ -162,7 +184,7 @@ export class FuseServer {
       STATFS({ inode }) {
         const { blocks, bfree, bavail, files, ffree, bsize } = fs.statfsSync(fileOf(inode));
         return Buffer.concat([
-          longs(blocks, bfree, bavail, files, ffree),
+          longs(blocks, ...(impairments.mayFail("allocate") ? [0, 0] : [bfree, bavail]), files, ffree),
           words(bsize, 255, bsize, 0, 0, 0, 0, 0, 0, 0),
         ]);
       },
@@ -232,6 +254,12 @@ export class FuseServer {
   }
 }
 
+/** Written to the device, this drops an inode's pages from the kernel's cache. The serving thread would wait for itself. */
+export function evictionOf(inodeId: number): Buffer {
+  const body = longs(inodeId, 0, 0);
+  return Buffer.concat([words(OUT_HEADER.end + body.length, NOTIFY_INVAL_INODE, 0, 0), body]);
+}
+
 function attributesReply({ fd }: Inode): Buffer {
   return Buffer.concat([longs(CACHE_SECONDS, 0), attributesOf(fs.fstatSync(fd, { bigint: true }))]);
 }
@@ -251,7 +279,7 @@ function unlessInterrupted(call: () => number): number | undefined {
   try {
     return call();
   } catch (error) {
-    if (["ENOENT", "EINTR"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    if (["ENOENT", "EINTR", "EAGAIN"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
     throw error;
   }
 }

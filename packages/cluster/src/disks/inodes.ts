@@ -1,6 +1,7 @@
 // The files and directories of the real disk that the kernel knows, or that an unsynced change needs. Each is held by a
 // descriptor, so renaming it changes nothing here, and one that was removed can still be brought back.
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, readlinkSync } from "node:fs";
+import type { FailedBlocks } from "./failed-blocks.ts";
 import type { UnsyncedData } from "./unsynced-data.ts";
 
 /** Names are bytes, held as Latin-1. */
@@ -30,6 +31,9 @@ export interface Inode {
   /** Whether its last change was Steppe's own, and not a service's. */
   isOfSteppe?: boolean | undefined;
   unsyncedData?: UnsyncedData | undefined;
+  failedBlocks?: FailedBlocks;
+  /** The end of what `fallocate` has reserved. On the real disk that is a hole. */
+  reservedSize?: number;
 }
 
 export const O_PATH = 0o10000000;
@@ -72,7 +76,7 @@ export class Inodes {
 
   release(inode: Inode, references = 1): void {
     inode.references -= references;
-    if (inode.references > 0 || (inode.unsyncedData !== undefined && fstatSync(inode.fd).nlink > 0)) return;
+    if (inode.references > 0 || ((inode.unsyncedData ?? inode.failedBlocks) && fstatSync(inode.fd).nlink > 0)) return;
     for (const fd of [inode.fd, inode.dataFd]) if (fd !== undefined) closeSync(fd);
     this.#byId.delete(inode.id);
     this.#byKey.delete(inode.key);

@@ -1,5 +1,5 @@
 // The system calls on files and mounts that Node does not offer.
-import type { BigIntStats } from "node:fs";
+import { type BigIntStats, constants, readSync } from "node:fs";
 import { checked, ffi } from "../host/libc.ts";
 
 const { functions: libc } = ffi.dlopen(null, {
@@ -7,10 +7,14 @@ const { functions: libc } = ffi.dlopen(null, {
   umount2: { return: "i32", arguments: ["string", "i32"] },
   linkat: { return: "i32", arguments: ["i32", "string", "i32", "buffer", "i32"] },
   utimensat: { return: "i32", arguments: ["i32", "string", "buffer", "i32"] },
+  lseek: { return: "i64", arguments: ["i32", "i64", "i32"] },
+  poll: { return: "i32", arguments: ["buffer", "u64", "i32"] },
+  fcntl: { return: "i32", arguments: ["i32", "i32", "i32"] },
   syscall: { return: "i32", arguments: ["i64", "i64", "buffer", "u64", "u64"] },
 });
 
 const [AT_FDCWD, AT_SYMLINK_FOLLOW, MNT_DETACH] = [-100, 0x400, 2];
+const [SEEK_HOLE, POLLIN, F_SETFL] = [4, 1, 4];
 /** glibc exports `mknodat` only since 2.33. */
 const SYS_MKNODAT = process.arch === "arm64" ? 33n : 259n;
 const SECOND_NS = 1_000_000_000n;
@@ -46,6 +50,24 @@ export function setTimes(file: string, { atimeNs, mtimeNs }: BigIntStats): void 
     return [(ns - fraction) / SECOND_NS, fraction];
   });
   libc.utimensat(AT_FDCWD, file, Buffer.from(BigInt64Array.from(timespecs).buffer), 0);
+}
+
+/** Where the next hole begins. The end of the file counts as one, and `position` must lie before it. */
+export function nextHole(fd: number, position: number): number {
+  return checked("lseek", Number(libc.lseek(fd, BigInt(position), SEEK_HOLE)));
+}
+
+/** Throws EAGAIN if there is nothing to read in time. */
+export function readWithin(fd: number, buffer: Buffer, timeoutMs: number): number {
+  if (timeoutMs === Infinity) return readSync(fd, buffer, 0, buffer.length, null);
+  libc.poll(Buffer.from(Int32Array.of(fd, POLLIN).buffer), 1n, Math.max(0, Math.ceil(timeoutMs)));
+  // The kernel may withdraw a request after announcing it.
+  libc.fcntl(fd, F_SETFL, constants.O_NONBLOCK);
+  try {
+    return readSync(fd, buffer, 0, buffer.length, null);
+  } finally {
+    libc.fcntl(fd, F_SETFL, 0);
+  }
 }
 
 function terminated(text: Buffer): Buffer {

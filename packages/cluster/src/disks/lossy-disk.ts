@@ -1,16 +1,18 @@
 // A disk that can lose power. Every change goes straight to the real disk, where programs outside the mount see it, and
 // what it takes to undo the change is kept until the change is synced. A sync therefore only forgets, and a power loss
 // undoes what is left. Permissions, owners and times are never undone.
-import { fstatSync, ftruncateSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
+import { fstatSync, ftruncateSync, readSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Disk, type FileDamage, type LastWrite, NODE_RECORDS, type PowerLossOptions } from "./disks.ts";
-import { dataFdOf, type Entry, fileAt, fileOf, type Inode, Inodes, isExempt, pathOf } from "./inodes.ts";
+import { FailedBlocks } from "./failed-blocks.ts";
+import { Impairments } from "./impairments.ts";
+import { dataFdOf, type Entry, fail, fileAt, fileOf, type Inode, Inodes, isExempt, pathOf } from "./inodes.ts";
 import { Journal, type SyncCall } from "./journal.ts";
-import { link, setTimes } from "./linux.ts";
+import { link, nextHole, setTimes } from "./linux.ts";
 import { allocationOf, isOfSteppe } from "./ownership.ts";
 import { type Random, seeded } from "./random.ts";
-import { UnsyncedData } from "./unsynced-data.ts";
+import { blockEndOf, UnsyncedData } from "./unsynced-data.ts";
 import { type NameChange, UnsyncedNames } from "./unsynced-names.ts";
 
 /** A file whose unsynced data is gone, with the paths and the size that it had before. */
@@ -23,6 +25,7 @@ interface LostData {
 
 export class LossyDisk {
   readonly inodes: Inodes;
+  readonly impairments: Impairments;
   readonly #disk: Disk;
   readonly #names: UnsyncedNames;
   readonly #journal = new Journal();
@@ -32,6 +35,7 @@ export class LossyDisk {
   /** `rootFd` is the real directory. */
   constructor(disk: Disk, rootFd: number) {
     this.#disk = disk;
+    this.impairments = new Impairments(disk);
     this.inodes = new Inodes(rootFd, disk.isNode ? NODE_RECORDS : undefined);
     this.#names = new UnsyncedNames(this.inodes);
   }
@@ -85,7 +89,16 @@ export class LossyDisk {
     }
   }
 
-  write(inode: Inode, position: number, data: Buffer): number {
+  read(inode: Inode, position: number, buffer: Buffer): Buffer {
+    if (this.impairments.fails("read", inode.entries[0])) fail("EIO");
+    return buffer.subarray(0, readSync(dataFdOf(inode), buffer, 0, buffer.length, position));
+  }
+
+  /** On a full disk, it writes only what fits. */
+  write(inode: Inode, position: number, whole: Buffer): number {
+    if (this.impairments.fails("write", inode.entries[0])) fail("EIO");
+    const data = whole.subarray(0, this.#roomFor(inode, position, whole.length));
+    if (data.length === 0) fail("ENOSPC");
     this.#preserve(inode, position, position + data.length);
     const before = fstatSync(inode.fd);
     const length = writeSync(dataFdOf(inode), data, 0, data.length, position);
@@ -95,11 +108,17 @@ export class LossyDisk {
     return length;
   }
 
+  reserve(inode: Inode, position: number, length: number): void {
+    if (this.#roomFor(inode, position, length) < length) fail("ENOSPC");
+    inode.reservedSize = Math.max(inode.reservedSize ?? 0, position + length);
+  }
+
   truncate(inode: Inode, size: number): void {
     const formerSize = fstatSync(inode.fd).size;
     const cutsOnlyAppended = size === inode.unsyncedData?.shortestSize;
     this.#preserve(inode, size, Infinity);
     ftruncateSync(dataFdOf(inode), size);
+    if (size < formerSize) inode.reservedSize = Math.min(inode.reservedSize ?? 0, size);
     if (size === formerSize) return;
     if (cutsOnlyAppended) this.#journal.cancelGrowth(inode);
     else this.#journal.touch(inode, "layout");
@@ -107,7 +126,12 @@ export class LossyDisk {
   }
 
   sync(inode: Inode, call: SyncCall = "fsync"): void {
-    inode.unsyncedData = undefined;
+    if (this.impairments.fails("sync", inode.entries[0])) {
+      inode.failedBlocks ??= new FailedBlocks();
+      inode.failedBlocks.add(inode.unsyncedData?.dirtyBlocks() ?? []);
+      fail("EIO");
+    }
+    writeBack(inode);
     if (inode.isDirectory) this.#noteWrite(inode);
     // What a task keeps must not depend on when its node agent happens to sync.
     const isOfAgent = this.#disk.isNode && isOfSteppe(this.#disk, pathOf(inode.entries[0]));
@@ -118,7 +142,7 @@ export class LossyDisk {
   syncAll(): void {
     this.#names.syncOldest(Infinity);
     for (const inode of this.inodes.all) {
-      inode.unsyncedData = undefined;
+      writeBack(inode);
       this.inodes.release(inode, 0);
     }
   }
@@ -165,7 +189,17 @@ export class LossyDisk {
     if (!inode.isOfSteppe) this.#lastWrites.set(allocationOf(this.#disk, path), { path, timeMs: Date.now() });
   }
 
+  /** How many of these bytes have a block, or can get one. */
+  #roomFor(inode: Inode, position: number, length: number): number {
+    if (!this.impairments.mayFail("allocate")) return length;
+    const { size } = fstatSync(inode.fd);
+    const hole = position < size ? nextHole(dataFdOf(inode), position) : size;
+    const room = Math.max(hole === size ? blockEndOf(size) : hole, inode.reservedSize ?? 0, position) - position;
+    return room < length && this.impairments.fails("allocate", inode.entries[0]) ? room : length;
+  }
+
   #preserve(inode: Inode, start: number, end: number): void {
+    inode.failedBlocks?.markDirty(start, end);
     if (inode.unsyncedData === undefined && isExempt(inode)) return;
     inode.unsyncedData ??= new UnsyncedData(dataFdOf(inode));
     if (!inode.unsyncedData.preserve(start, end)) inode.unsyncedData = undefined;
@@ -181,11 +215,17 @@ export class LossyDisk {
   }
 }
 
+function writeBack(inode: Inode): void {
+  inode.unsyncedData = undefined;
+  inode.failedBlocks?.sync();
+}
+
 function loseData(inode: Inode, randomFor: (path: string) => Random | undefined): LostData {
   const [paths, stats] = [pathsOf(inode), fstatSync(inode.fd, { bigint: true })];
   const bytes = inode.unsyncedData?.lose(randomFor(paths[0] ?? ""));
-  if (bytes !== undefined) setTimes(fileOf(inode), stats);
-  return { inode, paths, size: Number(stats.size), bytes: bytes ?? 0 };
+  const failed = inode.failedBlocks?.lose(dataFdOf(inode));
+  if ((bytes ?? failed) !== undefined) setTimes(fileOf(inode), stats);
+  return { inode, paths, size: Number(stats.size), bytes: (bytes ?? 0) + (failed ?? 0) };
 }
 
 function pathsOf({ entries }: Inode): string[] {

@@ -1,4 +1,6 @@
 // Whether a path below a disk's root belongs to Steppe or to a service.
+
+import { join } from "node:path";
 import { type Disk, NODE_RECORDS } from "./disks.ts";
 
 const OF_TASKS = /^(alloc\/[^/]+|host_volumes)\//;
@@ -13,4 +15,23 @@ export function isOfSteppe({ isNode, prefix }: Disk, path: string): boolean {
 /** Undefined in a volume. */
 export function allocationOf({ isNode }: Disk, path: string): string | undefined {
   return isNode ? /^alloc\/([^/]+)/.exec(path)?.[1] : undefined;
+}
+
+/** Tells whether a fault acts on a path. Without a glob that is any file, and on a node any file of a task. */
+export function fileFilter(disk: Disk, glob: string | undefined): (path: string) => boolean {
+  const pattern = glob === undefined ? undefined : patternOf(glob);
+  return (path) =>
+    !(disk.isNode && NODE_RECORDS.test(path)) &&
+    (pattern?.test(join(disk.prefix, path)) ?? (!disk.isNode || !isOfSteppe(disk, path)));
+}
+
+/** Not `path.matchesGlob`, which Node 20.16 lacks. */
+function patternOf(glob: string): RegExp {
+  const wildcards = new Map([
+    ["**/", "(.*/)?"],
+    ["**", ".*"],
+    ["*", "[^/]*"],
+    ["?", "[^/]"],
+  ]);
+  return new RegExp(`(^|/)${glob.replace(/\*\*\/?|[^\w/]/g, (it) => wildcards.get(it) ?? `\\${it}`)}$`, "s");
 }

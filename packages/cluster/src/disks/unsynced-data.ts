@@ -2,11 +2,16 @@
 import { fstatSync, ftruncateSync, readSync, writeSync } from "node:fs";
 import type { Random } from "./random.ts";
 
-const BLOCK = 4_096;
+export const BLOCK = 4_096;
 /** A disk writes this much at once, or not at all. */
 const SECTOR = 512;
 /** A file with more is written back, as the kernel does when it is short of memory. */
 const BLOCKS_MAX = 2 ** 28 / BLOCK;
+const NOTHING = Buffer.alloc(0);
+
+export function blockEndOf(size: number): number {
+  return Math.ceil(size / BLOCK) * BLOCK;
+}
 
 export class UnsyncedData {
   readonly #fd: number;
@@ -24,6 +29,16 @@ export class UnsyncedData {
 
   get shortestSize(): number {
     return this.#shortestSize;
+  }
+
+  /** The blocks that a sync would write, each with its synced data. A truncation has freed what lay behind it. */
+  *dirtyBlocks(): Iterable<readonly [at: number, synced: Buffer]> {
+    const end = this.#shortestSize;
+    const { size } = fstatSync(this.#fd);
+    // An append rewrites the last block.
+    if (size > end) this.preserve(end - (end % BLOCK), end);
+    for (const [at, block] of this.#blocks) if (at < end) yield [at, block.subarray(0, end - at)];
+    for (let at = blockEndOf(end); at < size; at += BLOCK) yield [at, NOTHING];
   }
 
   /** Call before a write, or with an `end` of Infinity before a truncation. Returns false if it has too much to keep. */
@@ -56,18 +71,18 @@ export class UnsyncedData {
       const step = tear ? SECTOR : BLOCK;
       for (let from = 0; from < block.length && at + from < restoredEnd; from += step) {
         if (tear?.(2) !== 0)
-          changed += this.#restore(at + from, block.subarray(from, Math.min(from + step, restoredEnd - at)));
+          changed += restore(this.#fd, at + from, block.subarray(from, Math.min(from + step, restoredEnd - at)));
       }
     }
     ftruncateSync(this.#fd, length);
     return changed;
   }
+}
 
-  /** Returns how many of the file's present bytes differed. */
-  #restore(position: number, old: Buffer): number {
-    const now = Buffer.alloc(old.length);
-    const length = readSync(this.#fd, now, 0, now.length, position);
-    writeSync(this.#fd, old, 0, old.length, position);
-    return now.subarray(0, length).reduce((sum, byte, n) => sum + Number(byte !== old[n]), 0);
-  }
+/** Returns how many of the file's present bytes differed. */
+export function restore(fd: number, position: number, old: Buffer): number {
+  const now = Buffer.alloc(old.length);
+  const length = readSync(fd, now, 0, now.length, position);
+  writeSync(fd, old, 0, old.length, position);
+  return now.subarray(0, length).reduce((sum, byte, n) => sum + Number(byte !== old[n]), 0);
 }

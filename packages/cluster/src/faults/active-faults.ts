@@ -1,3 +1,4 @@
+import type { DiskHit } from "../disks/disks.ts";
 import { isIn, type Rule } from "../links/rules.ts";
 import { type ClusterProcess, onEach } from "../process.ts";
 import { isServiceMachine } from "./compose-services.ts";
@@ -21,6 +22,8 @@ export interface Fault {
   readonly containers?: readonly string[];
   /** For an API fault in `cluster.faults`: how many requests it has affected. */
   readonly hits?: number;
+  /** For `slow-disk`, `fill-disk` and `fail-disk` on lossy disks: the calls that met it, as of the last `refresh`. */
+  readonly diskHits?: readonly DiskHit[];
 }
 
 /** An operation with the processes that it acts on. */

@@ -1,9 +1,10 @@
 // What an operation declares about itself. Code outside `families/` reads these properties, never an operation's kind.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
-import type { DiskChange } from "../disks/disks.ts";
+import type { DiskChange, DiskHit } from "../disks/disks.ts";
 import type { Links, Rule } from "../links/rules.ts";
 import type { ClusterProcess, ProcessState, Role } from "../process.ts";
 import type { Running } from "../running.ts";
+import type { ImpairedDisks } from "./impaired-disks.ts";
 import type { Joined, Outage } from "./joined.ts";
 import type { Parameter } from "./parameters.ts";
 
@@ -31,6 +32,7 @@ export interface Applied<Op> {
   readonly parts: readonly string[];
   readonly containers?: readonly string[];
   readonly hits?: number;
+  readonly diskHits?: readonly DiskHit[];
 }
 
 /** A fault that hits no container has no such field. */
@@ -46,6 +48,8 @@ export interface Targets {
   readonly links: Links;
   readonly apiProxy: ApiProxy;
   readonly containers: { readonly diskSizeMb?: number | undefined } | undefined;
+  /** Undefined without lossy disks. */
+  readonly impairedDisks: ImpairedDisks | undefined;
   /** Undefined in a cluster of processes. */
   joined(): Joined | undefined;
   process(id: string): ClusterProcess;
@@ -107,6 +111,12 @@ export interface Declaration<Op> {
   readonly needsNetwork?: boolean;
   /** A cluster supports it only with the `lossyDisks` option. */
   readonly needsLossyDisks?: boolean;
+  /** Containers with the `diskSizeMb` option support it too. */
+  readonly worksWithDiskSize?: boolean;
+  /** On lossy disks it hits only the programs that make a certain call, which its `diskHits` list. */
+  readonly impairsDisks?: boolean;
+  /** Only a power loss at this time reveals what it does to data, so random faults add one if their kinds allow it. */
+  readonly powerLoss?: "during" | "after";
   /** It spares tasks, and this is the kind of fault that does the same to them. */
   readonly counterpart?: string;
   /** Chaos runs draw it when they are given no kinds. Setting this on another fault changes what every seed gives. */

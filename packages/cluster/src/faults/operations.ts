@@ -4,13 +4,22 @@ import type { Declaration, Family } from "./declaration.ts";
 import { API_FAULTS, type ApiFault } from "./families/api.ts";
 import { DISK_FAULTS, type DiskFault } from "./families/disk.ts";
 import { DRAINS, type Drain } from "./families/drain.ts";
+import { IMPAIRMENTS, type ImpairmentFault } from "./families/impairment.ts";
 import { LINK_FAULTS, type LinkFault } from "./families/link.ts";
 import { MACHINE_FAULTS, type MachineFault } from "./families/machine.ts";
 import { DOWN, PROCESS_FAULTS, type ProcessFault } from "./families/process.ts";
 import { RECOVERIES, type Recovery } from "./families/recovery.ts";
 
 /** A fault or a recovery action as an object, such as `{ kind: "cut", target: "eu", from: "us" }`. */
-export type Operation = ProcessFault | MachineFault | DiskFault | LinkFault | ApiFault | Drain | Recovery;
+export type Operation =
+  | ProcessFault
+  | MachineFault
+  | ImpairmentFault
+  | DiskFault
+  | LinkFault
+  | ApiFault
+  | Drain
+  | Recovery;
 
 /** The name of an operation, such as `crash` or `api-delay`. */
 export type OperationKind = Operation["kind"];
@@ -25,6 +34,7 @@ export type FaultKind = Exclude<
 export const OPERATIONS = {
   ...PROCESS_FAULTS,
   ...MACHINE_FAULTS,
+  ...IMPAIRMENTS,
   ...DISK_FAULTS,
   ...LINK_FAULTS,
   ...API_FAULTS,
@@ -34,9 +44,15 @@ export const OPERATIONS = {
 
 export const OPERATION_KINDS: readonly OperationKind[] = Object.keys(OPERATIONS) as OperationKind[];
 
-/** Completes "power-loss requires …". */
-export const LOSSY_DISKS =
-  "disks that can lose power: start the cluster with -lossy-disks, or with the library's lossyDisks option";
+/** Completes "KIND requires …". Undefined if the cluster's disks support the operation. */
+export function missingDisks(
+  kind: OperationKind,
+  { lossyDisks, diskSizeMb }: { readonly lossyDisks?: boolean | undefined; readonly diskSizeMb?: number | undefined },
+): string | undefined {
+  const { needsLossyDisks, worksWithDiskSize } = OPERATIONS[kind];
+  if (!needsLossyDisks || lossyDisks || (worksWithDiskSize && diskSizeMb !== undefined)) return undefined;
+  return "lossy disks: start the cluster with -lossy-disks, or with the library's lossyDisks option";
+}
 
 /** Whether it stays active, has an ID, and can be undone. */
 export function isFault(kind: OperationKind): boolean {

@@ -11,6 +11,8 @@ export interface Parameter {
   readonly type: keyof typeof VALUE_TYPES;
   readonly isRequired?: boolean;
   readonly default?: Value;
+  /** The values that random faults choose from. Default: those of its type. */
+  readonly draws?: readonly (Value | undefined)[];
   readonly help: string;
 }
 

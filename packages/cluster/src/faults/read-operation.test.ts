@@ -30,6 +30,8 @@ test("empty fields of other kinds are ignored", () => {
 
 test("the command line of every kind survives parsing and formatting", () => {
   const lines = [
+    "slow-disk eu -latency 200ms -writes",
+    "fail-disk eu -writes -reads -files *.wal -count 2",
     ..."kill stop pause crash freeze wipe fill-disk restart resume api-reset".split(" ").map((verb) => `${verb} eu`),
     "clock eu -offset -1m30s",
     "power-loss eu -seed 7",

@@ -49,7 +49,7 @@ export const UP_FLAGS = {
   acl: flag.toggle("Enable access control, with one management token for all regions."),
   docker: flag.toggle("Run each process in a Docker container, with mutual TLS between them."),
   "docker-jobs": flag.toggle("With -docker: allow jobs to run containers on this machine's Docker engine."),
-  "disk-size": flag.text("256MB", "With -docker: limit each process's disk to this size. Required by fill-disk."),
+  "disk-size": flag.text("256MB", "With -docker: limit each process's disk to this size, which fill-disk then fills."),
   compose: flag.texts(
     "FILE",
     `Compose file, or its directory. Its services run under the faults, each in the region of its steppe.region label.

@@ -5,7 +5,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { BaseCluster } from "../../base-cluster.ts";
-import type { DiskChange, DiskReply, Uncovered } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit, Uncovered } from "../../disks/disks.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { OPERATIONS } from "../../faults/operations.ts";
 import { hasManifest, reserveEntry } from "../../folder/manifest.ts";
@@ -297,6 +297,16 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     const ofProcesses = await server.of(this.processes.filter(({ id }) => isIn(target, id)));
     if (change.kind === "corrupt") services.checkCorruptible(target, ofProcesses.length > 0);
     return await server.change([...ofProcesses, ...ofServices], change);
+  }
+
+  protected override async lossyDisksOf(target: string): Promise<Disk[]> {
+    await this.checkDisks(target);
+    const ofProcesses = await (this.#disks as ContainerDisks).of(this.processes.filter(({ id }) => isIn(target, id)));
+    return [...ofProcesses, ...(await this.#serviceDisks()).of(target)];
+  }
+
+  protected override impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
+    return (this.#disks as ContainerDisks).impair(rules, halting);
   }
 
   protected override async checkDisks(target: string): Promise<Uncovered[]> {

@@ -3,7 +3,7 @@
 //
 // Unlike the router and the processes' containers, it mounts a directory of the engine's machine.
 import { dirname, join } from "node:path";
-import type { Disk, DiskChange, DiskReply } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";
 import type { ClusterProcess } from "../../process.ts";
 import { diskServerArguments, type Engine } from "./create-arguments.ts";
@@ -47,6 +47,10 @@ export class ContainerDisks {
       throw new Error(`${needs}, on Node 26.10 or newer (${(cause as Error).message}). ${remedy}.`, { cause });
     }
     return await this.#sidecar.client.call("changeDisks", disks, change);
+  }
+
+  impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
+    return this.#sidecar.client.call("impairDisks", rules, halting);
   }
 
   /** Rejects if a container runs on the real directory. An engine may accept a shared mount, and not propagate it. */

@@ -19,7 +19,7 @@ export interface ContainerOptions extends ClusterOptions, ComposeOptions {
    * false.
    */
   readonly dockerJobs?: boolean | undefined;
-  /** Keeps each process's data on an in-memory disk of this size, at least 16. Required by `fill-disk`. */
+  /** Keeps each process's data on an in-memory disk of this size, at least 16, which `fill-disk` then fills. */
   readonly diskSizeMb?: number | undefined;
   /** The image of servers, workers and node agents. Default: `STEPPE_IMAGE`, or else this installation of Steppe. */
   readonly image?: string | undefined;

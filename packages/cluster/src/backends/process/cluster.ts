@@ -6,7 +6,7 @@ import { natsClusterWarning, provideNatsServer } from "@steppe/runtime/nats-bina
 import type { ApiListener } from "../../api-proxy/api-proxy.ts";
 import { BaseCluster, type NetworkSettings, type Region } from "../../base-cluster.ts";
 import { corrupt } from "../../disks/corrupt.ts";
-import type { Disk, DiskChange, DiskReply } from "../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../disks/disks.ts";
 import { OPERATIONS, type Operation } from "../../faults/operations.ts";
 import { reserveEntry } from "../../folder/manifest.ts";
 import { checkPortIsFree, urlOf } from "../../host/ports.ts";
@@ -234,6 +234,14 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return (await this.#hub?.changeDisks(disks, change)) ?? [];
   }
 
+  protected override async lossyDisksOf(target: string): Promise<Disk[]> {
+    return this.processesOf(target).flatMap((it) => this.#disksOf(it));
+  }
+
+  protected override async impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
+    return (await this.#hub?.impairDisks(rules, halting)) ?? [];
+  }
+
   protected override removeAll(): Promise<void> {
     return onEach([...this.processes, this.#hub], (it) => it?.kill());
   }
@@ -247,9 +255,9 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
   }
 
   protected override limitation({ kind }: Operation, targeted: readonly ClusterProcess[]): string | undefined {
-    const { reachesTasks, diskChange } = OPERATIONS[kind];
+    const { reachesTasks, diskChange, impairsDisks } = OPERATIONS[kind];
     const moved = targeted
-      .filter(({ role }) => (diskChange ? role !== "nats" : reachesTasks && role === "client"))
+      .filter(({ role }) => ((diskChange ?? impairsDisks) ? role !== "nats" : reachesTasks && role === "client"))
       .find(({ id, role }) => movesData(this.options.config?.({ id, role }) ?? {}));
     return (
       moved &&

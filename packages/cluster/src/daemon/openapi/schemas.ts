@@ -1,6 +1,6 @@
 // The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
 import type { ContainerSettings, NetworkSettings, Performed } from "../../base-cluster.ts";
-import type { FileDamage } from "../../disks/disks.ts";
+import type { DiskHit, FileDamage } from "../../disks/disks.ts";
 import type { Fault } from "../../faults/active-faults.ts";
 import type { ComposeContainer, ComposeService } from "../../faults/compose-services.ts";
 import { OPERATION_KINDS, OPERATIONS, type OperationKind } from "../../faults/operations.ts";
@@ -136,6 +136,14 @@ const STATUS: Readonly<Record<string, Schema>> = {
     parts: described("The IDs of the processes that it still affects.", listOf(STRING)),
     containers: optional(described("The names of the joined containers that it hit.", listOf(STRING))),
     hits: optional(described("How many requests an API fault has affected.", INTEGER)),
+    diskHits: optional(described("The calls that have met a slow, full or failing disk.", listOf(ref("DiskHit")))),
+  }),
+  DiskHit: objectOf<DiskHit>({
+    machine: STRING,
+    allocation: optional(described("Its ID. Absent for a volume, and for Steppe's own files.", STRING)),
+    path: described("The file of the last call.", STRING),
+    isOfSteppe: optional(BOOLEAN),
+    calls: INTEGER,
   }),
   ContainerSettings: objectOf<ContainerSettings>({
     dockerJobs: optional(BOOLEAN),

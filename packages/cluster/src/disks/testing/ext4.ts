@@ -14,6 +14,7 @@ export class Ext4 implements Disposable {
   readonly #top = join(this.#folder, "mount");
 
   constructor() {
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=40M", "tmpfs", this.#folder]);
     fs.mkdirSync(this.#top);
     execFileSync("mkfs.ext4", ["-q", "-b4096", "-O^fast_commit", "-Elazy_itable_init=0", this.#image, "32M"]);
     this.#mount();
@@ -21,19 +22,46 @@ export class Ext4 implements Disposable {
 
   /** Plays the steps in an empty directory, cuts the power, and returns that directory after the journal's recovery. */
   afterPowerLoss(steps: readonly Step[]): string {
+    const root = this.emptyDirectory();
+    for (const step of steps) play(root, step);
+    this.losePower();
+    return root;
+  }
+
+  emptyDirectory(): string {
     const root = join(this.#top, "root");
     fs.rmSync(root, { recursive: true, force: true });
     fs.mkdirSync(root);
     withFile(root, "r", fs.fsyncSync);
-    for (const step of steps) play(root, step);
-    withFile(this.#top, "r", (fd) => this.#shutDown(fd));
-    execFileSync("umount", [this.#top]);
-    this.#mount();
     return root;
   }
 
-  [Symbol.dispose](): void {
+  losePower(): void {
+    withFile(this.#top, "r", (fd) => this.#shutDown(fd));
     execFileSync("umount", [this.#top]);
+    this.#mount();
+  }
+
+  /** Returns the function that frees the space. */
+  fill(): () => void {
+    return fillUp(this.#top);
+  }
+
+  /**
+   * Makes the device fail the writes to blocks that are free now, until the returned function is called. Only those are holes
+   * in the image, so the journal keeps working.
+   */
+  failNewBlocks(): () => void {
+    // A new mount has set no blocks aside for files that grow.
+    execFileSync("umount", [this.#top]);
+    this.#mount();
+    execFileSync("fallocate", ["-l", "32M", this.#image]);
+    execFileSync("fstrim", [this.#top]);
+    return fillUp(this.#folder);
+  }
+
+  [Symbol.dispose](): void {
+    execFileSync("umount", [this.#top, this.#folder]);
     fs.rmSync(this.#folder, { recursive: true });
   }
 
@@ -57,6 +85,19 @@ export function make(file: fs.PathLike, { call, id }: Extract<Step, { id: number
   if (call === "mkdir") fs.mkdirSync(file);
   else fs.writeFileSync(file, "", { flag: "wx" });
   fs.chownSync(file, id, 0);
+}
+
+/** Only for the two small file systems of an `Ext4`. */
+function fillUp(directory: string): () => void {
+  const file = join(directory, "filler");
+  withFile(file, "w", (fd) => {
+    try {
+      for (let n = 0; n < 2 ** 14; n++) fs.writeSync(fd, Buffer.alloc(4_096));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error;
+    }
+  });
+  return () => fs.rmSync(file);
 }
 
 function play(root: string, step: Step): unknown {

@@ -5,9 +5,7 @@ import { type Declaration, type Family, TARGET, type Targeted } from "../declara
 import { actionOnProcesses, DOWN, faultOnProcesses, STALLS, TAKES_DOWN } from "./process.ts";
 
 /** A fault of the machine that a process runs on. */
-export type MachineFault =
-  | Targeted<"crash" | "freeze" | "wipe" | "fill-disk">
-  | (Targeted<"clock"> & { readonly offsetMs: number });
+export type MachineFault = Targeted<"crash" | "freeze" | "wipe"> | (Targeted<"clock"> & { readonly offsetMs: number });
 
 export const MACHINE_FAULTS: Family<MachineFault> = {
   crash: {
@@ -59,21 +57,6 @@ export const MACHINE_FAULTS: Family<MachineFault> = {
       `Set the clock of ${target} ${formatDuration(Math.abs(offsetMs))} ${offsetMs < 0 ? "behind" : "ahead"}.`,
     roles: ["server", "worker", "client"],
     needsContainers: true,
-  },
-  "fill-disk": {
-    ...faultOnProcesses({ name: "full disk", revert: (it) => it.setDiskFull?.(false) }, (processes) =>
-      onEach(processes, (it) => it.setDiskFull?.(true)),
-    ),
-    group: "Machines",
-    summary: "Fill the disk, so that writes fail with ENOSPC. Containers only.",
-    describe: ({ target }) => `Filled the disk of ${target}.`,
-    roles: ["nats", "server", "client"],
-    blocksWrites: true,
-    needsContainers: true,
-    limitation: ({ containers }) =>
-      containers?.diskSizeMb === undefined
-        ? "fill-disk would fill the host's disk: start the cluster with -disk-size (diskSizeMb in the library)"
-        : undefined,
   },
 };
 

@@ -24,6 +24,7 @@ const commands: Commands = {
     if (change.kind === "mount") appendFileSync(MOUNTED, disks.map(({ path }) => `${path}\n`).join(""));
     return server.change(disks, change);
   },
+  impairDisks: (rules, halting) => server.impair(rules, halting),
   areMounted: (uses) => uses.map(({ pid, disk }) => server.isMountedIn(pid, disk) ?? null),
   unmountAll: () => server.unmountAll(readFileSync(MOUNTED, { encoding: "utf8", flag: "a+" }).split("\n")),
 };

@@ -1,5 +1,5 @@
 // What the host and the container that serves the disks agree on.
-import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 
 /** The container's name within its cluster. */
 export const DISK_SERVER = "disk-server";
@@ -14,6 +14,7 @@ export interface Commands {
   ping(): void;
   /** As in `DiskServer`. The paths are those of the engine's machine. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
+  impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
   /** For each use, as `isMountedIn` of `DiskServer`. Null if the process was not found. */
   areMounted(uses: readonly DiskUse[]): (boolean | null)[];
   /** The engine cannot remove a volume that has a mount on it. */

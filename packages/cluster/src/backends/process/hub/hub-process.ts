@@ -63,6 +63,7 @@ const commands: Commands = {
     return await testRules(() => [...members.values()].map((it) => ({ ...it, addresses: [it.address] })), tested);
   },
   changeDisks: (disks, change) => diskServer.change(disks, change),
+  impairDisks: (rules, halting) => diskServer.impair(rules, halting),
 };
 
 // These two are created before the hub leaves the host's namespace.

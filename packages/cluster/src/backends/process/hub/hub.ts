@@ -8,7 +8,7 @@ import { mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { createMutex } from "@steppe/model/mutex";
-import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import { reserveEntry } from "../../../folder/manifest.ts";
 import { bundleFolder, nodeWithFfi } from "../../../host/command.ts";
 import { ControlClient } from "../../../http/control-client.ts";
@@ -99,6 +99,10 @@ export class Hub implements Links {
     // Entering a mount namespace changes the working directory to its root.
     const mounts = [`--mount=/proc/${pid}/ns/mnt`, "--", "env", "-C", process.cwd()];
     return { launcher: [...this.launcher(namespace).slice(0, -1), ...mounts], httpPort };
+  }
+
+  impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
+    return this.#running.client.call("impairDisks", rules, halting);
   }
 
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply> {

@@ -1,5 +1,5 @@
 // What a cluster of processes and its hub agree on.
-import type { Disk, DiskChange, DiskReply } from "../../../disks/disks.ts";
+import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
@@ -38,6 +38,7 @@ export interface Commands {
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
   /** As in `DiskServer`. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
+  impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }
 
 export function isOnNetwork(host: string): boolean {

@@ -1,0 +1,65 @@
+// The rules that make one lossy disk slow, full or failing, and the calls that have met them.
+import { join } from "node:path";
+import type { Disk, DiskCall, DiskRule, RuleHit } from "./disks.ts";
+import { type Entry, pathOf } from "./inodes.ts";
+import { allocationOf, fileFilter, isOfSteppe } from "./ownership.ts";
+
+export interface CountedRule extends Omit<DiskRule, "disks"> {
+  /** How many calls have matched. The threads of all the rule's disks share it. */
+  readonly matches: BigInt64Array;
+}
+
+type Rule = CountedRule & { readonly covers: (path: string) => boolean };
+
+export class Impairments {
+  readonly #disk: Disk;
+  readonly #hits = new Map<string, RuleHit>();
+  #rules: readonly Rule[] = [];
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  set(rules: readonly CountedRule[]): void {
+    this.#rules = rules.map((it) => ({ ...it, covers: fileFilter(this.#disk, it.files) }));
+  }
+
+  /** Those since the last call. */
+  takeHits(): RuleHit[] {
+    const hits = [...this.#hits.values()];
+    this.#hits.clear();
+    return hits;
+  }
+
+  /** Whether any rule fails such calls. */
+  mayFail(call: DiskCall): boolean {
+    return this.#rules.some((it) => it.latencyMs === undefined && it.calls.includes(call));
+  }
+
+  /** Counts as a hit. */
+  fails(call: DiskCall, entry: Entry | undefined): boolean {
+    return this.#rules.filter((it) => it.latencyMs === undefined && this.#meets(it, call, entry)).length > 0;
+  }
+
+  /** Counts as a hit. Latencies add up. */
+  delayMs(call: DiskCall, entry: Entry | undefined): number {
+    return this.#rules.reduce(
+      (sum, it) => (it.latencyMs && this.#meets(it, call, entry) ? sum + it.latencyMs : sum),
+      0,
+    );
+  }
+
+  #meets({ id, calls, covers, matches, count = Infinity }: Rule, call: DiskCall, entry: Entry | undefined): boolean {
+    if (!calls.includes(call)) return false;
+    const [disk, path] = [this.#disk, pathOf(entry)];
+    if (!covers(path) || Atomics.add(matches, 0, 1n) >= count) return false;
+    const owner = isOfSteppe(disk, path) ? { isOfSteppe: true } : { allocation: allocationOf(disk, path) };
+    addHit(this.#hits, { id, machine: disk.machine, ...owner, path: join(disk.prefix, path), calls: 1 });
+    return true;
+  }
+}
+
+export function addHit(hits: Map<string, RuleHit>, hit: RuleHit): void {
+  const key = [hit.id, hit.machine, hit.allocation, hit.isOfSteppe].join();
+  hits.set(key, { ...hit, calls: hit.calls + (hits.get(key)?.calls ?? 0) });
+}
