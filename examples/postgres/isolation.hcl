@@ -1,7 +1,7 @@
 # steppe chaos run -report out/ isolation.hcl                        passes: repeatable read is snapshot isolation
 # steppe chaos check -isolation serializable out/history.jsonl       fails: it is not serializable
 #
-# For another level, change both `isolation` and the argument of transaction.sh.
+# For another level, change both `isolation` and the last argument of client.mjs.
 # It requires PostgreSQL 15 or later, and Linux with user namespaces.
 name     = "PostgreSQL's repeatable read is snapshot isolation"
 duration = "15s"
@@ -19,9 +19,5 @@ workload "lists" {
   model     = "list-append"
   isolation = "snapshot"
   service   = "postgres"
-  clients   = 5
-  rate      = 10
-
-  transaction   = "sh transaction.sh 'repeatable read'"
-  failure_codes = [9]
+  client    = "node client.mjs lists 'repeatable read'"
 }

@@ -18,10 +18,7 @@ job {
 workload "orders" {
   model   = "set"
   service = "postgres"
-  clients = 4
-  rate    = 20
-  write   = "psql -X postgres://postgres@$STEPPE_ADDR -c \"insert into lists values ('$STEPPE_VALUE')\""
-  read    = "psql -X postgres://postgres@$STEPPE_ADDR -Atc 'select key from lists'"
+  client  = "node client.mjs lists"
 
   recovery_timeout = "10s"
 }

@@ -18,8 +18,7 @@ job {
 workload "orders" {
   model   = "set"
   service = "postgres"
-  write   = "psql -X postgres://postgres@$STEPPE_ADDR -c \"insert into orders values ('$STEPPE_VALUE')\""
-  read    = "psql -X postgres://postgres@$STEPPE_ADDR -Atc 'select id from orders'"
+  client  = "node client.mjs orders"
 
   recovery_timeout = "15s"
 }

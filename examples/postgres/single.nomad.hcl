@@ -1,4 +1,4 @@
-# One PostgreSQL server, with a table of lists for transaction.sh. Needs PostgreSQL's server programs on the node.
+# One PostgreSQL server, with a table of lists for client.mjs. Needs PostgreSQL's server programs on the node.
 # It has no authentication, so run it only on a local cluster.
 variable "setting" {
   description = "One setting that differs from PostgreSQL's defaults, such as fsync=off."

@@ -10,7 +10,7 @@ command -v initdb >/dev/null || PATH=$(ls -dv /usr/lib/postgresql/*/bin 2>/dev/n
 command -v initdb >/dev/null || { echo "initdb is not on the PATH. Install PostgreSQL 15 or later." >&2; exit 127; }
 
 if [ ! -d data ]; then
-  initdb -D new -U postgres --auth=trust --no-locale --wal-segsize=1 --no-sync
+  initdb -D new -U postgres --auth=trust --no-locale --no-sync
   echo "host all all samenet trust" >>new/pg_hba.conf
   echo "create table lists (key text primary key, list text[])" | postgres --single -D new postgres
   mv new data

@@ -13,12 +13,11 @@ job {
   file = "redis.nomad.hcl"
 }
 
-# Each region writes to its own server, and replicas refuse. Without -e, redis-cli would exit with 0 even then.
+# Each region writes to its own server, and replicas refuse.
 workload "orders" {
   model   = "set"
   service = "redis"
-  write   = "redis-cli -e -u redis://$STEPPE_ADDR sadd orders $STEPPE_VALUE"
-  read    = "redis-cli -e -u redis://$STEPPE_ADDR smembers orders"
+  client  = "node client.mjs"
 }
 
 workload "primary" {

@@ -49,7 +49,19 @@ test.for([
     const observed = expectations[0]?.observed ?? "";
     if (verdict !== "passed")
       return expect([verdict, observed]).toEqual(["violated", expect.stringContaining(anomaly)]);
-    commits += Number.parseInt(observed, 10);
+    commits += Number.parseInt(observed.replace(",", ""), 10);
   }
   expect.fail(`no ${anomaly} in ${COMMITS_MAX} commits`);
+});
+
+test("PostgreSQL: a pass with a command for each transaction is noted as weak evidence", async () => {
+  const folder = newFolder();
+  cpSync(join(EXAMPLES, "postgres"), folder, { recursive: true });
+  const file = join(folder, "isolation.hcl");
+  const command = 'transaction = "sh transaction.sh serializable"\nfailure_codes = [9]';
+  writeFileSync(file, readFileSync(file, "utf8").replace(/client +=.*/, command));
+
+  const { result } = await run(0, "-duration", "5s", file);
+
+  expect(result.notes).toContainEqual(expect.stringMatching(/weak evidence.*transactions overlapped.*long-lived/));
 });
