@@ -43,6 +43,7 @@ import { snapshot } from "./snapshot.ts";
 import { soak } from "./soak/soak.ts";
 import { start } from "./start.ts";
 import { timeLimits } from "./time-limits.ts";
+import { trackRecord } from "./track-record.ts";
 import { workload } from "./workload.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -60,6 +61,7 @@ const SCENARIOS: readonly Scenario[] = [
   cluster,
   compose,
   search,
+  trackRecord,
   report,
   soak,
   growth,

@@ -1,0 +1,21 @@
+# See docs/testing/track-record.md.
+name = "A single etcd member is a linearizable register"
+
+cluster {
+  regions    = ["us"]
+  nats_nodes = 0
+}
+
+job {
+  file = "server.nomad.hcl"
+  vars = {
+    command = "exec etcd --listen-client-urls http://$NOMAD_ADDR_db --advertise-client-urls http://$NOMAD_ADDR_db"
+  }
+}
+
+workload "data" {
+  model   = "register"
+  service = "db"
+  client  = "node ../etcd/client.mjs"
+  cas     = true
+}
