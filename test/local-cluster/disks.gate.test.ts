@@ -236,6 +236,20 @@ test("a slow, full or failing disk counts as a hit only if the service has met i
   expect(cluster.faults).toEqual([]);
 });
 
+test("a server with the embedded log takes writes again once a failed sync is undone", async () => {
+  const { id } = await cluster.apply("fail-disk us/server-1 -files log.db-wal -count 1");
+  // The leader renews its lease.
+  await eventually(async () => {
+    await cluster.refresh();
+    expect(cluster.faults[0]?.diskHits).toMatchObject([{ isOfSteppe: true, calls: 1 }]);
+  });
+
+  await cluster.undo(id);
+
+  const write = () => cluster.region("us").request("PUT", "/v1/var/repaired", { Items: { a: "1" } });
+  await eventually(async () => expect((await write()).status).toBe(200));
+});
+
 test("a wiped machine gets a new lossy disk", async () => {
   await cluster.crash("us/server-1");
   await cluster.wipe("us/server-1");

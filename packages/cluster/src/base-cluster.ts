@@ -126,6 +126,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
         : undefined,
       joined: () => this.joined,
       process: (id) => this.process(id),
+      storesLog: (id) => {
+        const { region, role } = this.process(id);
+        return role === (this.region(region).nats.length > 0 ? "nats" : "server");
+      },
       reserve: (ids, until) => this.reserve(ids, until),
       setDraining: (name, isDraining) => setDraining(this.region(name), isDraining),
     });

@@ -53,6 +53,8 @@ export interface Targets {
   /** Undefined in a cluster of processes. */
   joined(): Joined | undefined;
   process(id: string): ClusterProcess;
+  /** Whether the process is a NATS node, or a server with the embedded log. */
+  storesLog(id: string): boolean;
   /** Finds what runs on the machines of these processes. Operations on the processes wait for `until`. */
   reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[];
   setDraining(region: string, isDraining: boolean): Promise<void>;

@@ -98,14 +98,14 @@ function impairing<Op extends Targeted<string>>(
     fault: {
       effect,
       async undo(context, fault) {
-        const { impairedDisks, faults, process } = context;
+        const { impairedDisks, faults, process, storesLog } = context;
         await impairedDisks?.refresh();
         const failures = impairment(fault.operation).latencyMs ? [] : (impairedDisks?.hitsOf(fault.id) ?? []);
         await impairedDisks?.remove(fault.id);
         faults.remove(fault.id);
         await afterChange?.(context, fault);
         const failed = failures.map(({ machine }) => machine);
-        await onEach(fault.parts, (id) => revive(process(id), failed.includes(id)));
+        await onEach(fault.parts, (id) => revive(process(id), failed.includes(id) && storesLog(id)));
       },
       remainder: ({ impairedDisks }, fault) =>
         impairedDisks ? { ...fault, diskHits: impairedDisks.hitsOf(fault.id) } : fault,
@@ -114,9 +114,9 @@ function impairing<Op extends Targeted<string>>(
   };
 }
 
-/** As an operator would. nats-server keeps rejecting writes after its disk has failed one. */
-async function revive(process: ClusterProcess, hasMetFailure: boolean): Promise<void> {
-  const isStuck = hasMetFailure && process.role === "nats" && process.state === "running";
+/** As an operator would. A log may keep rejecting writes after its disk has failed one. */
+async function revive(process: ClusterProcess, hasLogFailed: boolean): Promise<void> {
+  const isStuck = hasLogFailed && process.state === "running";
   if (isStuck) await process.stop();
   if (isStuck || process.state === "failed") await process.start();
 }
