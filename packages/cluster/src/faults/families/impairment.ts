@@ -32,7 +32,6 @@ export const IMPAIRMENTS: Family<ImpairmentFault> = {
     ],
     describe: ({ target, latencyMs, writes }) =>
       `Delaying the ${writes ? "writes and " : ""}syncs of ${target} by ${formatDuration(latencyMs)}.`,
-    mistake: ({ latencyMs }) => (latencyMs === 0 ? "slow-disk requires a latency above 0" : undefined),
     sparesRegions: true,
     powerLoss: "during",
   },
