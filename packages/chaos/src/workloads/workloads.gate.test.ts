@@ -249,7 +249,7 @@ test("a long-lived client is replaced when it dies, hangs or prints something el
   writeFileSync(join(dir, "client.cjs"), script);
   const report = join(dir, "out");
   // The call that hangs waits this long. Each new client must start within it.
-  const scenario = scenarioOf({ client: `"${process.execPath}" client.cjs`, timeoutMs: 15_000 }, 8);
+  const scenario = scenarioOf({ clients: 1, client: `"${process.execPath}" client.cjs`, timeoutMs: 15_000 }, 8);
   expect(await runChaos(new FakeCluster(), scenario, { report })).toMatchObject({
     verdict: "error",
     error: expect.stringMatching(/1 of the replies could not be read: the write of eu#1 failed: expected a line/),
