@@ -25,4 +25,11 @@ unset DOCKER_HOST
 export STEPPE_DOCKER_HOME=/run/steppe-docker
 
 # Not exec: as process 1, this shell has to reap orphans.
-"$@" || exit
+status=0
+"$@" || status=$?
+# The kernel would kill the rest of this namespace too, but would not add its CPU time to that of the caller's children.
+for _ in {1..50}; do
+  kill -KILL -1 2>/dev/null || break
+  sleep 0.02
+done
+exit "$status"

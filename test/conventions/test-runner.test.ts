@@ -43,7 +43,15 @@ test("every step runs once despite failures, and the summary names what failed a
   const summary = summarize(results, 90);
   expect(summary).toContain(`To repeat it: first\n  test:  a.test.ts > breaks\n  log:   ${results[0]?.log}`);
   expect(summary).toContain("To repeat it: second");
-  expect(summary).toMatch(/1 steps passed, 2 failed, in 1.5 min. 7 tests passed.$/);
+  expect(summary).toMatch(/1 steps passed, 2 failed, in 1.5 min and 0.0 min of CPU time. 7 tests passed.$/);
+});
+
+test("a step's CPU time includes its child processes, and excludes waiting", async () => {
+  const commands = ['(node -e "while (process.cpuUsage().user < 300_000) Array(9999).fill(0)"; true)', "sleep 0.3"];
+  const steps = commands.map((command) => ({ command, replay: command }));
+  const [busy, idle] = await run(steps, 1);
+  expect(busy?.cpuSeconds).toBeGreaterThanOrEqual(0.3);
+  expect(idle?.cpuSeconds).toBeLessThan(0.3);
 });
 
 test("steps share the lanes, and a step that runs alone has them all", async () => {
@@ -107,7 +115,7 @@ function playSearch(seconds: Record<string, number>, totalSeconds: number) {
     const taken = seconds[step.command] as number;
     steps.push(step);
     now += taken;
-    search.record({ step, seconds: taken, hasPassed: true, log: "", temporary: "" });
+    search.record({ step, seconds: taken, cpuSeconds: 0, hasPassed: true, log: "", temporary: "" });
   }
   return { names: steps.map(({ command }) => command), seeds: steps.map(({ replay }) => replay), search };
 }

@@ -4,9 +4,14 @@ import { once } from "node:events";
 import { chmodSync, closeSync, mkdirSync, mkdtempSync, openSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { removeTree } from "@steppe/runtime/remove-tree";
 
 export const ROOT: string = join(import.meta.dirname, "../..");
+
+/** Node cannot read a child's CPU time, so a shell writes it to descriptor 3. */
+const RUN_AND_TIME = 'bash -ec "$0" 3>&-; status=$?; times >&3; exit $status';
 
 export interface Step {
   /** Runs in the checkout. */
@@ -23,6 +28,8 @@ export interface Result {
   readonly step: Step;
   readonly hasPassed: boolean;
   readonly seconds: number;
+  /** User and system time, of the command and of all its descendants that have ended. */
+  readonly cpuSeconds: number;
   readonly log: string;
   /** The step's `TMPDIR`, which is kept only after a failure. */
   readonly temporary: string;
@@ -65,10 +72,17 @@ async function runStep(step: Step, logs: string): Promise<Result> {
   const output = openSync(log, "w");
   const startMs = performance.now();
   const env = { ...process.env, TMPDIR: temporary, NO_COLOR: "1" };
-  const args = ["-n", step.isBackground ? "10" : "0", "bash", "-ec", step.command];
-  const child = spawn("nice", args, { cwd: ROOT, env, stdio: ["ignore", output, output] });
+  const args = ["-n", step.isBackground ? "10" : "0", "bash", "-c", RUN_AND_TIME, step.command];
+  const child = spawn("nice", args, { cwd: ROOT, env, stdio: ["ignore", output, output, "pipe"] });
   closeSync(output);
-  const [code] = await once(child, "exit");
+  const [[code], times] = await Promise.all([once(child, "exit"), text(child.stdio[3] as Readable)]);
   if (code === 0) await removeTree(temporary);
-  return { step, hasPassed: code === 0, seconds: (performance.now() - startMs) / 1000, log, temporary };
+  const seconds = (performance.now() - startMs) / 1000;
+  return { step, hasPassed: code === 0, seconds, cpuSeconds: sumOfTimes(times), log, temporary };
+}
+
+/** `times` prints durations as `1m2.345s`, with the locale's decimal separator. */
+function sumOfTimes(times: string): number {
+  const durations = [...times.replaceAll(",", ".").matchAll(/(\d+)m([\d.]+)s/g)];
+  return durations.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0);
 }

@@ -1,25 +1,28 @@
 import { readFileSync } from "node:fs";
 import type { Result } from "./run-steps.ts";
 
-const SLOWEST = 10;
+const COSTLIEST = 10;
 const EXCERPT_LINES = 60;
 
 /** One line, as a step ends. */
-export function describeResult({ step, hasPassed, seconds }: Result): string {
-  return `${hasPassed ? "passed" : "FAILED"} ${seconds.toFixed(0).padStart(5)} s  ${step.replay}`;
+export function describeResult({ step, hasPassed, seconds, cpuSeconds }: Result): string {
+  const column = (value: number) => `${value.toFixed(0).padStart(5)} s`;
+  return `${hasPassed ? "passed" : "FAILED"} ${column(seconds)} ${column(cpuSeconds)} CPU  ${step.replay}`;
 }
 
 /** The end of a run. What failed comes last, because CI services show the last lines. */
 export function summarize(results: readonly Result[], seconds: number): string {
-  const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST);
+  const costliest = results.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds).slice(0, COSTLIEST);
   const failed = results.filter(({ hasPassed }) => !hasPassed);
   const tests = results.reduce((sum, it) => sum + passedTestsOf(it), 0);
   const counts = `${results.length - failed.length} steps passed, ${failed.length} failed`;
+  const cpuSeconds = results.reduce((sum, it) => sum + it.cpuSeconds, 0);
+  const times = `${(seconds / 60).toFixed(1)} min and ${(cpuSeconds / 60).toFixed(1)} min of CPU time`;
   return [
-    ["Slowest steps:", ...slowest.map(describeResult)],
+    ["Steps with the most CPU time:", ...costliest.map(describeResult)],
     ...failed.map((it) => [`==> ${it.log}`, ...linesOf(it).slice(-EXCERPT_LINES)]),
     ...failed.map(describeFailure),
-    [`${counts}, in ${(seconds / 60).toFixed(1)} min.${tests > 0 ? ` ${tests} tests passed.` : ""}`],
+    [`${counts}, in ${times}.${tests > 0 ? ` ${tests} tests passed.` : ""}`],
   ]
     .map((lines) => lines.join("\n"))
     .join("\n\n");
