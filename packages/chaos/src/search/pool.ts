@@ -71,7 +71,7 @@ export class Pool {
 
   /** Resolves with undefined if the request is withdrawn. */
   acquire(request: SlotRequest): Promise<Slot | undefined> {
-    if (this.#timer === undefined) this.#schedule();
+    if (this.#timer === undefined) this.#schedule(this.#machine.now());
     return new Promise((resolve) => this.#waiting.push({ ...request, resolve }));
   }
 
@@ -86,8 +86,9 @@ export class Pool {
     for (const slot of this.#slots) if (slot.isShared) slot.onDisturbance?.(reason);
   }
 
-  #schedule(): void {
-    const dueMs = this.#machine.now() + TICK_MS;
+  /** `lastTickMs` is when the last tick began, so that a stall within a tick makes the next one late. */
+  #schedule(lastTickMs: number): void {
+    const dueMs = lastTickMs + TICK_MS;
     this.#timer = setTimeout(() => this.#tick(dueMs), TICK_MS);
   }
 
@@ -100,7 +101,7 @@ export class Pool {
     this.#measureLoad(nowMs);
     this.#admit();
     this.#timer = undefined;
-    if (this.#slots.length + this.#waiting.length > 0) this.#schedule();
+    if (this.#slots.length + this.#waiting.length > 0) this.#schedule(nowMs);
   }
 
   #inPhase(phase: Slot["phase"]): Slot[] {
