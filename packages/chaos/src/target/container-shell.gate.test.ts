@@ -41,3 +41,17 @@ test("a shell ends when a command prints too much", async () => {
   await expect(shell.run("yes", {}, signal)).rejects.toThrow(/^it printed more than \d+ MB$/);
   expect(shell.isOpen).toBe(false);
 });
+
+test("a shell that is slow to start outlives a command's timeout, and never runs that command", async () => {
+  const program = spawn("/bin/sh", ["-c", "read go <&3; exec /bin/sh"], {
+    detached: true,
+    stdio: Array(4).fill("pipe"),
+  });
+  onTestFinished(() => void program.kill("SIGKILL"));
+  const shell = new ContainerShell(program);
+
+  await expect(shell.run("echo first", {}, AbortSignal.timeout(1))).rejects.toThrow("timeout");
+  program.stdio[3]?.destroy();
+
+  expect(await shell.run("echo second", {}, signal)).toBe("second\n");
+});

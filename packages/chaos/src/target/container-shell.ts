@@ -1,6 +1,7 @@
 // A shell that stays in a container and runs one command after another, because a `docker exec` for each would cost more
 // than most commands do.
 import { randomUUID } from "node:crypto";
+import { orAborted } from "@steppe/model/waiting";
 import { messageOf } from "../errors.ts";
 import { shellQuote } from "../shell-quote.ts";
 import { decode, Excerpt, Output, withOutput } from "./output.ts";
@@ -15,6 +16,7 @@ const SPACE = Buffer.from(" ");
 export class ContainerShell {
   readonly #program: Program;
   readonly #ended: Promise<string>;
+  readonly #started: Promise<unknown>;
   #isOpen = true;
 
   /** `program` is `/bin/sh`, with a process group of its own. */
@@ -23,15 +25,19 @@ export class ContainerShell {
     this.#ended = exitOf(program, [program.stderr]).then(() => "exit code 0", messageOf);
     program.once("exit", () => this.#close());
     // Killing `docker exec` would leave the command running, but the end of its input reaches the shell.
-    program.stdin.write(`trap 'kill -9 0' EXIT; ${CAT}\n`);
+    program.stdin.write(`trap 'kill -9 0' EXIT; ${CAT}; printf started\n`);
+    this.#started = this.#readUntil("started");
   }
 
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
-  /** Resolves with the command's standard output, or rejects with an `ExitError`. An abort ends the shell. */
+  /** Resolves with the command's standard output, or rejects with an `ExitError`. An abort of the command ends the shell. */
   async run(command: string, env: NodeJS.ProcessEnv, signal: AbortSignal, stderr?: Excerpt): Promise<string> {
+    // A shell that is still starting is kept. Otherwise, where `docker exec` takes longer than a command's timeout, each
+    // timeout would cause another `docker exec`, and no command would ever run again.
+    await orAborted(this.#started, signal);
     signal.throwIfAborted();
     const mark = randomUUID();
     const close = (): void => this.#close();
