@@ -54,8 +54,11 @@ test.concurrent("Consul has a service with its task's variables, tagged addresse
   const more = 'tags = ["${TIER}"]\ntagged_addresses { wan = "192.0.2.1" }';
   const { DeploymentStatus } = await judged("site", `${place}\n${more}\n${check('type = "http"\npath = "/"')}`, "5m");
   expect(DeploymentStatus.Healthy).toBe(true);
-  const [{ Service }] = await consul.api("GET", "health/service/site?passing");
-  expect(Service).toMatchObject({ Tags: ["web"], TaggedAddresses: { wan: { Address: "192.0.2.1" } } });
+  // The node reads checks from Consul's agent, which copies their results to the catalog only later.
+  await eventually("the catalog lists the service as passing", async () => {
+    const Service = { Tags: ["web"], TaggedAddresses: { wan: { Address: "192.0.2.1" } } };
+    expect(await consul.api("GET", "health/service/site?passing")).toMatchObject([{ Service }]);
+  });
 });
 
 test.concurrent("an allocation whose service Consul refuses is not healthy, and its task says why", async () => {
