@@ -1,4 +1,4 @@
-// The user's own Compose, so that their files mean what they mean without Steppe.
+// Runs the user's installed Docker Compose, so that Compose files are interpreted exactly as without Steppe.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -10,7 +10,7 @@ export interface CommandOptions {
   readonly cwd?: string | undefined;
   readonly input?: string;
   readonly signal?: AbortSignal | undefined;
-  /** Called with each line of its standard error. */
+  /** Called with each line of Compose's standard error. */
   readonly onLine?: (line: string) => void;
 }
 
@@ -19,13 +19,14 @@ const LAST_LINES = 12;
 
 let found: Promise<readonly string[]> | undefined;
 
-/** Resolves with its standard output. Rejects with the end of its standard error. */
+/** Runs Compose and resolves with its standard output. Rejects with the last lines of its standard error. */
 export async function compose(args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const { cwd, input, signal, onLine } = options;
   found ??= findCompose();
   const [program = "", ...first] = await found;
   signal?.throwIfAborted();
-  // In a process group of its own: `docker` runs Compose as a child, which would go on creating containers.
+  // Detached, so that an abort can kill the whole process group: `docker` runs Compose as a child process, which would
+  // otherwise keep creating containers.
   const child = spawn(program, [...first, "--ansi=never", ...args], { cwd, detached: true });
   const kill = (): void => void (child.pid !== undefined && sendSignal(-child.pid, "SIGKILL"));
   signal?.addEventListener("abort", kill);
@@ -44,7 +45,7 @@ export async function compose(args: readonly string[], options: CommandOptions =
   throw new Error(`docker compose: ${reasons.slice(-LAST_LINES).join("\n") || `exited with ${code}`}`);
 }
 
-/** Such as `Container shop-db-1 Started`. */
+/** Whether the line is a progress message, such as `Container shop-db-1 Started`. */
 export function isProgress(line: string): boolean {
   return /^\s*(Container|Network|Volume|Image) \S+\s+\w+\s*$/.test(line);
 }
@@ -53,7 +54,7 @@ export function warningIn(line: string): string | undefined {
   return /level=warning msg="(.*)"/.exec(line)?.[1]?.replaceAll('\\"', '"');
 }
 
-/** Compose 1 cannot print its configuration as JSON. */
+/** Finds the command for Compose 2 or later. Compose 1 cannot print its configuration as JSON. */
 async function findCompose(): Promise<readonly string[]> {
   for (const [program, ...first] of CANDIDATES) {
     const { stdout } = await promisify(execFile)(program, [...first, "version"]).catch(() => ({ stdout: "" }));

@@ -1,9 +1,9 @@
-// What a container has written to its standard output and error.
+// Reads a container's standard output and standard error.
 import { closeSync, openSync, writeSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { streamDocker } from "../../../host/docker.ts";
 
-/** The timestamps put the lines of the two streams in order. */
+/** The container's last lines of output, with stdout and stderr merged by timestamp. */
 export async function lastOutput(container: string, lines: number): Promise<string> {
   const stamped: string[] = [];
   await streamDocker({}, ["logs", "--timestamps", `--tail=${lines}`, container], async ({ stdout, stderr }) => {

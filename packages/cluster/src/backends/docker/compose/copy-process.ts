@@ -1,9 +1,9 @@
-// The program of the container that fills the private volumes. Only a container can read and keep the files of other users.
-// It prints its progress, and on its standard error why it failed.
+// The entry point of the container that copies the user's data into the private volumes. Only a container can read
+// other users' files and preserve their ownership. Progress goes to stdout, and the reason for a failure to stderr.
 import { writeSync } from "node:fs";
 import { type CopyOrder, copyTree } from "./copy-tree.ts";
 
-/** For each tree. A search makes a copy for each trial that runs. */
+/** The size limit for each copied directory tree. A chaos search makes one copy per running trial. */
 const BYTES_MAX = 4 * 2 ** 30;
 const PROGRESS_EVERY_MS = 2_000;
 

@@ -1,4 +1,4 @@
-// Copies a directory that may be in use, with its owners, modes, times and links. Names are bytes, as they are to the kernel.
+// Copies a directory that may be in use, preserving owners, modes, times and links. Treats file names as raw bytes.
 import {
   chmodSync,
   copyFileSync,
@@ -15,24 +15,24 @@ import {
 } from "node:fs";
 
 export interface CopyOrder {
-  /** For messages. */
+  /** The directory's name in progress and error messages. */
   readonly name: string;
   readonly from: string;
   readonly to: string;
-  /** Paths below `from`. With `only`, nothing is copied but these and the directories above them. */
+  /** If set, only these paths, relative to `from`, and their parent directories are copied. */
   readonly only?: readonly string[] | undefined;
   /** Paths below `from` that are copied without their contents. */
   readonly hollow: readonly string[];
 }
 
 interface Entry {
-  /** Empty, or with a leading slash. In Latin-1, which has a character for each byte. */
+  /** The path below the root, with a leading slash; empty for the root. In Latin-1, which preserves every byte. */
   readonly path: string;
   readonly stats: Stats;
   readonly isHollow: boolean;
 }
 
-/** Throws before it copies anything if the files have more than `bytesMax`. */
+/** Throws before copying anything if the files' total size exceeds `bytesMax`. */
 export function copyTree(order: CopyOrder, bytesMax: number, onProgress: (bytes: number, total: number) => void): void {
   const entries: Entry[] = [];
   let total = 0;
@@ -48,7 +48,7 @@ export function copyTree(order: CopyOrder, bytesMax: number, onProgress: (bytes:
     unlessRemoved(() => create(order, entry, linked));
     bytes += bytesOf(entry);
   }
-  // Children first, since creating one changes its directory's time.
+  // Set the metadata last, children first: creating a child changes its directory's modification time.
   for (const { path, stats } of entries.reverse()) {
     const file = fileAt(order.to, path);
     unlessRemoved(() => {
@@ -73,7 +73,7 @@ function* walk(order: CopyOrder, path: string): Generator<Entry> {
   }
 }
 
-/** `linked` has the first copy of each file with several names. */
+/** Copies one entry. `linked` maps each hard-linked inode to its first copy, so that later names link to that copy. */
 function create({ from, to }: CopyOrder, { path, stats, isHollow }: Entry, linked: Map<string, Buffer>): void {
   const [source, copy, inode] = [fileAt(from, path), fileAt(to, path), `${stats.dev} ${stats.ino}`];
   const first = linked.get(inode);
@@ -99,7 +99,7 @@ function fileAt(root: string, path: string): Buffer {
   return Buffer.concat([Buffer.from(root), Buffer.from(path, "latin1")]);
 }
 
-/** The directory's user may remove a file at any moment. */
+/** Ignores ENOENT, because a program that uses the source directory may delete a file at any moment. */
 function unlessRemoved<T>(action: () => T): T | undefined {
   try {
     return action();

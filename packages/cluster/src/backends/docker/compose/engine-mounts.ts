@@ -1,10 +1,10 @@
-// Where the data of a container's mount really is. The engine also calls a bind mount in disguise a volume.
+// Finds where a container's mount stores its data. A mount that Docker reports as a volume may really be a bind mount.
 import { inspectAll } from "../../../host/docker.ts";
 import { realPath, sourceOfVolume } from "./host-mounts.ts";
 
 export interface EngineMount {
   readonly Type: string;
-  /** Of a volume. */
+  /** The volume's name, if the mount is a volume. */
   readonly Name?: string;
   readonly Source: string;
   readonly Destination: string;
@@ -12,7 +12,7 @@ export interface EngineMount {
 }
 
 export interface Backing {
-  /** The directory of a volume in the engine's machine, or else as `source` in `HostMount`. */
+  /** For a volume, its directory on the Docker host. Otherwise the user's path or device, as in `HostMount.source`. */
   readonly path: string;
   readonly isVolume: boolean;
 }
@@ -22,12 +22,12 @@ interface Volume {
   readonly Options: Readonly<Record<string, string>> | null;
 }
 
-/** Docker Desktop shows a path of this machine below one of these. */
+/** The prefixes that Docker Desktop adds to this machine's paths. */
 const DESKTOP_PREFIX = /^\/(host_mnt|run\/desktop\/mnt\/host)(?=\/)/;
-/** As `private-volumes.ts` mounts a part of a volume. */
+/** Matches the volume's directory in a path inside a private volume. `private-volumes.ts` bind-mounts such paths. */
 const PRIVATE_VOLUME = /^.*_steppe-private-\d+\/_data(?=\/)/;
 
-/** Resolves with a function for these mounts, which returns undefined for one that is in memory. */
+/** Resolves with a function that looks up the backing of any of these mounts; undefined for an in-memory mount. */
 export async function readMounts(all: readonly EngineMount[]): Promise<(mount: EngineMount) => Backing | undefined> {
   const volumes = await inspectAll<Volume>([...new Set(all.flatMap(({ Name }) => Name ?? []))], "volume");
   return ({ Type, Name, Source }) => {

@@ -1,7 +1,7 @@
-// The mounts of a project that lead to the user's own data, and which of those the cluster keeps private.
+// Finds a Compose project's mounts of the user's own data, and decides which to replace with private volumes.
 //
-// 1. Mounts at and below a writable path form one tree, so that containers see each other's writes as they do under Compose.
-// 2. A path that the user names starts a tree of its own.
+// 1. Mounts at and below a writable path form one tree, so that containers see each other's writes, as under Compose.
+// 2. A path for which the user chooses a mode starts a separate tree.
 // 3. A tree is shared, copied or empty as a whole.
 import { realpathSync, type Stats, statSync } from "node:fs";
 import { homedir } from "node:os";
@@ -13,17 +13,17 @@ import type { Model, Mount } from "./model.ts";
 export interface HostMount {
   readonly service: string;
   readonly mount: Mount;
-  /** A real path of this machine, or the device of a volume such as an NFS share, after `device:`. */
+  /** A resolved path on this machine, or `device:` followed by a volume's device, such as an NFS share. */
   readonly source: string;
   readonly isFile: boolean;
 }
 
 export interface Tree {
   readonly source: string;
-  /** What the user calls it: its path, or the name of a volume on a device. */
+  /** The name that the user knows: the tree's path, or the volume's name for a device. */
   readonly name: string;
   readonly isFile: boolean;
-  /** For a volume on a device: the options that mount it. */
+  /** The driver options that mount the device, if the source is a device. */
   readonly device: Readonly<Record<string, string>> | undefined;
   readonly choice: MountMode | undefined;
   readonly mounts: readonly HostMount[];
@@ -31,12 +31,12 @@ export interface Tree {
 
 export interface SettledTree extends Tree {
   readonly mode: MountMode;
-  /** Another container that has it mounted, or a path above or below it. */
+  /** The name of a container outside the cluster that mounts this tree, or a path above or below it. */
   readonly usedBy: string | undefined;
 }
 
 const DEVICE = "device:";
-/** These hold the kernel's and the system's interfaces, of which a copy would be useless. */
+/** Paths that hold kernel and system interfaces instead of data. Copying them would be useless. */
 const NOT_DATA =
   /^\/(proc|sys|dev(?!\/shm\/)|run\/(udev|dbus|systemd|containerd|docker)|tmp\/\.X11-unix)(\/|$)|^\/run$|\.sock$/;
 
@@ -50,7 +50,7 @@ export function hostMounts(model: Model): HostMount[] {
   );
 }
 
-/** Undefined for a source that holds no data, such as a socket. Docker creates a directory for a path that does not exist. */
+/** Undefined for a source without data, such as a socket. A missing path counts as a directory: Docker creates one. */
 export function dataAt(source: string): "file" | "directory" | undefined {
   if (NOT_DATA.test(source)) return undefined;
   const stats = statOf(source);
@@ -58,7 +58,7 @@ export function dataAt(source: string): "file" | "directory" | undefined {
   return stats.isFile() ? "file" : undefined;
 }
 
-/** Throws for a choice that names no mount. Relative paths start from `directory`, as in the Compose file. */
+/** Groups the mounts into trees. Throws if `given` names an unknown mount. Paths are relative to `directory`. */
 export function findTrees(model: Model, directory: string, given: Readonly<Record<string, MountMode>>): Tree[] {
   const mounts = hostMounts(model);
   const choices = new Map<string, MountMode>();
@@ -93,7 +93,7 @@ export function findTrees(model: Model, directory: string, given: Readonly<Recor
 
 type User = { readonly name: string; readonly sources: readonly string[] };
 
-/** Without a choice, a tree is shared only if that can harm no other container, and no fault needs a disk under it. */
+/** Decides each tree's mode. Default: `shared`, or `copy` if another container mounts the tree or disks are lossy. */
 export function settleTrees(trees: readonly Tree[], others: readonly User[], lossyDisks: boolean): SettledTree[] {
   return trees.map((tree) => {
     const usedBy = userOf(tree.source, others);
@@ -105,7 +105,7 @@ export function userOf(source: string, others: readonly User[]): string | undefi
   return others.find(({ sources }) => sources.some((it) => overlaps(it, source)))?.name;
 }
 
-/** What the user must know about each tree, and about each mount that no longer shows what is below it. */
+/** Returns warnings about the trees' modes, and about each mount that no longer sees the writes to a nested tree. */
 export function describeTrees(trees: readonly SettledTree[], all: readonly HostMount[]): string[] {
   const listed = (matches: (tree: SettledTree) => boolean, text: (names: string) => string): string[] => {
     const names = trees.filter(matches).map(({ name }) => name);
@@ -141,7 +141,7 @@ export function describeTrees(trees: readonly SettledTree[], all: readonly HostM
   ];
 }
 
-/** Undefined for a volume whose data the engine keeps. `options` are those of its driver. */
+/** The host path or device that a volume's driver options name. Undefined if Docker stores the volume's data itself. */
 export function sourceOfVolume({ device, type, o = "" }: Readonly<Record<string, string>>): string | undefined {
   if (device === undefined || type === "tmpfs") return undefined;
   if (/(^|,)r?bind(,|$)/.test(o)) return realPath(device);
@@ -156,7 +156,7 @@ export function isBelow(path: string, directory: string): boolean {
   return path !== directory && path.startsWith(directory.replace(/\/?$/, "/"));
 }
 
-/** Follows the links of as much of the path as exists and may be read. */
+/** Resolves symbolic links in the longest prefix of the path that exists and is readable. */
 export function realPath(path: string): string {
   try {
     return realpathSync.native(path);
@@ -165,7 +165,7 @@ export function realPath(path: string): string {
   }
 }
 
-/** A path that this user may not look at exists, as far as the engine is concerned. */
+/** A path that this user may not access counts as present, because Docker can still access it. */
 export function isMissing(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) === undefined;

@@ -1,4 +1,4 @@
-// The engine's record of a Compose container.
+// The output of `docker inspect` for a Compose container.
 import { shortName } from "../../../faults/compose-services.ts";
 import type { EngineMount } from "./engine-mounts.ts";
 
@@ -25,7 +25,7 @@ export interface Inspection {
   };
 }
 
-/** A service may exit a few times until another is up, which is what its restart policy is for. */
+/** Restarts after which a service counts as failed. A service may exit a few times until its dependencies are up. */
 const RESTARTS_MAX = 8;
 
 export function hasFailed({ State: { Status, ExitCode, Health }, RestartCount }: Inspection): boolean {
@@ -41,7 +41,7 @@ export function serviceOf({ Config }: Inspection): string {
   return Config.Labels["com.docker.compose.service"] ?? "";
 }
 
-/** The engine gives the year 1 for what has not happened. */
+/** Converts a Docker timestamp to ISO 8601. Undefined for the year 1, which Docker uses for "never". */
 export function timeOf(text: string): string | undefined {
   return Date.parse(text) > 0 ? new Date(text).toISOString() : undefined;
 }

@@ -1,4 +1,4 @@
-// What a Compose project asks for that would get round a cluster's faults, or that its copy does not keep.
+// Finds the settings of a Compose project that would bypass faults, or that the cluster's copy of the project drops.
 
 import { own } from "@steppe/model";
 import { didYouMean } from "@steppe/model/did-you-mean";
@@ -44,7 +44,10 @@ function* namespaceRefusals({ model: service, region }: Subject, all: readonly S
   }
 }
 
-/** Named volumes too. Single files are taken for configuration, which few Compose files bother to mount read-only. */
+/**
+ * All directory mounts, including named volumes. Single files are omitted: they are assumed to be configuration, which
+ * few Compose files mount read-only.
+ */
 function directoriesOf(model: Model): HostMount[] {
   const ofHost = hostMounts(model);
   const named = Object.entries(model.services).flatMap(([service, { volumes = [] }]) =>
@@ -57,7 +60,7 @@ function directoriesOf(model: Model): HostMount[] {
   return [...ofHost.filter(({ isFile }) => !isFile), ...named];
 }
 
-/** What one region writes, another could read during a partition. */
+/** Refuses directories shared between regions: one region could read another's writes during a partition. */
 function* storageRefusals(
   { name, region }: Subject,
   all: readonly Subject[],

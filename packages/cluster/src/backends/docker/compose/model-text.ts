@@ -1,4 +1,4 @@
-// Reads what `docker compose config` prints, and writes what `docker compose --file` reads. The two differ in a few places.
+// Parses the output of `docker compose config`, and writes the slightly different input of `docker compose --file`.
 import { parseDocument, visit } from "yaml";
 import type { Model, ServiceModel } from "./model.ts";
 
@@ -8,14 +8,17 @@ export function parseModel(text: string, format: "json" | "yaml"): Model {
   return { ...model, services: mapValues(model.services, (it) => withServices(readable(it, model), model)) };
 }
 
-/** Compose would interpolate a `$`, and reads JSON as YAML, which has more line breaks and control characters. */
+/**
+ * Escapes `$`, which Compose would interpolate. Compose parses JSON as YAML, so this also escapes the additional
+ * characters that YAML treats as line breaks or control characters.
+ */
 export function formatModel(model: object): string {
   return JSON.stringify(model, (_, value) =>
     typeof value === "string" ? value.replaceAll("$", "$$$$") : value,
   ).replace(/[\u007f-\u009f\u2028\u2029]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** Mends what Compose prints in a form that it cannot read. */
+/** Repairs the fields that Compose prints in a form that it cannot read back. */
 function readable(service: ServiceModel, { services }: Model): ServiceModel {
   const { depends_on, ulimits, blkio_config, memswap_limit, build } = service;
   // An optional dependency may be in a profile that is not enabled.
@@ -36,7 +39,10 @@ function readable(service: ServiceModel, { services }: Model): ServiceModel {
   };
 }
 
-/** Refers to a service in place of its `container_name`, which in the copy would lead to the user's own container. */
+/**
+ * Rewrites `container:NAME` references as references to the service. In the cluster's copy of the project, NAME would
+ * still mean the user's original container.
+ */
 function withServices(service: ServiceModel, { services }: Model): ServiceModel {
   const { network_mode, ipc, pid, volumes_from } = service;
   const replaced = (reference: string, prefix = "service:"): string =>
@@ -53,7 +59,10 @@ function withServices(service: ServiceModel, { services }: Model): ServiceModel 
   };
 }
 
-/** Compose leaves a string unquoted if it is too large for a number in Go, such as the hash `123e4567` or a long `0x…`. */
+/**
+ * Restores strings that parse as numbers. Compose leaves a string unquoted if it is too large for a number in Go, such
+ * as the hash `123e4567` or a long `0x…`.
+ */
 function parseYaml(text: string): Partial<Model> {
   const document = parseDocument(text);
   const [error] = document.errors;

@@ -1,4 +1,4 @@
-// The part of `docker compose config` that Steppe reads. Whatever else it has is passed on unchanged.
+// The fields of `docker compose config` that Steppe reads. All other fields are passed through unchanged.
 
 export interface Model {
   readonly name?: string;
@@ -85,9 +85,9 @@ export function replicasOf({ deploy, scale }: ServiceModel): number {
 
 /** A container of a project. */
 export interface Replica {
-  /** `db-1`. */
+  /** The service's name and the replica's number, such as `db-1`. */
   readonly id: string;
-  /** Of its service. */
+  /** The service's name. */
   readonly name: string;
   readonly number: number;
   readonly service: ServiceModel;
@@ -99,7 +99,7 @@ export function allReplicas({ services }: Model): Replica[] {
   );
 }
 
-/** Compose has printed `extra_hosts` as a map, and as a list. */
+/** Depending on its version, Compose prints `extra_hosts` as a map or as a list. */
 export function extraHostsOf({ extra_hosts: hosts = [] }: ServiceModel): readonly string[] {
   return Array.isArray(hosts) ? hosts : Object.entries(hosts).map((pair) => pair.join(":"));
 }
@@ -109,7 +109,10 @@ export function sharedService(mode: string | undefined): string | undefined {
   return /^service:(.+)/.exec(mode ?? "")?.[1];
 }
 
-/** Whether the copy gets a plain volume in its place. Another driver may lead to the user's data, and delete it with the copy's volume. */
+/**
+ * Whether the cluster replaces this volume with a plain local one. A non-local driver may point at the user's data, and
+ * delete that data when the cluster's volume is removed.
+ */
 export function isReplaced(volume: VolumeModel | null | undefined): boolean {
   return Boolean(volume?.external) || (volume?.driver ?? "local") !== "local";
 }

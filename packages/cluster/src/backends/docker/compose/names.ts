@@ -3,26 +3,32 @@ import { own } from "@steppe/model";
 import { extraHostsOf, type Model, type Replica, replicasOf } from "./model.ts";
 import type { Network } from "./networks.ts";
 
-/** All that Docker's DNS would know the container by on this network. The copy's containers and networks have other names. */
+/**
+ * The container's DNS names on this network in the user's original project. The cluster's copy renames containers and
+ * networks, so it must add these names itself.
+ */
 export function namesOn({ key, name: network }: Network, { id, name, service }: Replica, project: string): string[] {
   const { container_name: container = `${project}-${id}`, hostname = [] } = service;
   const names = [name, container, hostname, own(service.networks, key)?.aliases ?? []].flat();
   return [...new Set([...names, ...names.map((it) => `${it}.${network}`)])];
 }
 
-/** Compose gives the target of a link another alias: the project's name, the target's, and the linking container's number. */
+/**
+ * The container's links, as `TARGET:ALIAS`. Includes the alias `PROJECT-TARGET-N` that Compose adds to each link, where
+ * N is the linking container's number.
+ */
 export function linksOf({ service, number }: Replica, { name: project, services }: Model): string[] {
   return (service.links ?? []).flatMap((link) => {
     const [target = "", alias = target] = link.split(":");
-    // Of several replicas, each keeps its own name.
+    // If the target has several replicas, the numbered name must keep referring to one replica.
     const numbered = replicasOf(own(services, target) ?? {}) === 1 ? [`${project}-${target}-${number}`] : [];
     return [alias, ...numbered].map((it) => `${target}:${it}`);
   });
 }
 
 /**
- * Entries for the container's /etc/hosts, so that the name of a crashed machine still resolves. Docker's DNS forgets a
- * container that is down. A name that could mean anything but one other container is left to Docker.
+ * Entries for the /etc/hosts of `viewer`, so that a crashed container's name still resolves: Docker's DNS forgets a
+ * container that is down. Only names that refer to exactly one other container are pinned.
  */
 export function pinnedHosts(
   viewer: Replica,
@@ -46,7 +52,8 @@ export function pinnedHosts(
     );
   const ownEntries = extraHostsOf(service).map((it) => it.split(/[=:]/, 1)[0]?.toLowerCase());
   const links = linksOf(viewer, model).map((it) => it.split(":"));
-  // A link applies on every network, but the target may have the same alias on only some.
+  // Names from `extra_hosts` and link aliases are not pinned. A link applies on every network, but its target may have
+  // the same alias on only some networks.
   const isTaken = (name: string, { name: owner, id }: Replica): boolean =>
     ownEntries.includes(name) ||
     links.some(

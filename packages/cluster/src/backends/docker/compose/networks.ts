@@ -1,8 +1,9 @@
-// The copy has the project's own networks, so Docker decides which names resolve and who reaches whom.
+// Recreates a Compose project's networks for the cluster's copy, so Docker still decides DNS and reachability.
 //
-// 1. Docker prefers networks by name, for a name's address and for the default route. The copy's names keep that order.
-// 2. The first network is the cluster's own, unless it has settings. On the others, the cluster's containers are guests.
-// 3. Each container has a fixed address, since a machine has the same one after a crash, and a store may have recorded it.
+// 1. Docker orders networks by name to pick a DNS answer and the default route. The copy's names keep that order.
+// 2. The cluster's network serves as the project's first network, unless that has custom settings. The cluster's
+//    containers join the other networks as guests.
+// 3. Each container has a fixed address: a real machine keeps its address after a crash, and a database may store it.
 import { own } from "@steppe/model";
 import { createNetwork, createOnFreeSubnet } from "../docker-network.ts";
 import { COMPOSE_LABELS } from "../emulator/protocol.ts";
@@ -12,38 +13,39 @@ import { allReplicas, type Model, type NetworkModel, type Pool, type Replica } f
 
 export interface NetworkPlan {
   readonly key: string;
-  /** Its place in Docker's order. */
+  /** The network's position in Docker's order of preference. */
   readonly index: number;
-  /** Its name under `docker compose up`. */
+  /** The network's name under a plain `docker compose up`. */
   readonly name: string;
   readonly isInternal: boolean;
   readonly isOfCluster: boolean;
   readonly options: Readonly<Record<string, string>>;
   readonly pool: (Pool & { readonly subnet: string }) | undefined;
   readonly members: readonly Replica[];
-  /** How it differs from the user's, in words. */
+  /** Warnings that describe how this network differs from the user's original. */
   readonly differences: readonly string[];
 }
 
 export interface Network extends NetworkPlan {
   readonly copyName: string;
-  /** By the ID of a replica. */
+  /** IP addresses by replica ID. */
   readonly addresses: ReadonlyMap<string, string>;
 }
 
 const BRIDGE_NAME = "com.docker.network.bridge.name";
 const TRUSTED_INTERFACES = "com.docker.network.bridge.trusted_host_interfaces";
-/** The emulator and the router. */
+/** The spare addresses that a subnet needs for Steppe's own containers: the emulator and the router. */
 const GUESTS_MIN = 2;
 
-/** In Docker's order. */
+/** Returns the networks in Docker's order of preference: internal networks last, and otherwise by name. */
 export function planNetworks(model: Model): NetworkPlan[] {
   const replicas = allReplicas(model);
   const keys = new Set(Object.values(model.services).flatMap(({ networks = {} }) => Object.keys(networks)));
   const plans = [...keys].map((key) => {
     const given = own(model.networks, key) ?? {};
     const { external, driver = "bridge", name = `${model.name}_${key}` } = given;
-    // The subnet of a macvlan network is that of the user's LAN, whose route a bridge would take.
+    // Only a bridge keeps its settings. A macvlan network has the subnet of the user's LAN, and a bridge with that
+    // subnet would take over the route to the LAN.
     const { driver_opts = {}, ipam } = external || driver !== "bridge" ? {} : given;
     const members = replicas.filter(({ service }) => Object.hasOwn(service.networks ?? {}, key));
     return {
@@ -72,19 +74,22 @@ function* differencesOf({ external, driver = "bridge", enable_ipv6, driver_opts 
     yield `has another interface name than ${own(driver_opts, BRIDGE_NAME)}.`;
 }
 
-/** Creates the project's networks, and by `createClusters` the cluster's, which resolves with its nth spare address. */
+/**
+ * Creates the project's networks. `createClusters` creates the cluster's own network, and resolves with a function that
+ * returns that network's nth spare address.
+ */
 export async function createNetworks(
   plans: readonly NetworkPlan[],
   project: Project,
   createClusters: (flags: readonly string[]) => Promise<(n: number) => string>,
 ): Promise<Network[]> {
   const created = new Map<NetworkPlan, Network>();
-  // These come first, or another network could be given their subnets.
+  // Create networks with explicit subnets first, or Docker could assign those subnets to other networks.
   for (const plan of plans) {
     const network = plan.pool && (await createOnOwnSubnet(plan, plan.pool, project));
     if (network !== undefined) created.set(plan, network);
   }
-  // Docker 28 drops a packet for a guest's address on the cluster's network if the packet is on another bridge.
+  // Docker 28 drops packets from other bridges to addresses on the cluster's network, unless the bridges are trusted.
   const bridges = plans.flatMap((it) => (it.isOfCluster ? [] : bridgeOf(it, project)));
   const addressAt = await createClusters(
     bridges.length === 0 ? [] : [`--opt=${TRUSTED_INTERFACES}=${bridges.join(":")}`],
@@ -96,7 +101,7 @@ export async function createNetworks(
   return plans.map((it) => created.get(it) as Network);
 }
 
-/** Undefined if the subnet is taken, or too small. */
+/** Creates the network on the subnet from the Compose file. Undefined if that subnet is taken or too small. */
 async function createOnOwnSubnet(
   plan: NetworkPlan,
   pool: NonNullable<NetworkPlan["pool"]>,
@@ -142,11 +147,11 @@ async function createAnywhere(plan: NetworkPlan, project: Project): Promise<Netw
 
 interface Layout {
   readonly addresses: ReadonlyMap<string, string>;
-  /** Of `docker network create`. */
+  /** Flags for `docker network create`. */
   readonly flags: readonly string[];
 }
 
-/** Assigns addresses from the lowest, as Docker does. Undefined if there are too few. */
+/** Assigns addresses in ascending order, as Docker does. Undefined if the subnet has too few. */
 function layOut(
   { members, isInternal, options }: NetworkPlan,
   { subnet, ip_range: range = subnet, aux_addresses = {}, ...pool }: Pool & { readonly subnet: string },
@@ -186,7 +191,7 @@ function copyNameOf({ name }: NetworkPlan, { composeName }: Project): string {
   return `${composeName}_${name}`;
 }
 
-/** At most 15 characters, and with the prefix by which firewalls know Docker's bridges. */
+/** The interface name: at most 15 characters, with the `br-` prefix by which firewalls recognize Docker's bridges. */
 function bridgeOf({ index }: NetworkPlan, { name }: Project): string {
   return `br-${name.slice(-8)}-${index}`;
 }

@@ -1,11 +1,11 @@
-// What the engine's other containers use of this machine. The user's own project may be among them.
+// Finds the host paths and ports used by containers outside this cluster, such as the user's own running project.
 import { dockerLines, inspectAll } from "../../../host/docker.ts";
 import { COMPOSE_LABELS } from "../emulator/protocol.ts";
 import { type EngineMount, readMounts } from "./engine-mounts.ts";
 
 export interface OtherContainer {
   readonly name: string;
-  /** As `source` in `HostMount`. */
+  /** The paths or devices that the container mounts, in the format of `HostMount.source`. */
   readonly sources: readonly string[];
   readonly ports: readonly { readonly host: string; readonly port: number; readonly protocol: string }[];
 }
@@ -18,7 +18,10 @@ interface Inspection {
   };
 }
 
-/** Those that run, and the services of other clusters, which a fault may hold down. `cluster` is this one's name. */
+/**
+ * Lists the running containers outside the cluster named `cluster`. Also lists other clusters' stopped Compose
+ * services, which may be down only because of a fault.
+ */
 export async function otherContainers(cluster: string): Promise<OtherContainer[]> {
   const lists = await Promise.all([
     dockerLines("ps", "--quiet"),

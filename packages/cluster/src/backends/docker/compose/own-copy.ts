@@ -1,4 +1,4 @@
-// The user's project as the cluster runs it: nothing in the engine has a name of the original. Pure.
+// Rewrites the user's Compose project into the cluster's copy, which shares no Docker names with the original. Pure.
 import { own } from "@steppe/model";
 import type { ComposeService } from "../../../faults/compose-services.ts";
 import { COMPOSE_LABELS, JOINED_LABELS } from "../emulator/protocol.ts";
@@ -17,7 +17,7 @@ import { onLoopback } from "./ports.ts";
 import type { PrivateVolumes } from "./private-volumes.ts";
 
 export interface Site {
-  /** Of the copy. Compose names its containers, volumes and built images after it. */
+  /** The copy's project name, after which Compose names containers, volumes and built images. */
   readonly name: string;
   /** The name of the cluster's network. */
   readonly cluster: string;
@@ -28,8 +28,8 @@ export interface Site {
 }
 
 /**
- * The model that creates the container with this number of each service. A Compose file cannot give the replicas of a
- * service different names and addresses, so the copy is scaled up one at a time.
+ * The Compose model that creates replica `number` of each service. A Compose file cannot give the replicas of a service
+ * different names and addresses, so the copy is scaled up one replica at a time.
  */
 export function ownCopy(model: Model, services: readonly ComposeService[], site: Site, number: number): object {
   const { name: project = "" } = model;
@@ -39,7 +39,7 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
     site.networks.flatMap((network) => {
       const ipv4_address = network.addresses.get(replica.id);
       const given = own(replica.service.networks, network.key);
-      // Compose adds the first itself, and Docker the host name.
+      // Skip the first name, the service's, which Compose adds itself.
       const aliases = namesOn(network, replica, project).slice(1);
       return ipv4_address === undefined
         ? []
@@ -86,7 +86,7 @@ export function ownCopy(model: Model, services: readonly ComposeService[], site:
   };
 }
 
-/** How every copy differs from its original. What is particular to one project is a warning. */
+/** Summarizes the standard differences between the copy and the user's project. Other differences become warnings. */
 export function describeCopy({ services, volumes = {} }: Model, name: string, pinsNames: boolean): string {
   const ports = Object.values(services).flatMap((it) => it.ports ?? []);
   const traits = [

@@ -1,4 +1,4 @@
-// The ports that the copy publishes. Those of the user's own project may be in use.
+// Chooses the host ports that the cluster's copy of a Compose project publishes. The original ports may be in use.
 import type { ComposeService, PublishedPort } from "../../../faults/compose-services.ts";
 import { freePort, isPortFree, isUdpPortFree } from "../../../host/ports.ts";
 import type { Port, ServiceModel } from "./model.ts";
@@ -9,7 +9,7 @@ type Published = Pick<ComposeService, "published" | "publishedUdp">;
 const LOOPBACK = "127.0.0.1";
 const ANY_ADDRESS = /^(0\.0\.0\.0|::|)$/;
 
-/** `actual` gives the port to use in place of a fixed one. */
+/** The service's fixed host ports. `actual` has the replacement for each port that was moved. */
 export function publishedBy({ ports = [] }: ServiceModel, actual: ReadonlyMap<Port, number> = new Map()): Published {
   const withProtocol = (protocol: string): PublishedPort[] =>
     ports.flatMap((port) => {
@@ -20,7 +20,7 @@ export function publishedBy({ ports = [] }: ServiceModel, actual: ReadonlyMap<Po
   return { published: withProtocol("tcp"), ...(publishedUdp.length > 0 && { publishedUdp }) };
 }
 
-/** A free port for each fixed one that is in use. */
+/** Picks a free replacement for each fixed host port that is in use. */
 export async function movePorts(ports: readonly Port[], others: readonly OtherContainer[]): Promise<Map<Port, number>> {
   const moved = new Map<Port, number>();
   for (const port of ports) if (await isInUse(port, others)) moved.set(port, await freePort());
@@ -39,7 +39,7 @@ export function protocolOf({ protocol = "tcp" }: Port): string {
 async function isInUse(port: Port, others: readonly OtherContainer[]): Promise<boolean> {
   const [wanted, protocol, { host_ip: host = LOOPBACK }] = [fixedPort(port), protocolOf(port), port];
   if (wanted === undefined) return false;
-  // The engine knows of ports that this process can neither bind nor reach.
+  // Check Docker's records first: Docker may have published a port that this process can neither bind nor reach.
   const isPublished = others
     .flatMap(({ ports }) => ports)
     .filter((it) => it.port === wanted && it.protocol === protocol)
@@ -49,7 +49,7 @@ async function isInUse(port: Port, others: readonly OtherContainer[]): Promise<b
   return !(await isPortFree(wanted, host.startsWith("127.") || host === "::1" ? host : LOOPBACK));
 }
 
-/** Undefined if the engine picks it. */
+/** The host port from the Compose file. Undefined if Docker picks the port. */
 function fixedPort({ published = "" }: Port): number | undefined {
   return /^[1-9]\d*$/.test(published) ? Number(published) : undefined;
 }

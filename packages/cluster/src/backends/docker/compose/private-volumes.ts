@@ -1,4 +1,4 @@
-// Gives each tree that is not shared a volume of the copy, and leads its mounts there.
+// Creates a private volume for each mounted tree in `copy` or `empty` mode, and redirects the tree's mounts to it.
 import { basename, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
@@ -10,11 +10,11 @@ import { isBelow, isMissing, type SettledTree } from "./host-mounts.ts";
 import type { Mount } from "./model.ts";
 
 export interface PrivateVolumes {
-  /** The engine's name of each volume, by its key in the copy. */
+  /** Each volume's Docker name, by its key in the generated Compose file. */
   readonly names: ReadonlyMap<string, string>;
-  /** What the copy has in place of a mount of the user's file. */
+  /** Maps each mount in the user's Compose file to its replacement. */
   readonly mounts: ReadonlyMap<Mount, Mount>;
-  /** The sources of those of these mounts that are single files. */
+  /** The source paths of the replacement mounts that are single files. */
   readonly files: readonly string[];
 }
 
@@ -83,12 +83,15 @@ function orderFor({ tree, key }: Volume, all: readonly SettledTree[]): CopyOrder
   };
 }
 
-/** Before Docker 26, only a bind mount of its path in the engine gives a part of a volume. */
+/**
+ * Pairs each of the tree's mounts with its replacement. A subpath is bind-mounted from `path`, the volume's directory
+ * on the Docker host, because Docker before 26 cannot mount part of a volume.
+ */
 function mountsInto({ tree, key }: Volume, path: string): [Mount, Mount][] {
   return tree.mounts.map(({ mount, source }) => {
     const { target, read_only = false, type, volume } = mount;
     const part = tree.isFile ? basename(source) : relative(tree.source, source);
-    // The image's files go into an empty volume, but not into an empty bind mount.
+    // Docker copies the image's files into an empty volume, but not into a bind mount. `nocopy` keeps that behaviour.
     const whole = { type: "volume", source: key, volume: { nocopy: type === "bind" || Boolean(volume?.nocopy) } };
     const ofPart = { type: "bind", source: join(path, part), bind: { create_host_path: true } };
     return [mount, { ...(part === "" ? whole : ofPart), target, read_only }];

@@ -1,4 +1,4 @@
-// Has Compose read the user's files, and places each service.
+// Reads the user's files with `docker compose config`, and assigns each service to a region.
 
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -27,17 +27,17 @@ export interface ComposeProject {
   /** Where Compose finds `.env`. */
   readonly directory: string;
   readonly services: readonly ComposeService[];
-  /** What a cluster has unless its regions are given: the usual three, or else those of the services. */
+  /** The cluster's default regions: us, eu and ap, or the services' regions if a service names any other. */
   readonly regions: readonly string[];
   /** The user's own data that the services can write to. */
   readonly trees: readonly Tree[];
-  /** Those that the file asks for. Only one network of the engine can have each. */
+  /** The subnets that the Compose file specifies. Only one Docker network at a time can use each subnet. */
   readonly subnets: readonly string[];
   readonly warnings: readonly string[];
 }
 
 const USUAL_NAME = /^(docker-)?compose\.ya?ml$/;
-/** Compose takes the first that exists, whichever usual name the main file has. */
+/** Compose uses the first of these override files that exists, whichever default name the main file has. */
 const OVERRIDES = [
   "compose.override.yml",
   "compose.override.yaml",
@@ -45,7 +45,7 @@ const OVERRIDES = [
   "docker-compose.override.yaml",
 ];
 
-/** Absolute. Undefined without Compose. */
+/** The absolute paths of the Compose files. Undefined if the options name none. */
 export function composeFiles({ compose: given = [] }: ComposeOptions): string[] | undefined {
   const files = typeof given === "string" ? [given] : given;
   if (!Array.isArray(files) || files.some((it) => typeof it !== "string" || it === ""))
@@ -53,7 +53,7 @@ export function composeFiles({ compose: given = [] }: ComposeOptions): string[] 
   return files.length === 0 ? undefined : files.map((it) => resolve(it));
 }
 
-/** Undefined without Compose. Rejects with every reason why the project cannot run under the faults. */
+/** Undefined if the options name no Compose file. Rejects with all reasons why the project cannot run under faults. */
 export async function readCompose(options: ComposeOptions): Promise<ComposeProject | undefined> {
   const { composeRegions = {}, composeProfiles = [], composeMounts = {}, composeDns } = options;
   const files = composeFiles(options);
@@ -73,7 +73,8 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
   const args = [...flags, ...composeProfiles.map((it) => `--profile=${it}`), "config"];
   const read = async (format: "json" | "yaml"): Promise<Model> =>
     parseModel(await compose([...args, `--format=${format}`], { cwd: directory, onLine }), format);
-  // Compose cannot print an SSH key of a build as JSON, and its YAML garbles a string that begins with a line break.
+  // YAML is only a fallback, because Compose garbles YAML strings that begin with a line break. JSON output fails if a
+  // build has an SSH key.
   const model = await read("json").catch(() => read("yaml"));
   const services = placeServices(model, composeRegions);
   const trees = findTrees(model, directory, composeMounts);
@@ -94,7 +95,7 @@ export async function readCompose(options: ComposeOptions): Promise<ComposeProje
   };
 }
 
-/** Throws unless the cluster has the region of each service, and no service has the name of one of its own. */
+/** Throws if a service is in an unknown region, or has the name of a region or of a cluster process. */
 export function checkServices(services: readonly ComposeService[], regions: readonly string[]): void {
   const reserved = new RegExp(`^(${regions.join("|")})(-(api|(nats|server|worker|client)(-\\d+)?))?$`, "i");
   for (const { name, region, instanceOf = name } of services) {
@@ -108,7 +109,7 @@ export function checkServices(services: readonly ComposeService[], regions: read
   }
 }
 
-/** A lone file of the usual name brings its override, as it does for `docker compose up`. */
+/** A single file with a default name is combined with its override file, as by `docker compose up`. */
 function locate(files: readonly string[]): { directory: string; flags: string[] } {
   const missing = files.find((it) => !existsSync(it));
   if (missing !== undefined) throw new Error(`cannot read ${missing}: no such file`);

@@ -1,4 +1,4 @@
-// The cluster's copy of a Compose project in the engine. Faults reach its containers as joined ones.
+// Runs the cluster's copy of a Compose project in Docker. Faults reach its containers through `joined-containers.ts`.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -30,23 +30,23 @@ import { type CopierOptions, createPrivateVolumes } from "./private-volumes.ts";
 import type { ComposeProject } from "./read-project.ts";
 import { type DiskMount, ServiceDisks } from "./service-disks.ts";
 
-/** What the engine's records do not tell about a copy. A stored format, which a cluster of 0.3.0 lacks. */
+/** Facts about the project's copy that `docker inspect` lacks. A stored format; absent in clusters of 0.3.0. */
 export interface CopyFacts {
-  /** Of all containers, on all networks. */
+  /** The IP addresses of all containers, on all networks. */
   readonly addresses: readonly string[];
   /** The user's paths that are shared only because no other container had them mounted. */
   readonly sharedByDefault: readonly string[];
-  /** As `files` in `PrivateVolumes`. */
+  /** The source paths of the single-file mounts in private volumes. */
   readonly privateFiles: readonly string[];
 }
 
-/** What the copy needs from its cluster while it is created. */
+/** The settings and callbacks that the cluster provides while the project's copy is created. */
 export interface Host extends CopierOptions {
   readonly lossyDisks: boolean;
   readonly pinsNames: boolean;
   readonly networks: readonly Network[];
   warn(text: string): void;
-  /** Sees the containers and their volumes exist. */
+  /** Called after the containers and their volumes are created, and before the containers start. */
   beforeStart(): Promise<void>;
 }
 
@@ -55,7 +55,7 @@ type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
 const NO_FACTS: CopyFacts = { addresses: [], sharedByDefault: [], privateFiles: [] };
 const POLL_MS = 250;
 const PROGRESS_EVERY_MS = 5_000;
-/** Another run may take a port between the test and its use. */
+/** Starting is retried, because another run may take a port after it was found to be free. */
 const PORT_ATTEMPTS = 3;
 const LAST_LINES = 10;
 
@@ -64,7 +64,7 @@ export class RunningProject {
   services: readonly ComposeService[];
   facts: CopyFacts;
   readonly #project: Project;
-  /** By container. In a cluster of 0.3.0, a replica that is down has none in the engine. */
+  /** The last known address, by container name. In a cluster of 0.3.0, Docker reports none for a stopped replica. */
   readonly #addresses = new Map<string, string>();
 
   constructor(project: Project, services: readonly ComposeService[], facts: CopyFacts = NO_FACTS) {
@@ -107,7 +107,7 @@ export class RunningProject {
       );
   }
 
-  /** Compose finds their order in the containers' labels. */
+  /** Starts the existing containers. Compose needs no file, since it reads the dependency order from their labels. */
   async start(progress: Progress): Promise<void> {
     await this.#rejectSecondWriter();
     progress.onProgress?.("Starting the Compose services");
@@ -120,7 +120,7 @@ export class RunningProject {
     if (ids.length > 0) await dockerWith(LONG, "stop", ...ids);
   }
 
-  /** In the order of their names. */
+  /** Sorted by name. */
   async containers(): Promise<ComposeContainer[]> {
     return this.#describe(await this.#inspect());
   }
@@ -150,7 +150,7 @@ export class RunningProject {
     return new ServiceDisks(users);
   }
 
-  /** Where the engine says that this TCP port of the host leads. */
+  /** The container address and port to which Docker forwards this TCP port of the host. */
   async behindPort(hostPort: number): Promise<{ address: string; port: number } | undefined> {
     const all = await this.#inspect();
     const found = this.#describe(all).flatMap(({ address }, n) =>
@@ -163,7 +163,7 @@ export class RunningProject {
     return found[0];
   }
 
-  /** Of one of the containers that this name stands for. */
+  /** The IP address of one container of the service named `host`. */
   async addressOf(host: string): Promise<string | undefined> {
     const service = this.services.find(({ name }) => name === host);
     if (service === undefined) return undefined;
@@ -184,7 +184,7 @@ export class RunningProject {
     await onEach(await this.#inspect(), (it) => writeLog(it.Id, join(folder, `${shortNameOf(it)}.log`)));
   }
 
-  /** Resolves with the error, if the containers were created but did not start. */
+  /** Creates and starts the containers. Rejects if creation fails, but resolves with the error if starting fails. */
   async #up({ model, directory }: ComposeProject, site: Site, host: Host): Promise<Error | undefined> {
     const { signal, onProgress } = host;
     const reported = new Set<string>();
@@ -206,7 +206,7 @@ export class RunningProject {
       return compose([...args, ...rest], { cwd: directory, input, signal, onLine });
     };
     const last = Math.max(1, ...this.services.map(({ replicas }) => replicas));
-    // The other services come last, so that their `links` find all replicas.
+    // Services with one replica are created last, so that their `links` find all replicas of the scaled services.
     for (let number = 1; number < last; number++)
       await up(number, "--no-start", "--", ...this.services.flatMap((it) => (it.replicas > number ? it.name : [])));
     await up(last, "--no-start");
@@ -218,7 +218,10 @@ export class RunningProject {
     );
   }
 
-  /** The user's project, or another run, may have started during a build, or while the cluster was stopped. */
+  /**
+   * Throws if another container now mounts a path that is shared by default. The user's project, or another run, may
+   * have started during a build or while the cluster was stopped.
+   */
   async #rejectSecondWriter(): Promise<void> {
     const { sharedByDefault } = this.facts;
     const others = sharedByDefault.length === 0 ? [] : await otherContainers(this.#project.name);
@@ -231,7 +234,7 @@ export class RunningProject {
     }
   }
 
-  /** `up --wait` would reject a container that completes, such as a migration. */
+  /** Polls instead of using `up --wait`, which fails if a container runs to completion, as a migration does. */
   async #untilReady({ signal, onProgress }: Progress): Promise<ComposeContainer[]> {
     for (let toldMs = performance.now(); ; await sleep(POLL_MS, undefined, { signal })) {
       const all = await this.#inspect();

@@ -1,18 +1,18 @@
-// Which of the mounts of a project's containers are disks that faults act on. Pure.
+// Decides which mounts of a Compose project's containers are subject to disk faults. Pure.
 import { posix } from "node:path";
 import type { Disk, Uncovered } from "../../../disks/disks.ts";
 import { isIn } from "../../../links/rules.ts";
 import type { DiskUse } from "../disks/protocol.ts";
 
 export interface DiskUser {
-  /** `db-1`. */
+  /** The container's short name, such as `db-1`. */
   readonly name: string;
   readonly machine: string | undefined;
-  /** Of its first process. 0 while it has none. */
+  /** The PID of the container's main process, or 0 while it is down. */
   readonly pid: number;
-  /** It has a process, or its restart policy is about to give it one. */
+  /** Whether the container is running, paused, or about to be restarted by its restart policy. */
   readonly isUp: boolean;
-  /** It is a task that others wait for, such as one that prepares a volume. */
+  /** Whether other services wait for this container to complete, as when it prepares a volume. */
   readonly completes: boolean;
   readonly mounts: readonly DiskMount[];
 }
@@ -21,7 +21,7 @@ export interface DiskMount {
   readonly target: string;
   readonly isWritable: boolean;
   readonly isFile: boolean;
-  /** In the engine's machine: the directory of the volume that it is, or is a part of. Else the user's own path. */
+  /** For a volume or a part of one, the volume's directory on the Docker host. Otherwise the user's own path. */
   readonly path: string;
   readonly isVolume: boolean;
 }
@@ -33,7 +33,7 @@ export class ServiceDisks {
     this.#users = users;
   }
 
-  /** The volumes that the target's services write to. Default: those of all services under faults. */
+  /** The volumes that the target's services write to. Without a target, covers all services that have a region. */
   of(target?: string): Disk[] {
     const disks = new Map<string, Disk>();
     for (const { machine = "", mounts } of this.#in(target).sort((a, b) => Number(b.completes) - Number(a.completes))) {
@@ -43,17 +43,17 @@ export class ServiceDisks {
     return [...disks.values()];
   }
 
-  /** A disk cannot be changed under a container that goes on running. */
+  /** The target's disks that can lose data. Excludes disks that a running container outside the target also mounts. */
   losable(target: string): Disk[] {
     return this.of(target).filter((it) => this.#survivor(target, it) === undefined);
   }
 
-  /** A container that is up, and has the disk. */
+  /** Finds a container that is up and mounts the disk. */
   holderOf({ path }: Pick<Disk, "path">, among: readonly DiskUser[] = this.#users): DiskUser | undefined {
     return among.find(({ isUp, mounts }) => isUp && mounts.some((it) => it.path === path));
   }
 
-  /** Each disk with each running container that should have it. */
+  /** Pairs each of the target's disks with each running container that should have it mounted. */
   uses(target?: string): DiskUse[] {
     return this.of(target).flatMap((disk) =>
       this.#in(target).flatMap(({ pid, mounts }) =>
@@ -62,11 +62,11 @@ export class ServiceDisks {
     );
   }
 
-  /** Why a power loss of the target would say nothing about its services' data. */
+  /** The reasons why a power loss of the target would leave its services' data untested. */
   uncovered(target: string): Uncovered[] {
     const lost = new Set(this.losable(target).map(({ path }) => path));
     const hit = this.#in(target).filter(({ isUp }) => isUp);
-    // A single file is mostly configuration.
+    // Single-file mounts are ignored, because they are usually configuration.
     const directoriesOf = ({ mounts }: DiskUser) => mounts.filter(({ isWritable, isFile }) => isWritable && !isFile);
     const reasons = hit.flatMap((user) => {
       const isCovered = directoriesOf(user).some(({ path }) => lost.has(path));
@@ -91,7 +91,7 @@ export class ServiceDisks {
     ];
   }
 
-  /** Throws if a service of the target still runs, or if all that it writes to is out of reach. */
+  /** Throws if a running container uses the target's volumes, or if the target writes only to the user's paths. */
   checkCorruptible(target: string, hasOtherDisks: boolean): void {
     const disks = this.of(target);
     const hasNone = !hasOtherDisks && this.losable(target).length === 0;
