@@ -10,23 +10,23 @@ import { defaultImages } from "./images.ts";
 
 export interface ClientContainerOptions {
   readonly network: string;
-  /** The region or process whose network faults apply to it. Default: none do. */
+  /** The region or process whose network faults apply to the container. Default: no faults apply. */
   readonly from: string | undefined;
-  /** Default: Steppe's. */
+  /** Default: the Steppe image. */
   readonly image: string | undefined;
   /** A directory of this machine, which is mounted at the same path and is the working directory. */
   readonly dir: string | undefined;
 }
 
 export interface ClientContainer {
-  /** Resolves with its name once it runs. Rejects with the engine's message. */
+  /** Resolves with the container's name once it runs. Rejects with Docker's error message. */
   readonly started: Promise<string>;
   remove(): Promise<void>;
 }
 
 const ATTACH_TIMEOUT_MS = 30_000;
 
-/** The container ends with its standard input, and so with this process, however that ends. */
+/** The container exits when its standard input closes, so it cannot outlive this process, even after a kill. */
 export function startClientContainer({ network, from, image, dir }: ClientContainerOptions): ClientContainer {
   const name = `steppe-client-${randomUUID().slice(0, 8)}`;
   const labels = { cluster: network, region: from?.split("/")[0], process: from?.includes("/") ? from : undefined };
@@ -36,7 +36,7 @@ export function startClientContainer({ network, from, image, dir }: ClientContai
       labels[it] === undefined ? [] : `--label=${JOINED_LABELS[it]}=${labels[it]}`,
     ),
     `--label=${INSTRUMENT_LABEL}=true`,
-    // So that the commands can read the directory, and the user can delete what they write there.
+    // Run as the current user, so that commands can read the directory, and the user can delete the files they write.
     `--user=${process.getuid?.()}:${process.getgid?.()}`,
     ...mountArguments(dir),
     `--workdir=${dir ?? "/"}`,
@@ -57,7 +57,7 @@ export function startClientContainer({ network, from, image, dir }: ClientContai
     started: started.then(() => untilAttached(name, network)).then(() => name),
     async remove() {
       child.stdin.end();
-      // It may still be pulling the image.
+      // `docker run` may still be pulling the image.
       if (!isRunning) child.kill();
       await ended;
     },
@@ -69,14 +69,14 @@ export function mountArguments(dir: string | undefined): string[] {
   return dir === undefined ? [] : [`--mount=type=bind,${csvField(`source=${dir}`)},${csvField(`target=${dir}`)}`];
 }
 
-/** The emulator attaches the container to the networks of the cluster's Compose project. */
+/** Waits until the emulator has attached the container to all networks of the cluster's Compose project. */
 async function untilAttached(container: string, network: string): Promise<void> {
   const filter = `--filter=label=com.docker.compose.project=${composeNameOf(network)}`;
   const wanted = await dockerLines("network", "ls", filter, "--format={{.Name}}");
   if (wanted.length === 0) return;
   const isAttached = async (): Promise<boolean> => {
     const [found] = await inspectAll<{ NetworkSettings: { Networks: object } }>([container]);
-    // A container that has been removed has nothing to wait for.
+    // Stop waiting if the container has been removed.
     return found === undefined || wanted.every((it) => Object.hasOwn(found.NetworkSettings.Networks, it));
   };
   await until(`${container} has an address on ${wanted.join(", ")}`, isAttached, { timeoutMs: ATTACH_TIMEOUT_MS });

@@ -1,4 +1,4 @@
-// What a container finds in /etc/steppe: the files of deploy/ that compose.yaml uses too, and its own configuration.
+// The files in a container's /etc/steppe: the deploy/ files shared with compose.yaml, and the generated configuration.
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { deployPath } from "../../host/command.ts";
@@ -6,7 +6,7 @@ import { mergeConfigs } from "../../topology/agent-config.ts";
 import type { AgentConfig } from "../../topology/options.ts";
 import { type ContainerPlan, hasApi, linkAddresses, type Plan, withRole } from "./plan.ts";
 
-/** A group reserves 300 MB by default, so a node that reported the size of its small disk would be given no work. */
+/** A fake disk size. A task group reserves 300 MB by default, so a node reporting its small disk would get no work. */
 const LARGE_DISK = { client: { disk_total_mb: 100_000, disk_free_mb: 100_000 } };
 
 export function configFiles(container: ContainerPlan, plan: Plan, clusterConfig: AgentConfig): Record<string, string> {
@@ -25,7 +25,7 @@ export function configFiles(container: ContainerPlan, plan: Plan, clusterConfig:
   return { "common.hcl": common, "agent.json": JSON.stringify(config, null, 2), "clock.cjs": read("clock.cjs") };
 }
 
-/** For formatted HCL, where a block's closing brace is indented like its name. */
+/** Removes all blocks called `name` from formatted HCL, where a block's closing brace is indented like its name. */
 function withoutBlocks(hcl: string, name: string): string {
   return hcl.replace(new RegExp(`^( *)${name} \\{\\n[^]*?^\\1\\}\\n`, "gm"), "");
 }

@@ -43,7 +43,7 @@ import { Project, removeContainers } from "./project.ts";
 import { fixedAddress, isContainerAddress } from "./subnet.ts";
 
 const RPC_PORT = 4647;
-/** The dot keeps it apart from regions' names. */
+/** The directory for the Compose services' logs. Region names have no dots, so it cannot collide with a region's. */
 const COMPOSE_LOGS = "compose.logs";
 
 /**
@@ -110,7 +110,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return await cluster.launch(
       warnings,
       async () => {
-        // An earlier cluster's directory may have been deleted while it ran.
+        // Remove leftover containers: an earlier cluster's directory may have been deleted while that cluster ran.
         await cluster.#project.remove(cluster.joined);
         for (const { httpPort } of plan.parts) await checkPortIsFree(httpPort, plan.publish);
         await cluster.#prepareEngine();
@@ -190,15 +190,17 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   }
 
   /**
-   * Opens a TCP connection. An address on the cluster's network, or the name of a process or Compose service, is reached
-   * through a tunnel. A port that a Compose file publishes leads to its service, even if that had to take another.
+   * Opens a TCP connection. An address on the cluster's network, or the name of a process or Compose service, is
+   * reached through a tunnel. A port that a Compose file publishes reaches its service, even if the service was moved
+   * to another port.
    */
   override async connect(host: string, port: number): Promise<Duplex> {
     const address = await this.#addressOf(host);
     if (this.#isContainerAddress(address)) return await this.links.router.client.connect(address, port);
     const published = this.#publishedAt(host, port);
     return await super.connect(host, published ?? port).catch(async (error) => {
-      // An engine in a virtual machine may forward a port seconds after its container has started: no outage of the service.
+      // Fall back to the tunnel. Docker in a virtual machine may publish a port seconds after the container has
+      // started, which must not look like an outage of the service.
       const behind =
         published === undefined || this.#isDown(port) ? undefined : await this.#compose?.behindPort(published);
       if (behind === undefined) throw error;
@@ -222,7 +224,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     return isContainerAddress(this.#subnet, address) || this.#engine.serviceAddresses.includes(address);
   }
 
-  /** Whether a fault holds down the service that publishes this port. */
+  /** Whether the service that publishes this port is down because of a fault. */
   #isDown(port: number): boolean {
     const { name } = this.composeServices.find((it) => it.published.some(({ wanted }) => wanted === port)) ?? {};
     return this.faults.some(
@@ -249,7 +251,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     const container = this.#project.nameOf(name);
     const all = [...this.#project.member(name), ...args];
     if (this.#plan.hasProjectNetworks) {
-      // The container's first lookup of a Compose service must succeed.
+      // Attach the container to the project's networks before it starts, so that its first DNS lookup succeeds.
       await dockerWith(LONG, "create", ...all);
       await this.#attachGuests();
       await docker("start", container);
@@ -278,7 +280,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
       logFile: reserveEntry(this.folder, `${plan.name}.log`),
       image,
       files: (current) => {
-        // Another image may have an earlier release.
+        // A custom image may contain an earlier release, which does not support the bootstrap secret.
         const knowsSecret = this.#plan.acl && role === "server" && current === undefined;
         const ofCluster = mergeConfigs(this.clusterConfig(plan), knowsSecret && bootstrapConfig(this.token));
         return configFiles({ ...plan, config: ownConfig() }, this.#plan, ofCluster);
@@ -291,7 +293,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
   protected override async changeDisks(target: string, change: DiskChange): Promise<DiskReply> {
     const server = this.#disks as ContainerDisks;
     const services = await this.#serviceDisks();
-    // A wipe leaves the volumes of Compose services alone.
+    // A remount is part of `wipe`, which does not affect the volumes of Compose services.
     const all = change.kind === "remount" ? [] : services.of(target);
     const ofServices = change.kind === "power-loss" || change.kind === "corrupt" ? services.losable(target) : all;
     const ofProcesses = await server.of(this.processes.filter(({ id }) => isIn(target, id)));
@@ -402,7 +404,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     await this.#project.record();
   }
 
-  /** With whatever else the containers need and the engine does not have yet. */
+  /** Starts the sidecars, and creates the network, disk mounts and certificates if they are missing. */
   async #startSidecars(isAdopted = false): Promise<void> {
     this.#subnet = await this.#project.createNetwork();
     await this.links.start(this.#engine);
@@ -410,7 +412,7 @@ export class ContainerCluster extends BaseCluster<ContainerLinks, ContainerProce
     this.#disks = new ContainerDisks(this.#engine);
     if (this.lossyDisks) await this.#disks.change(await this.#disks.of(this.#plan.parts), { kind: "mount" });
     this.options.signal?.throwIfAborted();
-    // A router that is taken over may be of an earlier release, and its containers have their certificates.
+    // An adopted router may be from an earlier release, and adopted containers already have their certificates.
     if (this.#plan.tls && !isAdopted) await this.links.router.client.call("certify", this.#plan.parts);
   }
 }

@@ -1,7 +1,6 @@
-// The host's end of the container that serves the disks. It has far-reaching privileges, so it runs only in a cluster that
-// uses it.
+// The host's client for the disk server container. That container is highly privileged, so it starts only when needed.
 //
-// Unlike the router and the processes' containers, it mounts a directory of the engine's machine.
+// Unlike the router and the processes' containers, the disk server mounts a directory of the Docker host.
 import { dirname, join } from "node:path";
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../disks/disks.ts";
 import { docker } from "../../host/docker.ts";
@@ -15,9 +14,9 @@ import { Sidecar } from "./sidecar.ts";
 export class ContainerDisks {
   readonly #engine: Engine;
   readonly #sidecar: Sidecar<Commands>;
-  /** Where the engine keeps its volumes. */
+  /** The directory in which Docker stores its volumes. */
   #volumes: Promise<string> | undefined;
-  /** The paths of the disks that a container was seen to run on. */
+  /** The paths of the lossy disks that `verify` has found mounted in a container. */
   readonly #seen = new Set<string>();
 
   /** The router must have created the volumes. */
@@ -53,9 +52,12 @@ export class ContainerDisks {
     return this.#sidecar.client.call("impairDisks", rules, halting);
   }
 
-  /** Rejects if a container runs on the real directory. An engine may accept a shared mount, and not propagate it. */
+  /**
+   * Rejects if a container sees the underlying directory instead of its lossy disk. Docker may accept a shared mount
+   * without propagating it.
+   */
   async verify(uses: readonly DiskUse[]): Promise<void> {
-    // A server that was taken over from 0.3.0 does not have the command, and so sees nothing.
+    // A disk server adopted from 0.3.0 lacks this command, so no disk is verified.
     const answers = await this.#sidecar.client.call("areMounted", uses).catch(() => []);
     for (const [n, { disk }] of uses.entries()) {
       if (answers[n] === true) this.#seen.add(disk.path);

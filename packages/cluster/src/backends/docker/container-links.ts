@@ -1,5 +1,5 @@
-// The host's end of the two sidecars. The router proxies Steppe's own connections, and so carries out `cut` and `slow`.
-// The emulator acts on packets. It has far-reaching privileges, so it runs only in a cluster that uses it.
+// The host's client for the two network sidecars. The router proxies Steppe's own connections, and implements `cut` and
+// `slow`. The emulator acts on packets; it is highly privileged, so it starts only when needed.
 //
 // The emulator drops the packets of Steppe's own connections between the caller and the router.
 
@@ -26,7 +26,7 @@ export class ContainerLinks implements Links {
   readonly #emulator: Sidecar<EmulatorCommands>;
   readonly #inOrder = createMutex();
   #engine: Engine | undefined;
-  /** Undefined until they are set, so that sidecars that were taken over keep their rules. */
+  /** Undefined until the first `setRules`, so that adopted sidecars keep their existing rules. */
   #rules: readonly Rule[] | undefined;
 
   constructor(project: Project) {
@@ -38,13 +38,16 @@ export class ContainerLinks implements Links {
     this.#engine = engine;
     const startEmulator = async (): Promise<void> => {
       const isWanted = wantsNetwork(engine.plan) || engine.plan.lossyDisks;
-      // One that is left from an earlier run may still have entries in the other containers.
+      // Also start an emulator left from an earlier run: other containers may still have ARP entries that point to it.
       if (isWanted || (await inspect(this.#emulator.container)).status !== "removed") await this.#startEmulator();
     };
     await onEach([() => this.#startRouter(), startEmulator], (start) => start());
   }
 
-  /** The emulator does this by itself soon after a container is created. Call it to wait for that. */
+  /**
+   * Attaches the cluster's containers to the Compose project's networks. The emulator also does so by itself soon after
+   * a container is created; call this method to wait for the result.
+   */
   async attachGuests(): Promise<void> {
     for (const failure of await this.#emulator.client.call("attachGuests"))
       this.onWarning(`${failure}. It cannot reach the Compose services there.`);
@@ -68,9 +71,9 @@ export class ContainerLinks implements Links {
     await unplugAndKill(() => this.#emulator.client.call("unplug", machines), kill, this.onWarning);
   }
 
-  /** Ends the silence of a container that was resumed instead of killed. */
+  /** Stops dropping the packets of a container that was resumed, instead of restarted, after a power loss. */
   async plugIn(container: string): Promise<void> {
-    // An emulator that is down, or of an earlier release, knows of no silence.
+    // Errors are harmless: an emulator that is down, or from an earlier release, has no container unplugged.
     if (this.#emulator.isOpen) await this.#emulator.client.call("plugIn", container).catch(() => undefined);
   }
 
@@ -87,7 +90,10 @@ export class ContainerLinks implements Links {
     });
   }
 
-  /** Restarts a sidecar that was stopped from outside, by the engine's `statuses`. Resolves with whether the router ran. */
+  /**
+   * Restarts any sidecar that was stopped externally. `statuses` has Docker's status of each container. Resolves with
+   * whether the router was still running.
+   */
   async repair(statuses: ReadonlyMap<string, string>): Promise<boolean> {
     await this.#inOrder(async () => {
       await this.#repairEmulator(statuses.get(this.#emulator.container) === "paused");
@@ -101,7 +107,7 @@ export class ContainerLinks implements Links {
     return false;
   }
 
-  /** Stops it gracefully, so that it restores the neighbour entries of containers that outlive the cluster's. */
+  /** Stops the emulator gracefully, so that it restores the ARP entries of containers that outlive the cluster. */
   async removeEmulator(): Promise<void> {
     if (!this.#emulator.isOpen) return;
     this.#emulator.close();
@@ -130,7 +136,7 @@ export class ContainerLinks implements Links {
   async #startEmulator(): Promise<void> {
     const { container } = this.#emulator;
     await this.#emulator.start(emulatorArguments(this.#engine as Engine)).catch(async (cause: Error) => {
-      // Otherwise the cluster's next start would try again, and fail.
+      // Remove the container, or the cluster's next start would try to start it again, and fail.
       await docker("rm", "--force", container).catch(() => undefined);
       this.#emulator.close();
       const needs =
@@ -152,7 +158,7 @@ export class ContainerLinks implements Links {
     await this.#startEmulator();
   }
 
-  /** A container may have started, or joined a second network, since the fault was tested. */
+  /** Retests the active faults: a container may have started, or joined a second network, since the last test. */
   async #findLeaks(): Promise<string[]> {
     const rules = forPackets(this.#rules ?? []);
     if (!this.#emulator.isOpen || rules.length === 0) return [];

@@ -22,11 +22,11 @@ import { LogFollower } from "./log-follower.ts";
 import { type ContainerPlan, hasApi, hasDisk, linkAddresses } from "./plan.ts";
 import { fixedAddress } from "./subnet.ts";
 
-/** A stored format. */
+/** A container's entry in the saved cluster state. A stored format. */
 export interface SavedContainer {
   readonly state: ProcessState;
   readonly httpPort: number;
-  /** Undefined for the default. */
+  /** Undefined for the default image. */
   readonly image: string | undefined;
 }
 
@@ -36,13 +36,13 @@ export interface ContainerSetup {
   readonly router: Router;
   readonly logFile: string;
   readonly image: string | undefined;
-  /** Its configuration files, by name. Called before each start. */
+  /** Returns the container's configuration files, by name. Called before each start. */
   readonly files: (image: string | undefined) => Readonly<Record<string, string>>;
 }
 
-/** Unlike a signal to its first process, these act on everything in the container. */
+/** The Docker command for each signal. Unlike a signal to the main process, these affect the whole container. */
 const COMMANDS: Readonly<Record<Signal, (container: string) => Promise<string>>> = {
-  // Longer than any grace period, which ends with SIGKILL.
+  // 60 s exceeds any grace period of the caller, which sends SIGKILL itself when that period ends.
   SIGTERM: (container) => docker("stop", "-t", "60", container),
   SIGKILL: (container) => docker("kill", container),
   SIGSTOP: pauseContainer,
@@ -50,7 +50,7 @@ const COMMANDS: Readonly<Record<Signal, (container: string) => Promise<string>>>
 };
 const EXIT_STATUSES: Readonly<Record<number, Inspection["status"]>> = { 0: "stopped", 137: "killed", 143: "stopped" };
 const READY_POLL_MS = 100;
-/** Longer than `deploy/clock.cjs` caches an offset. */
+/** How long a new clock offset needs to take effect: slightly longer than `deploy/clock.cjs` caches the offset. */
 const CLOCK_DELAY_MS = 110;
 
 /** @internal */
@@ -113,7 +113,7 @@ export class ContainerBackend implements Backend {
     await this.#fenceSingletons(this.seen.status, now.status);
     this.seen = now;
     this.#isStarting &&= isUp(now);
-    // A router that is down forwards nothing anyway, and learns of every process when it is back.
+    // Reporting an exit may fail: a stopped router forwards nothing, and gets every process's state after its restart.
     const setUp = async () => this.setup.router.client.call("setUp", this.setup.plan.id, isUp(now));
     await setUp().catch((error: unknown) => {
       if (isUp(now)) throw error;
@@ -127,7 +127,7 @@ export class ContainerBackend implements Backend {
   async findRunning(): Promise<Running> {
     this.#checkOpen();
     const tasks = (await this.tasks?.findRunning()) ?? [];
-    // An agent that saw its docker tasks end would report them as failed.
+    // Pause an agent that has docker tasks, or it could see them end and report them as failed.
     const own = this.seen.status === "running" ? [{ id: this.name, needsPause: tasks.length > 0 }] : [];
     return { containers: [...own, ...tasks] };
   }
@@ -143,7 +143,10 @@ export class ContainerBackend implements Backend {
     await this.log?.stop();
   }
 
-  /** A singleton's watchdog is in the node's container, so its docker tasks share that one's fate, as processes do. */
+  /**
+   * Pauses, resumes or kills singletons' docker tasks along with the node's container, which contains their watchdog.
+   * Tasks that are plain processes run inside that container, and so follow it anyway.
+   */
   async #fenceSingletons(before: string, status: string): Promise<void> {
     const singletons =
       this.setup.engine.plan.dockerJobs && isUp({ status: before }) ? this.tasks?.singletons : undefined;
@@ -153,14 +156,14 @@ export class ContainerBackend implements Backend {
     else await singletons?.kill();
   }
 
-  /** After a suspend, a container of this name may belong to the restored cluster. */
+  /** A closed backend must not touch its container, which may belong to the restored cluster after a suspend. */
   #checkOpen(): void {
     if (this.#isClosed) throw new Error(`the cluster of ${this.setup.plan.id} is closed`);
   }
 
   async #follow(now: ContainerInspection): Promise<void> {
     await this.log?.drain();
-    // From the end of its previous run, because the engine may record the start only after the first lines.
+    // Follow from the end of the previous run, because Docker's start time may be later than the first log lines.
     const since = isUp(now) ? now.finishedAt : this.seen.finishedAt;
     const log = new LogFollower(this.name, this.logFile, this.log && since);
     this.log = log;
@@ -184,8 +187,9 @@ export class ContainerBackend implements Backend {
 }
 
 /**
- * A process of a `ContainerCluster`, with all members of `ClusterProcess`. Its `pid` is on the Docker host, which may be a
- * virtual machine. `kill()` and `pause()` also hit the tasks inside its container, and of docker tasks only a singleton's.
+ * A process of a `ContainerCluster`, with all members of `ClusterProcess`. Its `pid` is on the Docker host, which may
+ * be a virtual machine. `kill()` and `pause()` also hit the tasks inside its container. They hit a docker task only if
+ * it belongs to a singleton.
  */
 export class ContainerProcess extends ManagedProcess<ContainerBackend> implements ClusterProcess {
   /** The name of its Docker container. */
@@ -245,7 +249,7 @@ export class ContainerProcess extends ManagedProcess<ContainerBackend> implement
   /** Updates its state from Docker, unless `status` equals the container's last known status. */
   override async refresh(status?: string): Promise<void> {
     const { seen, log } = this.backend;
-    // With a PID, an exit has not reached the state yet, even if an inspection under way has seen it.
+    // While `pid` is set, this object has not recorded an exit, even if an inspection in progress has seen one.
     const hasExited = this.pid !== undefined && (!isUp(seen) || log?.isOver);
     if (status !== seen.status || hasExited) await super.refresh();
   }

@@ -14,18 +14,18 @@ export const EMULATOR = "network-emulator";
 const ETC = "/etc/steppe";
 const LOGS = ["--log-driver=json-file", "--log-opt=max-size=10m", "--log-opt=max-file=2"];
 const COMMON = ["--init", "--cap-drop=ALL", "--security-opt=no-new-privileges:true", "--no-healthcheck", ...LOGS];
-/** Root, with capabilities for files only. */
+/** Runs as root, with only the capabilities for file access. */
 const AS_ROOT = ["--user=0:0", "--cap-add=CHOWN", "--cap-add=DAC_OVERRIDE", "--cap-add=FOWNER"];
 
 export interface Engine {
   readonly project: Project;
   readonly plan: Plan;
   readonly subnet: string;
-  /** Those of the Compose services, on all of their networks. */
+  /** The IP addresses of the Compose services, on all of their networks. */
   readonly serviceAddresses: readonly string[];
 }
 
-/** A Compose service may be called `router` too. */
+/** With Compose, a sidecar's host name gets a prefix, because a service may also be called `router`. */
 function sidecar(name: string, { project, plan }: Pick<Engine, "project" | "plan">): string[] {
   return project.member(name, plan.compose === undefined ? name : `steppe-${name}`);
 }
@@ -51,7 +51,7 @@ export function routerArguments({ project, plan, subnet }: Engine): string[] {
   ];
 }
 
-/** It finds the other containers through the engine, and their network namespaces by their PIDs. */
+/** The emulator finds the other containers through Docker's socket, and their network namespaces by host PID. */
 export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
   const controlPorts = Object.fromEntries(
     plan.parts.flatMap(({ id, forwards }) => forwards.map(({ from }) => [from, id])),
@@ -76,9 +76,9 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
     "--pid=host",
     "--cap-drop=ALL",
     ...["KILL", "NET_ADMIN", "NET_RAW", "SYS_ADMIN", "SYS_PTRACE"].map((name) => `--cap-add=${name}`),
-    // Each of these would forbid writing the other containers' `arp_ignore`.
+    // Masked system paths, AppArmor and SELinux would each forbid writing the other containers' `arp_ignore`.
     ...["systempaths=unconfined", "apparmor=unconfined", "label=disable"].map((it) => `--security-opt=${it}`),
-    // Otherwise the kernel would route the packets that are steered to it.
+    // With forwarding on, the kernel would itself route the packets that are redirected to the emulator.
     "--sysctl=net.ipv4.ip_forward=0",
     `--volume=${engineSocket()}:${ENGINE_SOCKET}`,
     `--publish=127.0.0.1::${CONTROL_PORT}`,
@@ -89,14 +89,14 @@ export function emulatorArguments({ project, plan, subnet }: Engine): string[] {
   ];
 }
 
-/** `volumes` is the directory in which the engine keeps them. Only lossy disks need mounts, and their propagation. */
+/** `volumes` is Docker's volume directory. Only lossy disks need the privilege to mount, and mount propagation. */
 export function diskServerArguments({ project, plan }: Engine, volumes: string): string[] {
   const forMounts = [
     "--cap-add=SYS_ADMIN",
     "--cap-add=FSETID",
     "--device=/dev/fuse",
     "--security-opt=apparmor=unconfined",
-    // To see which mounts the other containers have.
+    // Lets the disk server inspect the other containers' mounts.
     "--pid=host",
   ];
   return [
@@ -113,7 +113,10 @@ export function diskServerArguments({ project, plan }: Engine, volumes: string):
   ];
 }
 
-/** `mounts` give it the user's paths to read, and the volumes to fill. It has the Compose project's label, and ends with that. */
+/**
+ * For the container that copies the user's data into private volumes; `mounts` has the sources and destinations. The
+ * container has the Compose project's label, so it is removed with the project.
+ */
 export function copierArguments({ project, plan }: Engine, mounts: readonly string[]): string[] {
   return [
     `--name=${project.composeName}-steppe-copier`,
@@ -163,7 +166,7 @@ function natsArguments(container: ContainerPlan, plan: Plan, image: string = def
 }
 
 function agentArguments({ role, env }: ContainerPlan, { project, plan }: Engine, image: string | undefined): string[] {
-  // The default image may be one that an earlier release built, so it only supplies Node.
+  // An earlier release may have built the default image, so use only its Node, and mount this installation's code.
   const ownCode = [
     project.mount("code", CODE, "readonly"),
     "--entrypoint=node",

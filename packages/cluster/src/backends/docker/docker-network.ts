@@ -3,12 +3,15 @@ import { docker } from "../../host/docker.ts";
 
 const ATTEMPTS = 5;
 
-/** The emulator steers only IPv4, and the engine's default may be both families. */
+/** Disables IPv6, which Docker may enable by default, because the emulator handles only IPv4. */
 export async function createNetwork(name: string, flags: readonly string[]): Promise<void> {
   await docker("network", "create", "--ipv6=false", ...flags, "--", name);
 }
 
-/** Resolves with the subnet. Fixed addresses need an explicit subnet, so a trial network finds a free one first. */
+/**
+ * Resolves with the subnet. Fixed addresses need an explicit subnet, so a temporary network is created first, for which
+ * Docker picks a free one.
+ */
 export async function createOnFreeSubnet(
   name: string,
   label: string,

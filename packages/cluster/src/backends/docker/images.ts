@@ -4,12 +4,12 @@ import { docker, LONG, streamDocker } from "../../host/docker.ts";
 import type { ClusterOptions } from "../../topology/options.ts";
 import { type Plan, withRole } from "./plan.ts";
 
-/** Lines of a failed build or pull that its error shows. */
+/** How many lines of output the error for a failed build or pull includes. */
 const LAST_LINES = 12;
 
 type Progress = Pick<ClusterOptions, "onProgress" | "signal">;
 
-/** The names are those of `deploy/compose.yaml`. */
+/** The default names match `deploy/compose.yaml`. */
 export function defaultImages(): { readonly steppe: string; readonly nats: string } {
   return { steppe: process.env.STEPPE_IMAGE || "steppe:dev", nats: process.env.STEPPE_NATS_IMAGE || "steppe-nats:dev" };
 }
@@ -19,7 +19,7 @@ export function imagesOf(plan: Plan): string[] {
   return [plan.image ?? steppe, ...(withRole(plan, "nats").length > 0 ? [nats] : [])];
 }
 
-/** Builds a missing default image, and pulls any other. */
+/** If the image is missing, builds it (a default image) or pulls it (any other image). */
 export async function ensureImage(image: string, progress: Progress): Promise<void> {
   if (await docker("image", "inspect", "--format={{.Id}}", "--", image).catch(() => "")) return;
   const source = sourceOf(image);
@@ -37,12 +37,12 @@ function sourceOf(image: string): string[] | undefined {
   return image === nats ? [...base("NATS_IMAGE"), deployPath("nats")] : undefined;
 }
 
-/** Resolves with the end of the output if it failed. */
+/** Runs `docker` and reports its progress. Resolves with the last lines of output on failure, or else undefined. */
 async function runVisibly(args: readonly string[], { onProgress, signal }: Progress): Promise<string | undefined> {
   const lines: string[] = [];
   const onLine = (line: string): void => {
     lines.push(line);
-    // The steps of the classic builder, of BuildKit, and of a pull.
+    // Matches the progress lines of the classic builder, BuildKit and `docker pull`.
     if (/^Step \d|^#\d+ \[.*\d\]|: Pull complete$/.test(line)) onProgress?.(`  ${line.slice(0, 100)}`);
   };
   const code = await streamDocker({ ...LONG, signal }, args, ({ stdout, stderr }) => {

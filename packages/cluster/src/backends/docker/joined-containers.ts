@@ -1,10 +1,10 @@
-// The user's containers that have joined a region, under `crash` and `freeze`.
+// Applies `crash` and `freeze` to the user's containers that have joined a region.
 //
-// 1. Nothing is lost. A kill would delete a container that was started with `--rm`, so a crash suspends such a container, and
-//    kills it only as part of the restart that ends the crash, if the engine can restart it safely.
-// 2. A published port that the engine chose changes at a restart. This process then forwards the former port to the new one.
-// 3. What was done to each container is written to the cluster's directory first, so that whoever takes the cluster over or
-//    removes it can bring the container back.
+// 1. No container is lost. A kill would delete a container started with `--rm`, so a crash pauses such a container, and
+//    kills it only as part of the restart that ends the crash, if Docker can restart it safely.
+// 2. A published port that Docker chose changes at a restart. This process then forwards the old port to the new one.
+// 3. Each outage is first recorded in the cluster's directory, so that a process that adopts or removes the cluster can
+//    restore the container.
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
@@ -35,10 +35,10 @@ interface Inspection {
 
 /** The outage of a container, and the ports that the container published before it. */
 type Held = { readonly outage: Outage; readonly ports: Ports };
-/** The host's ports that one published port has had, of which the last is the current one. */
+/** The successive host ports of one published container port. The last is the current port. */
 type Moved = { readonly host: string; readonly ports: readonly number[] };
 
-/** A stored format. */
+/** The contents of `joined-containers.json`. A stored format. */
 interface Saved {
   /** By container ID. */
   readonly held: readonly [string, Held][];
@@ -83,7 +83,7 @@ export class JoinedContainers implements Joined {
         .filter(({ container, outage }) => held.get(container.Id)?.outage !== outage || !shows(container, outage));
       const isStart = ({ container, outage }: (typeof changes)[number]): boolean =>
         held.get(container.Id)?.outage === "crashed" && outage !== "crashed";
-      // In the order of their creation, since a container may use the network namespace of an earlier one.
+      // Start containers in creation order, since a container may use the network namespace of an earlier one.
       const startInOrder = createMutex();
       await onEach(changes, (it) => {
         const change = (): Promise<void> => this.#change(it.container, it.outage);
@@ -114,7 +114,7 @@ export class JoinedContainers implements Joined {
     await onEach([...this.#moved.keys()], (key) => this.#forward(key));
   }
 
-  /** Brings all containers back. One that cannot start must not keep the cluster from ending. */
+  /** Ends all outages. A container that cannot start only causes a warning, so that the cluster can still shut down. */
   async release(): Promise<void> {
     await this.hold(() => new Map()).catch(({ message }: Error) => this.#warn(message));
   }
@@ -154,7 +154,7 @@ export class JoinedContainers implements Joined {
       // The container may have exited, or been removed, at any moment.
       const [now] = await inspectAll<Inspection>([id]);
       if (now === undefined || (outage !== undefined && !isLive(now.State.Status))) return;
-      // The user learns of it now, and not again from each later operation.
+      // Forget the outage, so that the failure is reported once, and not by every later operation.
       if (outage === undefined) held.delete(id);
       this.#save();
       const action = outage === undefined ? "brought back" : outage;
@@ -164,7 +164,10 @@ export class JoinedContainers implements Joined {
     }
   }
 
-  /** Unlike `kill`, `restart` keeps a container that was started with `--rm`. Before Docker 23 it races with the removal. */
+  /**
+   * Uses `docker restart`, which unlike `docker kill` keeps a container started with `--rm`. Before Docker 23, the
+   * restart races with the automatic removal.
+   */
   async #killAndStart(container: Inspection): Promise<void> {
     const version = (await docker("version", "--format={{.Server.Version}}")).trim();
     if (container.HostConfig.AutoRemove && /^(1\d|20)\./.test(version)) {
@@ -175,7 +178,7 @@ export class JoinedContainers implements Joined {
       );
     }
     await docker("restart", "--signal=KILL", container.Id).catch((error: Error) => {
-      // Without the flag, SIGTERM comes a moment before the kill.
+      // Older Docker lacks `--signal`. The fallback sends SIGTERM just before the kill.
       if (!/unknown flag|requires API version/.test(error.message)) throw error;
       return docker("restart", "-t", "0", container.Id);
     });
@@ -185,7 +188,7 @@ export class JoinedContainers implements Joined {
     for (const [port, bindings] of Object.entries(before)) {
       for (const [index, { HostIp: host, HostPort: former }] of (bindings ?? []).entries()) {
         const current = new Map(Object.entries(after)).get(port)?.[index]?.HostPort;
-        // An IPv6 binding repeats the IPv4 one.
+        // Skip IPv6 bindings, which duplicate the IPv4 bindings.
         if (current === undefined || current === former || host.includes(":")) continue;
         if (!port.endsWith("/tcp")) {
           this.#warn(`After its crash, ${nameOf(container)} publishes ${port} on port ${current}, not ${former}.`);
@@ -248,7 +251,7 @@ export class JoinedContainers implements Joined {
   }
 }
 
-/** False for a container that runs despite its outage, or that a crash has only stopped so far. */
+/** Whether the outage has taken effect. False if the container still runs, or is paused but has yet to be killed. */
 function shows({ State, HostConfig }: Inspection, outage: Outage | undefined): boolean {
   if (outage === "crashed" && !HostConfig.AutoRemove) return !isLive(State.Status);
   return outage === undefined || State.Status !== "running";

@@ -10,12 +10,12 @@ export class LogFollower {
   readonly ended: Promise<void>;
   readonly lastLines: string[] = [];
   isOver = false;
-  /** Whether a NATS node or a worker, which have no API to ask, has logged that it is ready. */
+  /** Whether the log has the ready message of a NATS node or worker. Neither has an API to poll. */
   sawReady = false;
   sawFullDisk = false;
   readonly #stopping = new AbortController();
 
-  /** `since` is a time of the engine. Without it, the file is replaced by all that the engine has. */
+  /** Appends the output after the Docker timestamp `since`. Without `since`, overwrites the file with the whole log. */
   constructor(container: string, logFile: string, since: string | undefined) {
     const file = openSync(logFile, since === undefined ? "w" : "a", 0o600);
     const onLine = (line: string): void => {
@@ -25,9 +25,9 @@ export class LogFollower {
       this.sawFullDisk ||= /no space left|out of .*resources|disk is full/i.test(line);
       if (this.lastLines.push(line) > LAST_LINES) this.lastLines.shift();
     };
-    // The stream lasts as long as the container, so its deadline starts only when somebody waits for it: see `drain`.
+    // No timeout, because the stream lasts as long as the container. `drain` limits the wait after the exit.
     const options = { timeoutMs: 0, signal: this.#stopping.signal };
-    // Through pipes, so that the follower of a daemon that died does not write beside the next daemon's.
+    // Pipe the output through this process, so that a dead daemon's `docker logs` cannot keep writing to the file.
     this.ended = streamDocker(
       options,
       ["logs", "--follow", `--since=${since ?? 0}`, container],

@@ -1,4 +1,4 @@
-// The topology with what containers add to it. A plan is a stored format, from which a cluster is restored.
+// A container cluster's plan: its topology plus Docker settings. A stored format, from which a cluster is restored.
 
 import type { ContainerSettings } from "../../base-cluster.ts";
 import type { ComposeOptions } from "../../faults/compose-services.ts";
@@ -32,25 +32,25 @@ export interface Plan extends ContainerSettings, Pick<ContainerOptions, "network
   readonly acl: boolean;
   /** Address of the host that the servers' HTTP APIs listen on. */
   readonly publish: string;
-  /** Has a `ROLE.hcl` for each role. Default: `deploy/config`. */
+  /** The directory with a `ROLE.hcl` for each role. Default: `deploy/config`. */
   readonly configFolder: string | undefined;
-  /** Its Compose project has networks besides the cluster's. */
+  /** Whether the Compose project needs networks besides the cluster's own. */
   readonly hasProjectNetworks?: boolean | undefined;
-  /** Its containers. */
+  /** The cluster's containers. */
   readonly parts: readonly ContainerPlan[];
 }
 
 export interface ContainerPlan extends ProcessPlan {
-  /** `eu-server-1`. */
+  /** The container's host name, such as `eu-server-1`. */
   readonly name: string;
-  /** Among all containers; the router has 0. */
+  /** The container's number in the cluster, which determines its IP address. The router has 0. */
   readonly index: number;
   readonly forwards: readonly Forward[];
   readonly config: AgentConfig;
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** What each role listens on for other processes: NATS for its clients and its peers, servers for gRPC. */
+/** The ports on which each role listens for other processes: NATS for clients and peers, servers for gRPC. */
 const PORTS: Readonly<Record<Role, readonly number[]>> = {
   nats: [4222, 6222],
   server: [4647],
@@ -84,7 +84,7 @@ export function planContainers(
   checkSettings(options);
   const parts = regions.flatMap(({ processes }) => processes).map((it, n) => planContainer(it, n + 1, options));
   const hasProjectNetworks = project && planNetworks(project.model).some(({ isOfCluster }) => !isOfCluster);
-  // The emulator attaches the cluster's containers to those networks.
+  // Project networks require the emulator, which attaches the cluster's containers to them.
   const network = hasProjectNetworks || options.network;
   const compose = project && { ...composeSettingsOf(options), hasProjectNetworks };
   const { dockerJobs, diskSizeMb, latency, lossyDisks, acl = false, tls = env.STEPPE_TLS !== "off" } = options;
@@ -120,7 +120,7 @@ export function regionsOf({ parts }: Plan): RegionPlan[] {
   return [...new Set(parts.map(({ region }) => region))].map((name) => regionOf(name, inRegion(name)));
 }
 
-/** A name of the router that the container's certificate is valid for. */
+/** The host name by which peers reach the container: an alias of the router that the container's certificate covers. */
 export function linkHost({ region, role }: ContainerPlan): string {
   return `${region.toLowerCase()}-${role}`;
 }

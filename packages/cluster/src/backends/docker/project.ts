@@ -1,5 +1,5 @@
-// All that a cluster has in the engine is named and labelled after its directory, so it can be found without any state.
-// Names and labels are those of Compose, by which Docker Desktop groups containers and which earlier releases used.
+// A cluster's Docker resources are named and labelled after its directory, so they can be found without saved state.
+// Names and labels follow Compose's scheme, by which Docker Desktop groups containers and which earlier releases used.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,9 +13,9 @@ import { JoinedContainers } from "./joined-containers.ts";
 import { Sidecar } from "./sidecar.ts";
 import { gatewayOf, upperHalf } from "./subnet.ts";
 
-/** Marks a directory whose cluster may have something in the engine. */
+/** A marker file: the directory's cluster may have resources in Docker. */
 const PROJECT_FILE = "docker-project";
-/** Contains the address of that engine. */
+/** The file with the address of the Docker engine that runs the cluster. */
 const ENGINE_FILE = "docker-engine";
 const LEGACY_PROJECT_FILE = "compose.json";
 const ATTEMPTS = 5;
@@ -30,7 +30,7 @@ const LIST_FLAGS: Readonly<Record<Kind, readonly string[]>> = {
 };
 
 export class Project {
-  /** Also the name of its network. */
+  /** The name of both the project and its Docker network. */
   readonly name: string;
   readonly label: string;
   /** The project name of the cluster's copy of the user's Compose project. */
@@ -51,7 +51,7 @@ export class Project {
     return `${this.name}-${service}-1`;
   }
 
-  /** Arguments of `docker create` that make a container a member. */
+  /** Arguments of `docker create` that add a container to this project and its network. */
   member(service: string, hostname: string = service): string[] {
     return [
       `--name=${this.nameOf(service)}`,
@@ -63,19 +63,19 @@ export class Project {
     ];
   }
 
-  /** The argument that mounts a volume, which is created when it is first named. */
+  /** The `--mount` argument for a project volume. Docker creates the volume on first use. */
   mount(volume: string, target: string, ...options: readonly string[]): string {
     const fields = [`source=${this.name}_${volume}`, `target=${target}`, `volume-label=${this.label}`, ...options];
     return `--mount=type=volume,volume-nocopy,${fields.join(",")}`;
   }
 
-  /** The engine's state of each container, by its name. */
+  /** Docker's status of each container, by container name. */
   async statuses(): Promise<Map<string, string>> {
     const lines = await dockerLines("ps", "--all", `--filter=label=${this.label}`, "--format={{.Names}} {{.State}}");
     return new Map(lines.map((line) => line.split(" ") as [string, string]));
   }
 
-  /** Resolves with its subnet. */
+  /** Creates the cluster's network unless it exists, and resolves with its subnet. */
   async createNetwork(flags: readonly string[] = []): Promise<string> {
     if ((await this.#list("network")).includes(this.name)) return await subnetOf(this.name);
     return await createOnFreeSubnet(this.name, this.label, (subnet) => [
@@ -86,7 +86,7 @@ export class Project {
     ]);
   }
 
-  /** An earlier release may have created the network with it. */
+  /** An earlier release may have created the network with IPv6. */
   async hasIpv6(): Promise<boolean> {
     return (await docker("network", "inspect", "--format={{.EnableIPv6}}", this.name)) === "true";
   }
@@ -99,14 +99,14 @@ export class Project {
     writeFileSync(reserveEntry(this.#folder, PROJECT_FILE), `${this.name}\n`);
   }
 
-  /** Brings joined containers back from their faults, and removes the rest. Rejects with what is left. */
+  /** Ends the outages of joined containers, and removes the cluster's Docker resources. Rejects if any remain. */
   async remove(
     joined: JoinedContainers = new JoinedContainers(this.name, this.#folder, process.emitWarning),
   ): Promise<void> {
     await this.#rejectOtherEngine();
     await this.unmountDisks();
     await this.#removeCompose();
-    // A stopped container could never start again without its network.
+    // Restart joined containers first: a stopped container cannot start once its network is removed.
     await joined.release();
     await joined.close();
     await this.#removeAll("container", ["--force", "--volumes"]);
@@ -116,7 +116,7 @@ export class Project {
     await this.#removeNetworks(this.name);
   }
 
-  /** Stops the server of the disks. One that was killed has left its mounts behind, and removes them at its next start. */
+  /** Unmounts the disks and removes the disk server. A killed server is first restarted, to remove its mounts. */
   async unmountDisks(): Promise<void> {
     const server = new Sidecar<DiskCommands>(this.nameOf(DISK_SERVER));
     const { status } = await inspect(server.container);
@@ -141,22 +141,22 @@ export class Project {
   async #removeCompose(): Promise<void> {
     await this.removeComposeContainers();
     await this.#removeAll("volume", [], this.composeName);
-    // The layers stay, as the next build's cache.
+    // Keep the layers as the next build's cache.
     await this.#removeAll("image", ["--no-prune"], this.composeName);
   }
 
-  /** In another engine there is nothing to find, which would look like a cluster that was removed. */
+  /** Throws if the cluster was created in another Docker engine. Otherwise the cluster would appear to be removed. */
   async #rejectOtherEngine(): Promise<void> {
     const file = join(this.#folder, ENGINE_FILE);
     if (!existsSync(file)) return;
     const [recorded, current] = [readFileSync(file, "utf8"), await engineAddress()];
-    // One engine may have several addresses.
+    // One engine may have several addresses, so finding the cluster's volumes also counts as a match.
     if (recorded === current || (await this.#list("volume")).length > 0) return;
     const advice = `set DOCKER_HOST to it, or delete ${file} if that engine is gone`;
     throw new Error(`this cluster is in the Docker engine at ${recorded}, not ${current}: ${advice}`);
   }
 
-  /** Lists them again after each round, since the `docker create` of a process that died may still be under way. */
+  /** Repeats until no resource is listed, since a dead process's `docker create` may still be in progress. */
   async #removeAll(kind: Kind, flags: readonly string[] = [], project = this.name): Promise<void> {
     let reason = "";
     for (let attempt = 0; ; attempt++) {
@@ -176,7 +176,7 @@ export class Project {
     // The user's own containers may have joined a network, which cannot be removed while they are on it.
     for (const network of networks) {
       for (const id of await dockerLines("ps", "--quiet", `--filter=network=${network}`)) {
-        // The container may just have been removed. If not, removing the network reports it.
+        // The container may just have been removed. Any other failure surfaces when the network is removed.
         await docker("network", "disconnect", "--force", network, id).catch(() => undefined);
       }
     }
@@ -196,7 +196,7 @@ export class Project {
 
   async #list(kind: Kind, project = this.name): Promise<string[]> {
     const names = await dockerLines(kind, "ls", `--filter=label=${labelOf(project)}`, ...LIST_FLAGS[kind]);
-    // The label alone is no proof: any container inherits it from an image that Compose built for this project.
+    // Check the name as well as the label: any container inherits it from an image that Compose built for this project.
     return names.filter((name) => name.startsWith(project));
   }
 }
@@ -205,7 +205,7 @@ function labelOf(project: string): string {
   return `com.docker.compose.project=${project}`;
 }
 
-/** Removes what the cluster in that directory has in the engine. Does nothing for a cluster of processes. */
+/** Removes the Docker resources of the cluster in this directory. Does nothing for a cluster of processes. */
 export async function removeContainers(folder: string, joined?: JoinedContainers): Promise<void> {
   const has = (file: string) => readManifest(folder)?.entries.includes(file) && existsSync(join(folder, file));
   if (has(PROJECT_FILE)) await new Project(realpathSync(folder)).remove(joined);

@@ -8,7 +8,7 @@ import { CODE, SECRET_VARIABLE } from "./router/protocol.ts";
 
 const START_TIMEOUT_MS = 120_000;
 const START_POLL_MS = 25;
-/** Of the polls, one in this many also asks Docker whether the container has exited. */
+/** During startup, every nth poll also checks whether the container has exited. */
 const POLLS_PER_INSPECTION = 20;
 
 /** @internal */
@@ -29,7 +29,7 @@ export class Sidecar<Commands extends CommandSet<Commands> & { ping(): void }> {
     return this.#client;
   }
 
-  /** Starts the container unless it runs, with this installation's code, and resolves once it accepts commands. */
+  /** Starts the container with this installation's code, unless it is running. Resolves once it accepts commands. */
   async start(createArguments: readonly string[]): Promise<void> {
     const found = await inspect(this.container);
     if (found.status === "removed") {
@@ -59,7 +59,7 @@ export class Sidecar<Commands extends CommandSet<Commands> & { ping(): void }> {
     return this.#client !== undefined && (await responds(this.#client));
   }
 
-  /** The container keeps running. */
+  /** Discards the client. The container keeps running. */
   close(): void {
     this.#client = undefined;
   }

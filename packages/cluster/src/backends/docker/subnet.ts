@@ -1,7 +1,7 @@
 // IPv4 arithmetic. Processes have fixed addresses in the lower half of the subnet; the engine assigns the upper half.
 import { isIPv4 } from "node:net";
 
-/** The subnet's own address and the gateway's. */
+/** The first two addresses of a subnet are the network address and the gateway. */
 const RESERVED = 2;
 
 export function fixedAddress(subnet: string, index: number): string {
@@ -28,12 +28,12 @@ export function isInSubnet(subnet: string, host: string): boolean {
   return isIPv4(host) && toNumber(host) >= first && toNumber(host) < first + size;
 }
 
-/** Not the gateway, which is the engine's host. */
+/** Excludes the gateway's address, which belongs to the Docker host. */
 export function isContainerAddress(subnet: string, host: string): boolean {
   return isInSubnet(subnet, host) && toNumber(host) >= parse(subnet).first + RESERVED;
 }
 
-/** The addresses of a range that a container or gateway can have in the subnet, from the lowest or from the highest. */
+/** Yields the addresses in `range` that are usable host addresses of `subnet`, in ascending or descending order. */
 export function* addressesIn(subnet: string, range: string, from: "lowest" | "highest"): Generator<string> {
   const [whole, part] = [parse(subnet), parse(range)];
   const lowest = Math.max(part.first, whole.first + 1);

@@ -1,6 +1,6 @@
-// The program of the container that serves a cluster's disks. Its mounts on the engine's volumes propagate to the
-// engine's machine, and from there into each container that starts. They would outlive a container that is killed, so
-// it records their paths in a file of its own, and removes them when it starts again.
+// The entry point of the disk server container. Its mounts over Docker's volumes propagate to the Docker host, and from
+// there into each container that starts. The mounts remain if the disk server is killed, so it records their paths in a
+// file, and unmounts them at its next start.
 import { appendFileSync, readFileSync } from "node:fs";
 import { createControlPort } from "../../../http/control-port.ts";
 import { CONTROL_PORT, SECRET_VARIABLE } from "../router/protocol.ts";

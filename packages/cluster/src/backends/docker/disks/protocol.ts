@@ -1,10 +1,10 @@
-// What the host and the container that serves the disks agree on.
+// The protocol between the host and the disk server container.
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 
 /** The container's name within its cluster. */
 export const DISK_SERVER = "disk-server";
 
-/** A running container, by the ID of its first process, and a disk that it should have. */
+/** A running container, identified by its main process's PID, and a disk that it should have mounted. */
 export interface DiskUse {
   readonly pid: number;
   readonly disk: Disk;
@@ -12,11 +12,11 @@ export interface DiskUse {
 
 export interface Commands {
   ping(): void;
-  /** As in `DiskServer`. The paths are those of the engine's machine. */
+  /** Calls `DiskServer.change`. The disks' paths are on the Docker host. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
-  /** For each use, as `isMountedIn` of `DiskServer`. Null if the process was not found. */
+  /** For each use, whether the process has the disk mounted. Null if the process was not found. */
   areMounted(uses: readonly DiskUse[]): (boolean | null)[];
-  /** The engine cannot remove a volume that has a mount on it. */
+  /** Needed before cleanup, because Docker cannot remove a volume that has a mount on it. */
   unmountAll(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-// Follows the engine's containers, and knows which machine each one on the emulated networks belongs to.
+// Tracks Docker's running containers, and maps each container on the emulated networks to its machine.
 import { createInterface } from "node:readline";
 import { own } from "@steppe/model";
 import type { Member } from "../../../network/emulator.ts";
@@ -8,7 +8,10 @@ import { getFromEngine, streamFromEngine } from "./engine.ts";
 import { isService } from "./guests.ts";
 import { COMPOSE_LABELS, INSTRUMENT_LABEL, isEmulated, joinedMachine, type Settings } from "./protocol.ts";
 
-/** For a service that is not on the cluster's network: by a guest's address there, the guest's on one of the service's. */
+/**
+ * Routes for a Compose service that is not on the cluster's network. `gateways` maps a container's address on the
+ * cluster's network to the same container's address on the service's network.
+ */
 export interface Routes {
   readonly namespace: string;
   readonly mac: string;
@@ -38,10 +41,10 @@ export class Containers {
   readonly #settings: Settings;
   readonly #known: ReadonlyMap<string, Settings["containers"][string]>;
   readonly #running = new Map<string, Container>();
-  /** By container: the newest inspection under way. An older one may finish later. */
+  /** The newest inspection in progress, by container ID. An older inspection may finish later, and is then ignored. */
   readonly #newest = new Map<string, Promise<unknown>>();
   readonly #machinesOff = new Set<string>();
-  /** By container: the PID that it had when it lost power. */
+  /** By container ID: the container's PID at the time of its power loss. */
   readonly #unplugged = new Map<string, number>();
 
   constructor(settings: Settings) {
@@ -64,7 +67,10 @@ export class Containers {
     });
   }
 
-  /** Also those that are only on other networks. A container without an interface of its own has no MAC address. */
+  /**
+   * The containers between which faults are tested, including those that are only on non-emulated networks. Skips
+   * containers without their own interface, which have no MAC address.
+   */
   get endpoints(): Endpoint[] {
     return [...this.#running.values()].flatMap((container) => {
       const mac = Object.values(container.NetworkSettings.Networks ?? {})[0]?.MacAddress;
@@ -77,7 +83,7 @@ export class Containers {
     });
   }
 
-  /** Tasks advertise their addresses on the cluster's network, and a service such as a proxy connects to those. */
+  /** Services such as proxies need routes to the cluster's network, because tasks advertise their addresses there. */
   get routes(): Routes[] {
     const all = [...this.#running.values()];
     const addressOn = (network: string, container: Container): string | undefined =>
@@ -100,13 +106,13 @@ export class Containers {
     return all.filter((it) => this.#machineOf(it) && hasOwnNetwork(it) && this.#legsOf(it).length === 0).map(nameOf);
   }
 
-  /** Those that have lost power, and have not started again. */
+  /** The machines that have lost power, and have not started again. */
   get machinesOff(): string[] {
     return [...this.#machinesOff];
   }
 
   async unplug(machines: readonly string[]): Promise<void> {
-    // The inspection of a container that has just started would otherwise count as its machine's return.
+    // Finish pending inspections first, or a container that has just started would mark its machine as powered on.
     await Promise.all(this.#newest.values());
     for (const machine of machines) this.#machinesOff.add(machine);
     for (const it of this.#running.values()) if (this.#isOff(it)) this.#unplugged.set(it.Id, it.State.Pid);
@@ -117,7 +123,7 @@ export class Containers {
     if (this.#unplugged.delete(id) && container !== undefined) this.#followPower(container);
   }
 
-  /** Resolves when the running containers are known. The process fails if the engine's events end. */
+  /** Follows Docker's events, and resolves once the running containers are known. Exits if the event stream ends. */
   async follow(onChange: () => void): Promise<void> {
     const events = createInterface({ input: await streamFromEngine("/events", EVENTS) });
     events.on("close", () => process.exit(1));
@@ -141,7 +147,10 @@ export class Containers {
     this.#followPower(container as Container);
   }
 
-  /** A container that starts shows that its machine is back. A docker task does not: its agent's last request may be late. */
+  /**
+   * Marks a machine as powered on when its container starts. A docker task is unplugged instead, because its agent may
+   * have requested the start just before the power loss.
+   */
   #followPower(container: Container): void {
     if (!this.#isOff(container) || this.#unplugged.has(container.Id)) return;
     if (own(container.Config.Labels ?? {}, AGENT_LABEL)) this.#unplugged.set(container.Id, container.State.Pid);

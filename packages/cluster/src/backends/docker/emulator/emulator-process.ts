@@ -1,5 +1,5 @@
-// The program of the emulator's container. It enters the network namespaces of the cluster's containers and of those
-// that have joined it, and never the host's.
+// The entry point of the emulator container. The emulator enters the network namespaces of the cluster's containers and
+// of joined containers, but never the host's namespace.
 import { createControlPort } from "../../../http/control-port.ts";
 import type { Rule } from "../../../links/rules.ts";
 import { until } from "../../../until.ts";
@@ -24,7 +24,7 @@ if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 const settings: Settings = JSON.parse(process.argv[2] ?? "");
 const projectNetworks = await listProjectNetworks(settings);
 const guests = new Guests(settings, projectNetworks);
-// This container is a guest too.
+// The emulator's own container must also be attached to the project's networks.
 const failures = await guests.attach();
 const networks = [
   { name: settings.network, gateway: settings.gateway },
@@ -43,8 +43,8 @@ let rules: readonly Rule[] | undefined;
 
 function steer(): void {
   if (rules === undefined) return;
-  // The router must not accept or refuse connections for a machine that is off. And while there is a rule, peers keep
-  // their neighbour entries, so no failed ARP request tells them that the container has gone.
+  // Cut the links to machines that are off, so that the router neither accepts nor refuses connections for them. An
+  // active rule also keeps the peers' ARP entries pinned, so no failed ARP request reveals that a container is gone.
   const cuts = containers.machinesOff.map((to): Rule => ({ from: "*", to, quality: "cut" }));
   for (const { name, emulator } of emulators) emulator.apply(containers.membersOn(name), [...rules, ...cuts]);
 }

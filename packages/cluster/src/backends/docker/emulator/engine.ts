@@ -1,4 +1,4 @@
-// The engine's HTTP API. The emulator's container has its socket, but no `docker` command.
+// A client for Docker's HTTP API. The emulator container has Docker's socket, but no `docker` command.
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { json, text } from "node:stream/consumers";
@@ -13,7 +13,7 @@ export function streamFromEngine(path: string, filters?: object): Promise<Incomi
   return call("GET", `${path}${query}`);
 }
 
-/** Rejects with the engine's message. */
+/** Rejects with Docker's error message. */
 export async function postToEngine(path: string, body: object): Promise<void> {
   const response = await call("POST", path, JSON.stringify(body));
   const reply = await text(response);

@@ -1,6 +1,6 @@
-// A Compose service is only on the networks that its file gives it. So that the rest of the cluster and the services
-// reach each other, every other container on the cluster's network becomes a guest on each of the project's networks.
-// Guests take addresses from the top of a subnet, and so never that of a service which is down.
+// A Compose service is only on the networks that its file gives it. To let the services and the rest of the cluster
+// reach each other, every other container on the cluster's network joins each project network as a "guest". Guests take
+// addresses from the top of a subnet, so they never take the address of a service that is down.
 import { own } from "@steppe/model";
 import { createMutex } from "@steppe/model/mutex";
 import { addressesIn } from "../subnet.ts";
@@ -51,7 +51,7 @@ export class Guests {
     this.#networks = networks;
   }
 
-  /** Also those that have only been created. Resolves with what failed, in words. */
+  /** Attaches all guests to the project's networks, even those not started yet. Resolves with a message per failure. */
   async attach(): Promise<string[]> {
     return this.#networks.length === 0 ? [] : await this.#inOrder(() => this.#attach());
   }
@@ -61,7 +61,7 @@ export class Guests {
     const listed = (await getFromEngine<Listed[]>("/containers/json", { network: [home] }))
       .filter(({ Names: [name] }) => !isService(name.slice(1), this.#settings) && !unattached.includes(name.slice(1)))
       .filter(({ State }) => State !== "removing" && State !== "dead")
-      // The emulator and the router are the oldest, and a small subnet must have room for these two.
+      // Oldest first, so that the emulator and the router get an address even in a small subnet.
       .sort((a, b) => a.Created - b.Created);
     if (listed.every(({ Id }) => this.#attached.has(Id))) return [];
     const guests = await Promise.all(listed.map(({ Id }) => getFromEngine<Guest>(`/containers/${Id}/json`)));

@@ -1,5 +1,5 @@
-// Docker kills a paused container by signalling its first process and resuming all of them. The others then run until the
-// first has exited, which is long enough to write a buffer whose timer has run out meanwhile. So they get SIGKILL before.
+// Docker kills a paused container by signalling its main process and resuming all processes. The others then run until
+// the main process has exited, which is long enough to flush an overdue buffer. So they are sent SIGKILL first.
 import { readFileSync } from "node:fs";
 import { namesIn } from "../../../host/files.ts";
 import { orEmpty, sendSignal } from "../../../host/process-table.ts";
@@ -13,8 +13,8 @@ interface Container {
 }
 
 /**
- * Leaves the first process to Docker, or a restart policy would apply. Spares a container that was started with `--rm`,
- * which a crash only suspends.
+ * Kills all but the main process of each paused container. Docker must kill the main process, or the restart policy
+ * would apply. Skips containers started with `--rm`, which a crash only pauses.
  */
 export async function killPaused(containers: readonly string[]): Promise<void> {
   const all = await Promise.all(containers.map((id) => getFromEngine<Container>(`/containers/${id}/json`)));

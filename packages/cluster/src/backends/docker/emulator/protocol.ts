@@ -1,10 +1,10 @@
-// What the host and the emulator's container agree on.
+// The protocol between the host and the emulator container.
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
 
 export const ENGINE_SOCKET = "/var/run/docker.sock";
 
-/** The program's argument, as JSON. */
+/** Passed to the emulator as a JSON command-line argument. */
 export interface Settings {
   /** The name of the Docker network. */
   readonly network: string;
@@ -12,46 +12,47 @@ export interface Settings {
   readonly latency: string | undefined;
   /** The cluster's own containers, by name. */
   readonly containers: Readonly<Record<string, Pick<Station, "id" | "controlPorts">>>;
-  /** Those of the cluster's own containers that have no business with Compose services. Absent in earlier releases. */
+  /** The cluster's containers that need not join the Compose project's networks. Absent in earlier releases. */
   readonly unattached?: readonly string[];
 }
 
 export interface Commands {
   ping(): void;
   /**
-   * As in `Links`. Null keeps the rules that it has. Until the first call it changes nothing, so a restart does not lift a
-   * partition. The emulator of an earlier release tests nothing, and returns null.
+   * Replaces the rules (null keeps them), tests the `tested` rules with real packets, and resolves with the leaks
+   * found. The emulator changes nothing before the first call, so restarting it does not lift a partition. The emulator
+   * of an earlier release tests nothing, and returns null.
    */
   setRules(rules: readonly Rule[] | null, tested: readonly Rule[]): Promise<string[] | null>;
   /**
-   * Before the kill of a power loss: no packet passes any more for the containers that these machines now have, except
-   * instruments. A container that starts again has a new network namespace, and so needs no command.
+   * Drops all packets of these machines' current containers, except those with `INSTRUMENT_LABEL`. Called before a
+   * power loss kills them. A restarted container has a new network namespace, so it needs no `plugIn`.
    */
   unplug(machines: readonly string[]): Promise<void>;
-  /** For a container, by its ID, that was resumed instead of killed. */
+  /** Undoes `unplug` for the container with this ID, when it was resumed instead of killed. */
   plugIn(container: string): void;
-  /** As in `Links`. */
+  /** Kills all but the main process of these paused containers, so that none resumes during `docker kill`. */
   killPaused(containers: readonly string[]): Promise<void>;
   /** The names of the running docker tasks that are on another network, and so outside every fault. */
   outsiders(): string[];
-  /** Resolves when the containers on the cluster's network are on the Compose project's networks too, with any failures. */
+  /** Attaches the cluster's containers to the Compose project's networks. Resolves with a message per failure. */
   attachGuests(): Promise<string[]>;
 }
 
 /**
- * A container with the cluster's network name and a region in these labels belongs to that region. If it also names one
- * of the region's processes, it is on that process's machine.
+ * The labels by which a container joins a region. `cluster` is the name of the cluster's network. The optional
+ * `process` puts the container on the machine of one of the region's processes.
  */
 export const JOINED_LABELS = { cluster: "steppe.cluster", region: "steppe.region", process: "steppe.process" } as const;
 export const COMPOSE_LABELS = {
-  /** On a container: the machine of its service. */
+  /** Container label: the name by which faults target the service, such as `eu/service:db`. */
   machine: "steppe.compose.machine",
-  /** On a container of 0.3.0, which put all services on one network: the networks that the service has in its file. */
+  /** Container label of 0.3.0, which put all services on one network: the service's networks in its Compose file. */
   networks: "steppe.compose.networks",
-  /** On a network: the addresses that are kept for services. */
+  /** Network label: the addresses that are reserved for services. */
   reserved: "steppe.compose.reserved",
 } as const;
-/** Marks a container that measures the system under test. Network faults apply to it, but `crash` and `freeze` spare it. */
+/** Marks a container that measures the system under test. Network faults apply, but `crash` and `freeze` do not. */
 export const INSTRUMENT_LABEL = "steppe.instrument";
 
 /** The project name of the cluster's copy of a Compose project. */
@@ -64,7 +65,7 @@ export function isEmulated(network: string, clusterNetwork: string): boolean {
   return network === clusterNetwork || network.startsWith(`${composeNameOf(clusterNetwork)}_`);
 }
 
-/** The machine of a container that has joined a region. It has one of its own, unless it names a process. */
+/** The machine of a container that has joined a region. A container is its own machine unless it names a process. */
 export function joinedMachine(
   labels: Readonly<Record<string, string>>,
   network: string,

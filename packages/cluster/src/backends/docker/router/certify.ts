@@ -1,11 +1,11 @@
-// The certificates of a cluster's containers, with the names that `deploy/certificates.sh` gives those of `compose.yaml`.
+// Issues the containers' certificates, with the same names that `deploy/certificates.sh` uses for `compose.yaml`.
 import { chownSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority, openAuthority } from "@steppe/certificates";
 import { CONFIGS, type Commands } from "./protocol.ts";
 
 const DAYS = 365;
-/** Of the image's processes. */
+/** The UID and GID with which the image's processes run. */
 const USER = 1000;
 
 export const certify: Commands["certify"] = async (containers) => {

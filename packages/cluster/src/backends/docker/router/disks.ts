@@ -7,7 +7,7 @@ import { setTimeout } from "node:timers/promises";
 import { removeTreeSync } from "@steppe/runtime/remove-tree";
 import { DISKS } from "./protocol.ts";
 
-/** User and group of the images. */
+/** The UID and GID with which the images' processes run. */
 const OWNER = 1000;
 const BALLAST = ".ballast";
 const SAVED = "/saved";
@@ -55,9 +55,9 @@ export class Disks {
   }
 }
 
-/** Takes all free space, and whatever is freed later. Resolves with a function that stops it. */
+/** Fills the disk, and keeps filling any space that is freed. Resolves with a function that stops the filling. */
 async function fill(disk: string): Promise<() => Promise<void>> {
-  // Any other volume, or the target of a link that a task put here, is on the host's disk.
+  // Fill only a tmpfs, and follow no symbolic link that a task put there. Anything else would fill the host's disk.
   if (statfsSync(disk).type !== TMPFS_MAGIC) throw new Error(`${disk} has no size limit`);
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
   const ballast = await open(join(disk, BALLAST), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW);

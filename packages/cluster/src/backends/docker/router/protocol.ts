@@ -1,14 +1,15 @@
-// What the host and the router container agree on. The emulator's container has the same control port, secret and code.
+// The protocol between the host and the router container. The emulator container uses the same control port, secret
+// variable and code directory.
 import type { Rule } from "../../../links/rules.ts";
 import type { ClusterProcess } from "../../../process.ts";
 
 export const CONTROL_PORT = 7000;
-/** Holds the secret that every request to the control port must carry. */
+/** The environment variable with the secret that every request to the control port must carry. */
 export const SECRET_VARIABLE = "STEPPE_ROUTER_SECRET";
-/** Where the router has the volumes of all processes, each under the process's name. */
+/** Where the router mounts the volumes of all processes, each under the process's name. */
 export const DISKS = "/disks";
 export const CONFIGS = "/configs";
-/** Where the images have the bundled programs. */
+/** The directory of the bundled programs inside the images. */
 export const CODE = "/app/dist";
 
 /** A port of the router that is forwarded to a port of a process. */
@@ -18,7 +19,7 @@ export interface Forward {
 }
 
 export interface Route {
-  /** `eu/server-1`. */
+  /** The process's ID, such as `eu/server-1`. */
   readonly id: string;
   readonly address: string;
   readonly forwards: readonly Forward[];
@@ -26,18 +27,18 @@ export interface Route {
 
 export interface Commands {
   ping(): void;
-  /** Opens the ports that are not open yet. Tunnels may reach only that subnet, and the addresses of Compose services. */
+  /** Opens the routes' ports that are not open yet, and restricts tunnels to `subnet` and `serviceAddresses`. */
   route(subnet: string, routes: readonly Route[], serviceAddresses: readonly string[]): Promise<void>;
-  /** Connections to a process that is down are refused. */
+  /** Marks a process as up or down. Connections to a process that is down are refused. */
   setUp(id: string, isUp: boolean): void;
   setRules(rules: readonly Rule[]): void;
   writeFiles(name: string, files: Readonly<Record<string, string>>): void;
-  /** Gives each container a certificate of a new authority, unless all have one. */
+  /** Creates a CA and issues a certificate to each container, unless all containers already have one. */
   certify(containers: readonly Pick<ClusterProcess, "name" | "region" | "role">[]): Promise<void>;
   /** Whether any process has something on its disk. */
   hasData(): boolean;
   wipe(name: string): void;
   setDiskFull(name: string, isFull: boolean): Promise<void>;
-  /** Copies the disks, which are in memory, to where the router's next start finds them. */
+  /** Saves the in-memory disks to the router's own file system, from which its next start restores them. */
   saveDisks(): Promise<void>;
 }

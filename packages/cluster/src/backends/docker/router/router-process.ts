@@ -1,4 +1,4 @@
-// The program of the router container.
+// The entry point of the router container.
 //
 // The router carries all connections between processes, and mounts all volumes. Its control port requires a secret that
 // only users of the Docker engine can read, and its tunnels reach only the cluster's containers.
@@ -56,7 +56,7 @@ const mayReach = (host: string): boolean =>
   serviceAddresses.includes(host) || (subnet !== undefined && isContainerAddress(subnet, host));
 createControlPort({ secret, commands, mayReach }).listen(CONTROL_PORT, "0.0.0.0");
 
-/** JSON turns an unlimited rate into null. */
+/** Restores an unlimited rate, because JSON turns `Infinity` into null. */
 function withRate(rule: Rule): Rule {
   const { quality } = rule;
   return quality === "cut" ? rule : { ...rule, quality: { ...quality, rate: quality.rate ?? GOOD.rate } };
