@@ -1,4 +1,4 @@
-// A cluster that outlives the command that started it: how commands start, find and stop its daemon.
+// Starts, finds and stops the daemon of a background cluster, which outlives the command that started it.
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -23,7 +23,7 @@ import { readState } from "./state-file.ts";
 import { discardFailedStart, endEverything, terminate } from "./take-down.ts";
 
 export interface DaemonOptions {
-  /** Undoes the start. */
+  /** Cancels the start, and rolls it back. */
   readonly signal?: AbortSignal;
   readonly onMessage?: (message: DaemonMessage) => void;
 }
@@ -100,7 +100,7 @@ export async function suspendCluster(folder: string): Promise<void> {
   if (readState(folder)?.holder !== undefined) throw new Error(`the cluster did not stop: see ${folder}/log`);
 }
 
-/** Whether a command or a daemon is at work in the directory. */
+/** Whether a running command or daemon has claimed the directory. */
 function isChanging(folder: string): boolean {
   const manifest = readManifest(folder);
   return manifest?.isHeld === true && isInUse(folder, manifest);
@@ -114,14 +114,14 @@ async function replaceDaemon(folder: string): Promise<void> {
     throw error;
   }
   try {
-    // It may have been stopped or erased just before the claim.
+    // The cluster may have been stopped or erased just before the claim.
     if (readState(folder)?.holder !== undefined) await spawnDaemon(folder, [], {});
   } finally {
     await discardFailedStart(folder);
   }
 }
 
-/** Resolves with whether the daemon serves the cluster. Otherwise it has ended. */
+/** Resolves with true once the daemon serves the cluster, or with false if it exited cleanly or was cancelled. */
 async function spawnDaemon(folder: string, args: readonly string[], options: DaemonOptions): Promise<boolean> {
   const [command = "", ...first] = await steppeCommand();
   if (options.signal?.aborted) return false;

@@ -1,4 +1,4 @@
-// Reserves a cluster for one chaos run, and undoes what that run leaves behind, as one that is killed does.
+// Reserves a cluster for one chaos run, and undoes any faults that the run leaves behind, as when it is killed.
 import type { BaseCluster } from "../base-cluster.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Operation } from "../faults/operations.ts";
@@ -6,7 +6,7 @@ import { formatOperation } from "../faults/read-operation.ts";
 import { undoRank } from "../faults/undo-order.ts";
 
 interface Holder {
-  /** The name that the run gives in its operations. A run of an older release gives none. */
+  /** The name that the run sends with its operations. Undefined for a run of an older release. */
   readonly run: string | undefined;
   readonly faultIds: Set<number>;
   readonly applying: Set<Promise<unknown>>;
@@ -17,16 +17,19 @@ interface Holder {
 export class ChaosLock {
   readonly #cluster: BaseCluster;
   readonly #closing: AbortSignal;
-  /** The current holder, or else the last. */
+  /** The run that holds the lock, or held it last. */
   #holder: Holder | undefined;
 
-  /** Once `closing` aborts, the cluster is going down, and no process must be started again. */
+  /** `closing` aborts when the cluster shuts down. Faults are then no longer undone, which could restart processes. */
   constructor(cluster: BaseCluster, closing: AbortSignal) {
     this.#cluster = cluster;
     this.#closing = closing;
   }
 
-  /** Holds the lock until `ended`. Resolves with false if another run has it. Waits for the cleanup after an earlier run. */
+  /**
+   * Acquires the lock until `ended` resolves, and waits for the previous run's cleanup. Resolves with false if another
+   * run holds the lock.
+   */
   async acquire(run: string | undefined, ended: Promise<unknown>): Promise<boolean> {
     const last = this.#holder;
     if (last !== undefined && last.undoing === undefined) return false;
@@ -39,14 +42,14 @@ export class ChaosLock {
     return true;
   }
 
-  /** Calls `apply`. If `run` holds the lock, the faults that result end with the lock. */
+  /** Calls `apply`. If `run` holds the lock, the resulting faults are undone when the lock is released. */
   async track<T>(run: string | undefined, operations: readonly Operation[], apply: () => Promise<T>): Promise<T> {
     const holder = this.#holder;
     if (run === undefined || run !== holder?.run) return await apply();
-    // A request that the run sent just before its death may arrive after the end of its lock.
+    // A request that the run sent just before it died may arrive after the lock was released.
     if (holder.undoing !== undefined) throw new Error("the chaos run has lost its lock on this cluster");
     const earlier = this.#cluster.faults.map(({ id }) => id);
-    // An operation that fails on some processes leaves a fault on the others.
+    // Record faults even after an error: an operation that fails on some processes leaves a fault on the others.
     const applied = apply().finally(() => {
       holder.applying.delete(applied);
       const texts = operations.map(formatOperation);
@@ -57,7 +60,7 @@ export class ChaosLock {
     return await applied;
   }
 
-  /** Tries every one, so that a failure leaves as few faults as possible. */
+  /** Continues after a failed undo, so that as few faults as possible remain. */
   async #undoFaultsOf({ faultIds, applying }: Holder): Promise<void> {
     await Promise.allSettled(applying);
     if (faultIds.size === 0) return;

@@ -1,4 +1,4 @@
-// The control API of a real cluster, against the OpenAPI document that it serves.
+// Tests a real cluster's control API against the OpenAPI document that it serves.
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { afterAll, expect, test, vi } from "vitest";
@@ -22,7 +22,7 @@ afterAll(async () => {
 });
 
 const served = await request<Document>("GET", `${server.url}/v1/openapi.json`);
-/** The document allows further fields, for clients of later releases. Here, one that it does not name is an error. */
+/** The served document allows extra fields, for forward compatibility. This copy rejects undocumented fields. */
 const closed = JSON.parse(served.text, (_, it) => (it?.properties ? { ...it, additionalProperties: false } : it));
 const ajv = new Ajv2020({ strict: false, validateFormats: false }).addSchema(closed, "api");
 
@@ -33,7 +33,7 @@ function violations(pointer: readonly string[], value: unknown): unknown {
 
 const called = new Set<string>();
 
-/** Also checks the response against the document. */
+/** Sends a request, and validates the response against the OpenAPI document. */
 async function call(method: string, url: string, body?: unknown): Promise<{ status: number; body: unknown }> {
   const response = await request(method, server.url + url, body);
   const path = url.replace(/\?.*/, "");
@@ -119,7 +119,7 @@ test.each([
   expect(cluster.faults).toEqual([]);
 });
 
-// A browser sends a text body to any origin without asking first, so the server itself has to refuse it.
+// A browser sends a text body to any origin without a CORS preflight, so the server itself has to refuse it.
 test.each([
   ["another site", { origin: "https://other.test" }],
   ["a site whose name starts like ours", { origin: "http://localhost.other.test" }],

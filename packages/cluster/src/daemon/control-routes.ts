@@ -1,4 +1,4 @@
-// The requests of the control API. The server and the OpenAPI document both read this table.
+// The routes of the control API. The server and the OpenAPI document both read this table.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { finished } from "node:stream/promises";
 import { STEPPE_VERSION } from "@steppe/model/version";
@@ -30,11 +30,11 @@ interface Exchange<Query extends string = never> extends Served {
 }
 
 interface Route<Query extends string = string> extends RouteDescription<Query> {
-  /** Its result is the body of the response, unless it has responded itself. */
+  /** Returns the response body. The result is ignored if the handler has already sent a response. */
   handle(exchange: Exchange<NoInfer<Query>>): unknown;
 }
 
-/** A handler can read only the query parameters that its route describes. */
+/** Infers `Query`, so that the compiler lets a handler read only the query parameters that its route declares. */
 function route<Query extends string = never>(declaration: Route<Query>): Route {
   return declaration as Route;
 }
@@ -185,7 +185,7 @@ async function operateTogether({ controls, lock, request, query }: Exchange<"run
   return await lock.track(query.run, operations, () => controls.cluster.performTogether(operations));
 }
 
-/** The content type is no guide: `curl -d` and Python's urllib call every body a form. */
+/** Detects JSON or text from the body itself, because `curl -d` and Python's urllib label every body as a form. */
 function operationIn(body: string): Operation {
   if (!/^\s*["{[]/.test(body)) return parseOperation(body);
   const value = jsonIn(body);
@@ -208,7 +208,7 @@ async function composeOutput({ controls, query }: Exchange<"container" | "lines"
   return { output: await controls.cluster.composeOutput(container, Number(lines)) };
 }
 
-/** Tied to the request, so that a caller that dies leaves no writer behind. */
+/** Sends test writes until the request ends, so that the writes stop if the caller dies. */
 async function writeWhileOpen({ controls, request, response }: Exchange): Promise<void> {
   const writing = controls.cluster.ledger.startWriting();
   response.flushHeaders();
@@ -216,7 +216,7 @@ async function writeWhileOpen({ controls, request, response }: Exchange): Promis
   response.end();
 }
 
-/** Tied to the connection, so that the lock ends with a run that is killed. */
+/** Holds the chaos lock until the connection closes, so that a killed run releases the lock. */
 async function lockWhileOpen({ lock, response, query }: Exchange<"run">): Promise<void> {
   const closed = finished(response).catch(() => undefined);
   if (await lock.acquire(query.run, closed)) response.flushHeaders();

@@ -1,4 +1,4 @@
-// The control API, on loopback. `control-routes.ts` has its requests.
+// The control API's HTTP server, on loopback. The routes are in `control-routes.ts`.
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Identity } from "../host/identity.ts";
@@ -15,19 +15,19 @@ export interface ControlServer {
   /** `http://127.0.0.1:port`. */
   readonly url: string;
   /**
-   * Starts handling requests, which wait until then. `down` ends the cluster, after the response to that request.
-   * `caller` is the process of `up -end-with`.
+   * Starts handling requests; earlier requests wait until this call. `down` ends the cluster, and is called after the
+   * response to `POST /v1/down`. `caller` is the process named by `up -end-with`.
    */
   serve(controls: Controls, down: () => void, caller?: Identity): void;
   close(): void;
 }
 
-/** Listens before there is a cluster, so that its agents' configuration can have the address. */
+/** Listens before the cluster exists, so that the agents' configuration can include the address. */
 export async function openControls(port = 0): Promise<ControlServer> {
   const serving = Promise.withResolvers<Served>();
   const closing = new AbortController();
-  // The request of a ledger writer lasts as long as a chaos run. Idle connections stay open: a request that is sent just
-  // as the server closes one would fail, and an operation is not safe to repeat.
+  // No timeouts. A `/v1/ledger/writer` request lasts as long as a chaos run. And a request sent just as the server
+  // closes an idle connection would fail, while operations are not safe to retry.
   const server = createServer({ requestTimeout: 0, keepAliveTimeout: 0 }, (request, response) => {
     const handled = serving.promise.then((served) => handle(served, request, response));
     handled.catch((error: unknown) => {

@@ -7,9 +7,9 @@ import type { Served } from "./control-routes.ts";
 export const TOKEN_REQUIRED = "this cluster has access control: send its management token";
 
 /**
- * Anybody is admitted to a cluster without a token. So is `caller`, the process of `up -end-with`: `up` has given it the
- * token, but the fixtures that users copied from 0.2.0 do not send it. Other processes of the same user are not, since a
- * browser, a port forwarder or a task may act for somebody else.
+ * A cluster without a token admits every request. `caller`, the process named by `up -end-with`, needs no token either:
+ * it got the token from `up`, but fixtures that users copied from 0.2.0 do not send it. The same user's other processes
+ * do need the token, since a browser, a port forwarder or a task may act for somebody else.
  */
 export async function isAdmitted(
   request: IncomingMessage,
@@ -22,7 +22,7 @@ export async function isAdmitted(
 }
 
 function hasToken({ headers }: IncomingMessage, token: string, fromQuery: string | undefined): boolean {
-  // Most HTTP clients can give a proxy only a user and a password.
+  // Also accept the token as a proxy password, because most HTTP clients can send a proxy only Basic credentials.
   const [, basic = ""] = /^Basic (.*)/i.exec(headers["proxy-authorization"] ?? "") ?? [];
   const password = String(Buffer.from(basic, "base64")).replace(/^[^:]*:/, "");
   const given = headers["x-nomad-token"] ?? fromQuery ?? password;

@@ -1,4 +1,4 @@
-// The data of the control API: what the command line, the web UI and other languages see of a running cluster.
+// The status and operations of a running cluster, as the control API exposes them to the CLI, web UI and other clients.
 
 import { createMutex } from "@steppe/model/mutex";
 import type { BaseCluster, ContainerSettings, NetworkSettings, Performed } from "../base-cluster.ts";
@@ -32,11 +32,11 @@ export interface ClusterStatus {
     readonly loss: number;
     /** In bytes per second; undefined if there is no limit. */
     readonly rate: number | undefined;
-    /** False if it affects only Steppe's own connections. */
+    /** False if the rule affects only Steppe's own connections. */
     readonly reachesTasks: boolean;
   }[];
   readonly faults: readonly Fault[];
-  /** The kinds that this cluster supports. */
+  /** The kinds of operation that this cluster supports. */
   readonly operations: readonly OperationKind[];
   readonly containers: ContainerSettings | undefined;
   readonly network: NetworkSettings | undefined;
@@ -54,7 +54,7 @@ export interface ProcessStatus {
   readonly role: string;
   readonly state: string;
   readonly pid: number | undefined;
-  /** `http://host:port`; empty if it has no HTTP API. */
+  /** `http://host:port`; empty if the process has no HTTP API. */
   readonly http: string;
   readonly directHttp: string;
   readonly rpc: string;
@@ -83,7 +83,7 @@ export class Controls {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Without `leaders` no server is asked, so that none can delay it. */
+  /** With `leaders: false`, no server is queried, so an unresponsive server cannot delay the status. */
   async status({ leaders = true }: { readonly leaders?: boolean } = {}): Promise<ClusterStatus> {
     await this.cluster.refresh();
     const regions = this.cluster.regions.map(async (region) => ({
@@ -113,7 +113,7 @@ export class Controls {
     };
   }
 
-  /** Resolves once its effects have been observed. An invalid operation is rejected before anything changes. */
+  /** Applies the operation, and resolves once its effects have been observed. An invalid operation changes nothing. */
   perform(operation: Operation): Promise<ClusterEvent> {
     return this.#inOrder(() => this.#perform(operation));
   }

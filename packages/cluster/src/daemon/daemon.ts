@@ -21,25 +21,28 @@ import { discardFailedStart } from "./take-down.ts";
 
 export type AnyCluster = Cluster | ContainerCluster;
 
-/** From a daemon to the command that started it. After "ready", any message from the command keeps the cluster. */
+/**
+ * A message from a daemon to the command that started it. The command must acknowledge "ready" with any message, or the
+ * daemon shuts the cluster down when the command disconnects.
+ */
 export interface DaemonMessage {
   readonly kind: "progress" | "warning" | "failed" | "ready";
   readonly text: string;
 }
 
-/** How to start a cluster where the directory has none. */
+/** How to start a new cluster if the directory has no saved one. */
 export interface Recipe {
   start(options: ClusterOptions): Promise<AnyCluster>;
   settings(cluster: BaseCluster): DaemonState["settings"];
-  /** The `config` with which a cluster of these settings was started. */
+  /** Rebuilds the cluster's original `config` option from its saved settings. */
   restoredConfig?(settings: DaemonState["settings"]): ClusterOptions["config"];
 }
 
 type Ending = "suspend" | "erase";
 
 /**
- * Starts, resumes or adopts the cluster in the directory, and serves it until it is stopped or erased. It is erased when
- * the process `endWithPid` ends.
+ * Starts, resumes or adopts the cluster in the directory, and serves it until it is stopped or erased. The cluster is
+ * erased when the process `endWithPid` ends.
  */
 export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: number): Promise<void> {
   const saved = readState(folder);
@@ -55,7 +58,7 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
     watchCaller();
   }
   process.on("warning", ({ name, message }) => name === "SteppeWarning" && report("warning", message));
-  // The agents' web UI has the old address, so that is tried first.
+  // Try the previous port first, because the agents' web UI is configured with it.
   const server = await openControls(saved?.controlsPort).catch(() => openControls());
   try {
     const options = {
@@ -67,9 +70,9 @@ export async function runDaemon(folder: string, recipe: Recipe, endWithPid?: num
       saved === undefined
         ? await recipe.start({ ...options, folder })
         : await restore(saved, { ...options, config: recipe.restoredConfig?.(saved.settings) });
-    // Not earlier: an adoption that is cancelled leaves the processes running.
+    // Watch the caller only after the adoption, because cancelling an adoption would leave the processes running.
     if (isAdopting) watchCaller();
-    // Nothing has survived, as after a reboot. Starting it all again is for `up` to decide.
+    // No process has survived, as after a reboot. Mark the cluster as stopped, and leave the restart to `up`.
     if (isAdopting && saved.hadLiveParts && !hasLiveProcesses(cluster)) end("suspend");
     await serve(cluster, { settings: saved?.settings ?? recipe.settings(cluster), endsWith }, server, ending);
   } catch (error) {
@@ -121,7 +124,7 @@ async function serve(
     writeState(state());
     cluster.onChange(() => signal.aborted || readManifest(folder)?.owner !== process.pid || writeState(state()));
     server.serve(new Controls(cluster), () => ending.abort("erase" satisfies Ending), endsWith);
-    // Any command replaces a daemon that has died.
+    // If this daemon dies, the watchdog runs `cluster status`, which like any cluster command starts a new daemon.
     const dismiss = startWatchdog([...steppe, "cluster", "status", "-dir", folder]);
     void report("ready").then(saveCodeCache);
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -142,7 +145,7 @@ function hasLiveProcesses({ processes }: BaseCluster): boolean {
   return processes.some(({ pid }) => pid !== undefined);
 }
 
-/** The command that started this process was interrupted, or died, before it accepted the cluster. */
+/** Calls `listener` if the command that started this daemon is interrupted or dies before acknowledging "ready". */
 function onAbandoned(listener: () => void): void {
   if (process.connected === false) listener();
   process.once("disconnect", listener);

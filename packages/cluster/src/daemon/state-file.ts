@@ -1,4 +1,4 @@
-// `state.json`: all that a new daemon needs to take over a cluster, or to start it again.
+// `state.json`: everything that a new daemon needs to take over a cluster, or to start it again.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { writeAtomic } from "@steppe/runtime/atomic-write";
@@ -9,23 +9,23 @@ import type { Identity } from "../host/identity.ts";
 
 const VERSION = 1;
 
-/** A stored format. */
+/** The contents of `state.json`. A stored format. */
 export interface DaemonState {
-  /** As it was spelled at the start: configuration files and container names depend on it. */
+  /** The cluster's directory, spelled as at the first start: configuration files and container names depend on it. */
   readonly folder: string;
   readonly kind: "processes" | "containers";
   /** The value of each flag of `up`. */
   readonly settings: Readonly<Record<string, string>>;
   /** The last daemon, dead or alive. Undefined if the cluster was stopped. */
   readonly holder: Identity | undefined;
-  /** The process of `up -end-with`. Undefined if the cluster was stopped. */
+  /** The process named by `up -end-with`, whose exit deletes the cluster. Undefined if the cluster was stopped. */
   readonly endsWith?: Identity | undefined;
   readonly controlsPort: number;
   readonly token: string | undefined;
-  /** Whether any process was up. If none has survived, the machine was restarted. */
+  /** Whether any process was up at the last save. If so, and a new daemon finds none alive, it assumes a reboot. */
   readonly hadLiveParts: boolean;
   readonly faults: readonly Fault[];
-  /** The cluster's own `state()`. */
+  /** The result of the cluster's `state()` method. */
   readonly cluster: unknown;
 }
 
@@ -44,7 +44,7 @@ export function readState(folder: string): DaemonState | undefined {
   }
   if (state.folder === undefined)
     throw new DamagedState(`${path} is corrupt: delete the cluster with \`steppe cluster down\``);
-  // A copy names the processes of the original.
+  // The state in a copied directory would still refer to the original cluster's processes.
   if (!isSameFolder(state.folder, folder)) {
     throw new Error(
       `${folder} was moved or copied from ${state.folder}, and works only there: move it back or delete it`,

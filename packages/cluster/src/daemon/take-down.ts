@@ -25,24 +25,24 @@ import { type DaemonState, DamagedState, readState } from "./state-file.ts";
 
 const DAEMON_GRACE_MS = 120_000;
 
-/** Erases the cluster in that directory, whatever state it is in. Resolves with the names that remain in it. */
+/** Erases the cluster in the directory, whatever its state. Resolves with the names of the files that remain. */
 export async function takeDown(given: string): Promise<string[]> {
   const state = intactState(given);
   const folder = state?.folder ?? given;
   const manifest = readManifest(folder);
   const daemon = readDaemon(folder);
-  // A directory that is in use without a daemon is a test's.
+  // A directory that is in use without a daemon belongs to a test, and is left alone.
   if (manifest === undefined || (daemon === undefined && !manifest.isHeld && isInUse(folder, manifest)))
     throw new NoCluster();
   if (daemon !== undefined && (await responds(daemon, state)))
     await dismissDaemon(folder, manifest, daemon, state?.token);
   const deadline = performance.now() + 2 * DAEMON_GRACE_MS;
-  // A watchdog or another command may start a daemon at any moment, until the directory is ours.
+  // Retry until the claim succeeds, because a watchdog or another command may start a new daemon at any moment.
   while (!(await ifUnused(folder, erase))) await endOwner(folder, deadline);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name !== MANIFEST) : [];
 }
 
-/** Cleans up after a process that died with a cluster of the library. */
+/** Cleans up after a process that started a cluster through the library, and died without closing it. */
 export async function reap(folder: string, logFolder: string | undefined): Promise<void> {
   if (!hasManifest(folder)) return;
   claimFolder(folder);
@@ -50,7 +50,10 @@ export async function reap(folder: string, logFolder: string | undefined): Promi
   await erase(folder);
 }
 
-/** Keeps the data of a cluster that was ever ready. Leaves alone one that another process has started meanwhile. */
+/**
+ * Cleans up after a failed start, but keeps the data if the cluster was ever ready. Does nothing to a cluster that
+ * another process has started meanwhile.
+ */
 export async function discardFailedStart(folder: string): Promise<void> {
   leaveFolder(folder);
   const state = readState(folder);
@@ -90,13 +93,13 @@ async function dismissDaemon(
 ): Promise<void> {
   const identity = identify(daemon.pid);
   if (!hasManifest(folder) && hasOtherFiles(folder, entries)) killLegacyDaemon(folder, daemon);
-  // Another `down` may have been first.
+  // Ignore errors: a concurrent `down` may already have stopped the daemon.
   else
     await request("POST", `${daemon.url}/v1/down`, undefined, { headers: tokenHeader(token) }).catch(() => undefined);
   await untilEnded(identity, DAEMON_GRACE_MS);
 }
 
-/** Ends a daemon that is still starting, or does not respond. A command that owns the directory is waited for. */
+/** Terminates the directory's owner if it is a starting or unresponsive daemon. Only waits if it is a command. */
 async function endOwner(folder: string, deadline: number): Promise<void> {
   const { owner: pid, ownerStart: start = "", isHeld, forChild } = readManifest(folder) ?? {};
   if (pid === undefined) return;
@@ -108,7 +111,7 @@ async function endOwner(folder: string, deadline: number): Promise<void> {
   await sleep(50);
 }
 
-/** A daemon that gets SIGTERM stops its cluster and keeps the data. */
+/** Sends SIGTERM, on which the daemon stops its cluster and keeps the data. Sends SIGKILL after the grace period. */
 export async function terminate(daemon: Identity): Promise<void> {
   signalProcess(daemon, "SIGTERM");
   signalProcess(daemon, "SIGCONT");
@@ -126,11 +129,14 @@ function intactState(folder: string): DaemonState | undefined {
   }
 }
 
-/** Asked to end, the daemon of a release without manifests would remove the whole directory, with the user's files. */
+/**
+ * Kills the daemon of a release without manifests. On a clean shutdown, that daemon would delete the whole directory,
+ * including the user's files.
+ */
 function killLegacyDaemon(folder: string, { pid }: Daemon): void {
   const commandLine = `/proc/${pid}/cmdline`;
   const isDaemon = existsSync(commandLine) && readFileSync(commandLine, "utf8").includes("\0cluster\0hold\0");
-  // Only the daemon can end containers, or processes on a system without /proc.
+  // Refuse if the cluster has containers or the system lacks /proc: only the old daemon can stop such a cluster.
   if (!isDaemon || existsSync(join(folder, "compose.json"))) {
     throw new Error(
       `this cluster was started by an older release, which would delete all of ${folder}: move your files out first`,

@@ -1,4 +1,4 @@
-// `cluster.json`, which names the process that runs a cluster in the background: its daemon.
+// `cluster.json` identifies the daemon: the process that runs a cluster in the background.
 import { join } from "node:path";
 import { tokenHeader } from "@steppe/api-client";
 import { readJson } from "../host/files.ts";
@@ -10,18 +10,18 @@ export const DAEMON_FILE = "cluster.json";
 /** Written once the cluster is ready. */
 export interface Daemon {
   readonly pid: number;
-  /** Of its control API. */
+  /** The URL of the daemon's control API. */
   readonly url: string;
 }
 
-/** Undefined when there is no such file, or it is another program's. */
+/** Undefined if `cluster.json` is missing, or was written by another program. */
 export function readDaemon(folder: string): Daemon | undefined {
   const { pid = 0, url = "", ...others } = readJson<Daemon>(join(folder, DAEMON_FILE)) ?? {};
   const isDaemon = Number.isInteger(pid) && pid > 0 && /^http:\/\/127\.0\.0\.1:\d+$/.test(url);
   return isDaemon && Object.keys(others).length === 0 ? { pid, url } : undefined;
 }
 
-/** Whether the daemon serves its control API. Once it has died, another cluster may have that port. */
+/** Whether the daemon serves its control API. Checks the process first: another cluster may have reused the port. */
 export async function responds(
   { pid, url }: Daemon,
   state: { readonly holder: Identity | undefined; readonly token: string | undefined } | undefined,

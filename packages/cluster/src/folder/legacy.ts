@@ -7,7 +7,7 @@ import { DAEMON_FILE, readDaemon } from "./daemon-file.ts";
 const PROCESS = /^(nats|server|worker|client)-\d+$/;
 const OF_CONTAINERS = /^(compose\.json|certificates|(us|eu|ap)-(nats|server|worker|client)-\d\.log)$/;
 
-/** What such a release created in the directory; undefined when it is not a cluster's. */
+/** The paths that a release without manifests created in the directory; undefined if it is not a cluster directory. */
 export function legacyEntries(folder: string): string[] | undefined {
   const names = namesIn(folder);
   const processes = names
@@ -36,7 +36,10 @@ export function hasOtherFiles(folder: string, entries: readonly string[]): boole
   return namesIn(folder).some(isOther);
 }
 
-/** Its first server has the configuration that a cluster generates, for this very directory: a copy is the user's. */
+/**
+ * Whether `region/server-1` has a generated configuration that points at this directory. A copy that the user made
+ * points elsewhere, and so counts as the user's files.
+ */
 function isRegion(folder: string, region: string): boolean {
   const server = join(folder, region, "server-1");
   const config = readJson<{ name: string; data_dir: string; ports: { rpc: number } }>(join(server, "agent.json"));

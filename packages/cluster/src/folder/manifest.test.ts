@@ -15,7 +15,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 const tree = () => readdirSync(dir, { recursive: true }).sort();
-/** Nothing can listen on port 0. */
+/** The `cluster.json` of a dead daemon. Nothing can listen on port 0. */
 const HOLDER = JSON.stringify({ pid: 2 ** 30, url: "http://127.0.0.1:0" });
 
 function put(files: Readonly<Record<string, string>>): void {
@@ -92,7 +92,7 @@ test("folders of a release without manifests go down, and keep the user's files"
   }
   expect(remove).toHaveBeenCalledOnce();
 
-  // While a container remains, so does the directory, for another attempt.
+  // If removing the containers fails, the directory is kept for another attempt.
   put({ "cluster.json": HOLDER, ...containers });
   remove.mockRejectedValueOnce(new Error("the engine is down"));
   await expect(takeDown(dir)).rejects.toThrow("the engine is down");

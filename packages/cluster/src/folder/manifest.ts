@@ -10,9 +10,9 @@ import { sendSignal } from "../host/process-table.ts";
 import { legacyEntries } from "./legacy.ts";
 
 export const MANIFEST = ".steppe-cluster";
-/** Exists from the moment a cluster of `steppe cluster up` is ready until it is erased. */
+/** This file exists from the moment a cluster started by `steppe cluster up` is ready until the cluster is erased. */
 export const STATE_FILE = "state.json";
-/** Of the manifest, and of the files in the directory that have no version of their own. */
+/** The format version of the manifest, and of the files in the directory that have no version of their own. */
 const VERSION = 1;
 const LOCK = `${MANIFEST}.lock`;
 /** A claim takes a few system calls, so a lock this old was left by a process that died. */
@@ -27,7 +27,7 @@ export interface Manifest {
   readonly entries: readonly string[];
   /** PID of the process that uses the directory. */
   readonly owner?: number;
-  /** Its start time. */
+  /** The owner's start time, which guards against PID reuse. */
   readonly ownerStart?: string;
   /** The owner is a daemon or a `steppe cluster` command, not a test. */
   readonly isHeld?: boolean;
@@ -35,7 +35,7 @@ export interface Manifest {
   readonly forChild?: boolean;
 }
 
-/** Undefined when the directory is not a cluster's. */
+/** Undefined if the directory is not a cluster directory. */
 export function readManifest(folder: string): Manifest | undefined {
   const stored = readJson<Manifest & { version: number }>(join(folder, MANIFEST));
   if ((stored?.version ?? VERSION) !== VERSION) {
@@ -59,12 +59,12 @@ export function isDaemonized(folder: string): boolean {
 
 export function isInUse(folder: string, { owner, ownerStart }: Manifest): boolean {
   if (owner !== undefined && ownerStart !== undefined) return isRunning({ pid: owner, start: ownerStart });
-  // After a reboot the PID is another process's.
+  // After a reboot, the recorded PID may belong to another process.
   const isSinceBoot = (): boolean => statSync(join(folder, MANIFEST)).mtimeMs > Date.now() - uptime() * 1000;
   return owner !== undefined && sendSignal(owner, 0) && isSinceBoot();
 }
 
-/** Takes a directory that is new, empty, or left by a cluster that has ended. Throws for any other. */
+/** Claims a directory for this process. Throws unless it is new, empty, or left by a cluster that has ended. */
 export function claimFolder(folder: string, { forChild = false, isNew = false } = {}): void {
   const created = mkdirSync(folder, { recursive: true }) !== undefined || isNew;
   withLock(folder, () => {
@@ -89,7 +89,7 @@ export function claimFolder(folder: string, { forChild = false, isNew = false } 
   });
 }
 
-/** Gives up this process's claim, and keeps the data. */
+/** Releases this process's claim on the directory, and keeps the data. */
 export function leaveFolder(folder: string): void {
   const manifest = readManifest(folder);
   if (manifest?.owner === process.pid) writeManifest(folder, { created: manifest.created, entries: manifest.entries });
@@ -137,7 +137,7 @@ export function resetFolder(folder: string): void {
   if (manifest !== undefined) writeManifest(folder, { ...manifest, entries: removeEntries(folder, manifest) });
 }
 
-/** Removes what Steppe created, and gives up the directory. */
+/** Deletes everything that Steppe created, and releases the directory. */
 export function releaseFolder(folder: string, manifest: Manifest | undefined = readManifest(folder)): void {
   if (manifest === undefined || !existsSync(folder)) return;
   const entries = removeEntries(folder, manifest);
@@ -149,7 +149,7 @@ export function releaseFolder(folder: string, manifest: Manifest | undefined = r
   if (manifest.created) removeIfEmpty(folder);
 }
 
-/** Returns those that remain, because they hold a mount or another user's files. */
+/** Deletes the entries, and returns any that remain because they contain a mount or another user's files. */
 function removeEntries(folder: string, { entries }: Manifest): string[] {
   const inside = entries.filter((entry) => isInside(folder, entry));
   for (const entry of inside) {
@@ -164,7 +164,7 @@ function removeEntries(folder: string, { entries }: Manifest): string[] {
   return inside.filter((entry) => existsSync(join(folder, entry)));
 }
 
-/** Neither `..` nor a symbolic link on the way leads elsewhere. */
+/** Whether `entry` stays inside the directory: its path has no `..`, and no parent is a symbolic link. */
 function isInside(folder: string, entry: string): boolean {
   if (entry.split("/").some((name) => ["", ".", ".."].includes(name))) return false;
   const parent = join(realpathSync(folder), dirname(entry));
@@ -175,7 +175,7 @@ function removeIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
-    // It holds other files, or is a link or a mount point.
+    // The directory is not empty, or is a symbolic link or a mount point.
   }
 }
 

@@ -14,7 +14,7 @@ export interface AgentSetup extends ProcessPlan {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly rpc: Endpoint;
-  /** A worker has none. */
+  /** Undefined for a worker, which has no HTTP API. */
   readonly api: ApiListener | undefined;
   /** An empty `networkInterface` means the interface of the default route. */
   readonly options: Pick<ClusterOptions, "acl" | "config" | "networkInterface">;
@@ -22,7 +22,7 @@ export interface AgentSetup extends ProcessPlan {
 }
 
 const LOOPBACK = "127.0.0.1";
-/** Access control turns these off by default, but the same jobs should run with it as without. */
+/** Access control disables these drivers by default. They are enabled so that the same jobs run either way. */
 const DRIVERS = { client: { options: { "driver.raw_exec.enable": "true", "driver.mock_driver.enable": "true" } } };
 
 export function agentProgram(setup: AgentSetup): Program {
@@ -51,8 +51,8 @@ export function agentProgram(setup: AgentSetup): Program {
 }
 
 /**
- * Where the user's configuration puts the HTTP API, and so its proxy listener. The port is undefined if any will do, or
- * if the agent will reject it.
+ * The HTTP address in the user's configuration, at which the API proxy listens. The port is undefined if it is unset or
+ * 0, or is invalid, which the agent will report.
  */
 export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
   host: string;
@@ -64,7 +64,7 @@ export function configuredHttp({ bind_addr, addresses, ports }: AgentConfig): {
   return { host, port: Number.isInteger(port) && port > 0 && port < 65_536 ? port : undefined };
 }
 
-/** Whether it puts an agent's data outside the directory that the cluster gave it. */
+/** Whether the configuration puts an agent's data outside the directory that the cluster gave it. */
 export function movesData({ data_dir, server, client }: AgentConfig): boolean {
   const blocks = [server, client].flat().filter(isBlock);
   return data_dir !== undefined || blocks.some((it) => (it.data_dir ?? it.alloc_dir ?? it.state_dir) !== undefined);
@@ -79,7 +79,7 @@ function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster
   }
   const http = configuredHttp(own);
   const isNamespaced = rpc.listener === undefined;
-  // Tasks stay on loopback, unless the user's configuration takes their agent off it.
+  // Tasks use loopback, unless the user's configuration binds their agent to another address.
   const { networkInterface = /^(127\.|::1$|localhost$)/.test(http.host) ? LOOPBACK : "" } = options;
   return mergeConfigs(
     {
@@ -91,14 +91,14 @@ function configOf({ id, role, folder, rpc, api, options }: AgentSetup, ofCluster
       advertise: { rpc: rpc.address, ...(api && { http: api.url.slice("http://".length) }) },
     },
     role === "server" && { server: { enabled: true, num_schedulers: 0 } },
-    // Also for servers, since the user's configuration may have one run tasks.
+    // Servers get this setting too, since the user's configuration may make a server run tasks.
     role !== "worker" && { client: { network_interface: networkInterface } },
     role === "client" && { client: { enabled: true } },
     role === "client" && options.acl === true && DRIVERS,
     role !== "worker" && isNamespaced && CLIENT_CONFIG,
     ofCluster,
     own,
-    // The proxy listener has the port that the user chose.
+    // The API proxy occupies the port that the user chose, so the agent listens on any free port.
     api !== undefined && api.port === http.port && { ports: { http: 0 } },
     isNamespaced && listenConfig(rpc),
   );

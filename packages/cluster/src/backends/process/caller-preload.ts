@@ -2,7 +2,7 @@
 import type { ForkOptions } from "node:child_process";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 
-// An import would bind `fork` for the whole bundle before it is replaced below.
+// Avoid `import`, which would bind the original `fork` for the whole bundle before it is patched below.
 const childProcess = process.getBuiltinModule("node:child_process");
 const net = process.getBuiltinModule("node:net");
 const { readFileSync } = process.getBuiltinModule("node:fs");
@@ -12,14 +12,14 @@ hideFromTasks();
 passToForks();
 redirectConnections();
 
-/** Tasks inherit the agent's environment. */
+/** Removes this preload from NODE_OPTIONS, because tasks inherit the agent's environment. */
 function hideFromTasks(): void {
   const others = process.env.NODE_OPTIONS?.replace(/--import=\S*\/caller-preload\.js\S* ?/, "");
   if (others) process.env.NODE_OPTIONS = others;
   else delete process.env.NODE_OPTIONS;
 }
 
-/** An agent forks only its own code, such as the read-replica process. Tasks are spawned. */
+/** Adds this preload to forked processes, such as the read-replica process. Tasks use `spawn`, and do not get it. */
 function passToForks(): void {
   const { fork } = childProcess;
   childProcess.fork = ((file: string, args?: readonly string[], options?: ForkOptions) => {
@@ -28,7 +28,10 @@ function passToForks(): void {
   }) as typeof fork;
 }
 
-/** The gRPC and NATS clients both open a plain socket, and start TLS on it afterwards. */
+/**
+ * Redirects connections to proxy listeners through the gateway. Patching `net.connect` suffices, because the gRPC and
+ * NATS clients both open a plain socket and then start TLS on it.
+ */
 function redirectConnections(): void {
   const { connect } = net;
   const redirect = (...args: unknown[]): Socket => {
@@ -50,7 +53,7 @@ function gatewayFor({ host, port }: TcpSocketConnectOpts): number | undefined {
   try {
     return Number(readFileSync(`${listeners}/${port}`, "utf8"));
   } catch {
-    // Not a proxy listener: a task's health check, for example.
+    // The port is not a proxy listener's. The connection may be a task's health check, for example.
     return undefined;
   }
 }

@@ -53,11 +53,11 @@ export interface ClusterState {
   readonly nats: string;
   /** @internal HTTP ports that the user chose. */
   readonly fixedPorts: readonly number[];
-  /** @internal The option of that name; null if it was not given. Missing in the state of releases without it. */
+  /** @internal The `networkInterface` option; null if it was not given. Missing in the state of earlier releases. */
   readonly networkInterface?: string | null;
   /** @internal Missing without the `network` option. */
   readonly network?: (NetworkSettings & { readonly hub: SavedHub | undefined }) | undefined;
-  /** @internal Missing without that option. */
+  /** @internal Missing without the `lossyDisks` option. */
   readonly lossyDisks?: boolean | undefined;
 }
 
@@ -77,7 +77,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   private constructor(options: ClusterOptions, saved: readonly SavedProcess[] = [], hub?: SavedHub) {
     const { latency, lossyDisks = false } = options;
-    // The hub serves the disks too.
+    // Lossy disks imply `network`, because the hub process provides both.
     const network = wantsNetwork(options) || lossyDisks;
     super({ ...options, network }, (folder) =>
       network ? new Hub({ folder, latency, lossyDisks, saved: hub }) : new ProcessLinks(reserveEntry(folder, ".doors")),
@@ -107,7 +107,8 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
    * running processes also keep running.
    */
   static async restore(folder: string, state: ClusterState, options: RestoreOptions = {}): Promise<Cluster> {
-    // Stored allocations have their ports on the address that the nodes had: without the field, the default route's.
+    // State from earlier releases lacks `networkInterface`. It defaults to "", the default route's interface, because
+    // the stored allocations have their ports on that address.
     const { regions, acl, token, nats, fixedPorts, networkInterface = "", network, lossyDisks } = state;
     const saved = regions.flatMap(({ parts }) => parts);
     const kept = {
@@ -167,8 +168,8 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
 
   /**
    * Returns the start of a command line that runs a program of this machine on the cluster's network, where it reaches
-   * tasks directly. With a name, the program is on that node, or on that region's first, and under its faults. Without
-   * the `network` option, the list is empty.
+   * tasks directly. With a name, the program runs on that node, or on that region's first node, and is subject to the
+   * node's faults. Without the `network` option, the list is empty.
    */
   override async commandIn(name?: string): Promise<readonly string[]> {
     const named = name === undefined ? [] : this.processesOf(name);
@@ -277,7 +278,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return disksOf({ id, role }, this.folder, role === "nats" ? {} : this.#earlyConfig({ id, role }));
   }
 
-  /** Their namespaces cannot be linked again, but a restart gives them new ones. */
+  /** Crashes all processes after the hub has exited: only a restart gives them a connected namespace again. */
   async #loseNetwork(): Promise<void> {
     this.warn("The process that ran the cluster's network has exited, so all regions were crashed. Restart them.");
     await onEach(this.processes, (it) => it.crash()).catch(({ message }: Error) => this.warn(message));
@@ -329,7 +330,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     const credentials = this.#credentials;
     if (credentials === undefined) return {};
     const usesNats = site.role !== "client" && this.region(site.region).nats.length > 0;
-    // Agents cannot mix the user's certificates with these.
+    // If the user configures TLS for any agent, issue no certificates: agents cannot mix the two sets.
     const hasOwnTls = this.processes.some((it) => it.role !== "nats" && this.#earlyConfig(it).tls !== undefined);
     return mergeConfigs(
       usesNats && { nats: { user: NATS_USER, password: credentials.natsPassword } },
@@ -338,7 +339,7 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     );
   }
 
-  /** Downloads nats-server if that is needed. */
+  /** Plans the topology, and downloads nats-server if necessary. */
   async #plan(options: ClusterOptions): Promise<Topology> {
     const counts = requestedRegions(options).map(({ natsNodes }) => natsNodes);
     const nats = counts.some((count) => count !== 0) ? await provideNatsServer(options) : undefined;
@@ -357,7 +358,10 @@ export class Cluster extends BaseCluster<ProcessLinks | Hub> {
     return { ...api, url: urlOf(host, api.port) };
   }
 
-  /** The user's function may look up processes that do not exist yet. Its errors count only at the start. */
+  /**
+   * Calls the user's `config` function and ignores its errors, because it may look up processes that do not exist yet.
+   * Errors surface when the function is called again at the process's start.
+   */
   #earlyConfig({ id, role }: Pick<ProcessPlan, "id" | "role">): AgentConfig {
     try {
       return this.options.config?.({ id, role }) ?? {};

@@ -10,14 +10,14 @@ import type { AgentConfig } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 
 const FILE = "credentials.json";
-/** Longer than any cluster runs. */
+/** The certificates' validity, which is longer than any cluster runs. */
 const DAYS = 3650;
 export const NATS_USER = "steppe";
 
-/** A stored format, for the daemon that takes over. */
+/** A stored format, which a new daemon reads when it adopts the cluster. */
 export interface Credentials {
   readonly natsPassword: string;
-  /** In PEM. */
+  /** The CA's certificate and key, in PEM. */
   readonly authority: { readonly cert: string; readonly key: string };
 }
 
@@ -50,7 +50,7 @@ export async function issueCertificate(
   };
   return {
     rpc: true,
-    // All keys belong to one user, whose configuration may also give an agent another role or region.
+    // The check is off because one user owns all keys, and may configure an agent with another role or region.
     verify_server_hostname: false,
     ca_file: await write("ca.pem", authority.cert),
     cert_file: await write("cert.pem", cert),

@@ -6,7 +6,7 @@ import { isBlock } from "../../topology/agent-config.ts";
 import type { AgentConfig } from "../../topology/options.ts";
 import type { ProcessPlan } from "../../topology/topology.ts";
 
-/** `folder` is the cluster's, and `config` is the user's own for the process. */
+/** `folder` is the cluster's directory, and `config` is the user's configuration for the process. */
 export function disksOf({ id, role }: Pick<ProcessPlan, "id" | "role">, folder: string, config: AgentConfig): Disk[] {
   if (role === "worker") return [];
   const path = join(realpathSync(folder), id, "data");
@@ -16,7 +16,7 @@ export function disksOf({ id, role }: Pick<ProcessPlan, "id" | "role">, folder: 
   ];
 }
 
-/** Returns `disks`. Throws if another machine has one of them too: it would lose data while it runs. */
+/** Returns `disks`. Throws if another machine shares one, because that machine would lose data while still running. */
 export function rejectSharedVolumes(disks: Disk[], all: readonly Disk[]): Disk[] {
   for (const { machine, path } of disks) {
     const other = all.find((it) => it.machine !== machine && `${it.path}/`.startsWith(`${path}/`));
@@ -28,7 +28,7 @@ export function rejectSharedVolumes(disks: Disk[], all: readonly Disk[]): Disk[]
   return disks;
 }
 
-/** The writable directories. A block of a configuration in JSON may be a list of blocks. */
+/** The directories of the writable host volumes. In JSON configuration, any block may be a list of blocks. */
 function hostVolumesIn({ client }: AgentConfig): string[] {
   const blocksIn = (value: unknown): AgentConfig[] => [value].flat().filter(isBlock);
   return blocksIn(client)

@@ -1,4 +1,4 @@
-// The backend for a process on this machine. It listens on ports that the system chooses, and its log says which.
+// The backend for a process on this machine. The system chooses the process's ports, which are then read from its log.
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { removeTree } from "@steppe/runtime/remove-tree";
@@ -13,37 +13,37 @@ import { NodeTasks } from "../../tasks/node-tasks.ts";
 import type { LogLine } from "./log-reader.ts";
 import { Run, type SavedRun } from "./run.ts";
 
-/** A port at which the other processes reach one. */
+/** A port at which a process accepts connections from the other processes. */
 export interface Endpoint {
-  /** The `host:port` that they connect to. */
+  /** The `host:port` that the other processes connect to. */
   readonly address: string;
   /** Where the process listens. Port 0 is any free one. */
   readonly bind: Target;
-  /** The proxy listener at `address`, unless they connect directly. */
+  /** The proxy listener at `address`. Absent if the other processes connect directly. */
   readonly listener?: ProxyListener;
 }
 
 /** How to run an agent or a NATS node, and how to read its log. */
 export interface Program {
-  /** Writes its configuration, and resolves with its command line. Called before each start. */
+  /** Writes the program's configuration, and resolves with its command line. Called before each start. */
   prepare(): Promise<readonly string[]>;
   readonly env: NodeJS.ProcessEnv;
-  /** As in `ClusterProcess`. */
+  /** The `host:port` at which other processes reach the program. */
   readonly rpc: string;
-  /** Its proxy listeners, each with the way to find the port behind it. */
+  /** The program's proxy listeners, each with a function that finds the port to forward to in a log line. */
   readonly ports: readonly { readonly listener: ProxyListener; portIn(line: LogLine): number | undefined }[];
   httpIn?(line: LogLine): ApiTarget | undefined;
   isReady(line: LogLine): boolean;
 }
 
-/** A stored format: what is needed to adopt a process, or to start it at the same addresses. */
+/** The data needed to adopt a process, or to restart it at the same addresses. A stored format. */
 export interface SavedProcess {
   readonly id: string;
   readonly role: Role;
   readonly state: ProcessState;
   readonly isFrozen: boolean;
   readonly process: SavedRun | undefined;
-  /** Its proxy listeners. */
+  /** The process's proxy listeners. */
   readonly doors: readonly { readonly port: number; readonly target: Target | undefined }[];
   readonly httpPort: number | undefined;
   readonly httpTarget: ApiTarget | undefined;
@@ -93,7 +93,7 @@ export class LocalBackend implements Backend {
   }
 
   async inspect(): Promise<Inspection> {
-    // Only a child's exit status is known, so any exit that no operation accounts for counts as a failure.
+    // An adopted process's exit status is unknown, so any exit that no operation caused counts as a failure.
     if (this.run === undefined || this.run.exit !== undefined) return { status: "failed" };
     const active = this.#isReady ? "running" : "starting";
     return { status: this.#isPaused ? "paused" : active, pid: this.run.saved.pid, http: this.http };
@@ -158,13 +158,13 @@ export class LocalBackend implements Backend {
 
 /** @internal */
 export class LocalProcess extends ManagedProcess<LocalBackend> {
-  /** `host:port` where it listens itself, past all faults of links. Empty if it does not listen. */
+  /** The `host:port` at which the process itself listens, bypassing the proxy and its faults. Empty if unknown. */
   get ownAddress(): string {
     const target = this.backend.program.ports[0]?.listener.knownTarget;
     return target === undefined ? "" : `${target.host}:${target.port}`;
   }
 
-  /** The log of its current or last run. */
+  /** The log of the process's current or last run. */
   get lines(): readonly LogLine[] {
     return this.backend.run?.log.read() ?? [];
   }

@@ -12,16 +12,16 @@ export interface NatsSetup extends ProcessPlan {
   readonly binary: string;
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
-  /** What clients and routes must present; undefined if anybody may connect. */
+  /** The password for clients and routes; undefined disables authentication. */
   readonly password: string | undefined;
   readonly clients: Endpoint;
-  /** For the region's other nodes; undefined if there are none. */
+  /** The endpoint for the region's other NATS nodes; undefined if there are none. */
   readonly routes: Endpoint | undefined;
-  /** The `routes` of all nodes in the region, complete by the time that one starts. */
+  /** The `routes` endpoints of all NATS nodes in the region. The list is complete before any node starts. */
   readonly allRoutes: readonly Endpoint[];
 }
 
-/** No limit. Without the option, NATS derives one from the space that is free at its start, and keeps it. */
+/** Effectively unlimited storage. By default, NATS fixes its limit from the space that is free at its start. */
 const JETSTREAM = { max_file_store: 2 ** 50 };
 /** A dead route is closed and dialled again within seconds. By default NATS pings it only every 30 s. */
 const ROUTE_PINGS = { ping_interval: "1s", ping_max: 5 };
@@ -34,16 +34,16 @@ export function natsProgram(setup: NatsSetup): Program {
   if (routes?.listener !== undefined) routes.listener.readCaller = routeCaller;
   return {
     async prepare() {
-      // The log holds tokens, and the modes that nats-server gives its files depend on its version.
+      // The stored Steppe log contains tokens, and nats-server's own file modes depend on its version.
       await chmod(folder, 0o700);
-      // A version that is too old for a cluster may reject these options.
+      // A nats-server that is too old for clustering may reject the ping options.
       const pings = routes !== undefined && natsClusterWarning(await inspectNatsServer(binary)) === undefined;
       const access = password !== undefined && {
         authorization: { user: NATS_USER, password, timeout: LOGIN_TIMEOUT_S },
       };
       const user = routes?.listener === undefined ? NATS_USER : encodeURIComponent(id);
       const login = password === undefined ? user : `${user}:${password}`;
-      // In the file, because a command line would show the password to every user.
+      // Routes go in the configuration file, because a command line would show the password to every user.
       const cluster = routes && {
         name: region,
         listen: `${routes.bind.host}:${portOf(routes)}`,
@@ -64,10 +64,13 @@ export function natsProgram(setup: NatsSetup): Program {
   };
 }
 
-/** A route begins with CONNECT, which has the user of its URL. NATS accepts only one user, so the proxy replaces it. */
+/**
+ * Identifies the calling node by the user name in the route's CONNECT message, which comes from the route URL. NATS
+ * accepts only one user, so the name is then replaced with `NATS_USER`.
+ */
 async function routeCaller(socket: Socket): Promise<string> {
   const { user, ...others } = JSON.parse(String(await readLine(socket)).slice("CONNECT ".length));
-  // Such a route would escape partitions, and is not needed: every node is given a route to every other.
+  // An anonymous route would escape partitions, and is not needed: every node is given a route to every other.
   if (typeof user !== "string" || user === NATS_USER) throw new Error("the route does not name its node");
   socket.unshift(Buffer.from(`CONNECT ${JSON.stringify({ ...others, user: NATS_USER })}\r\n`));
   return user;

@@ -12,7 +12,7 @@ import { ProcessLinks } from "./process-links.ts";
 const folder = mkdtempSync(join(tmpdir(), 'steppe "listeners" & 100% '));
 const client = join(folder, "client.cjs");
 writeFileSync(client, `require("net").connect(process.argv[2], "127.0.0.1").pipe(process.stdout)`);
-/** It speaks first, as NATS does. */
+/** A server that sends data before the client does, like NATS. */
 const server: Server = createServer((socket) => socket.end("hello")).listen(0, "127.0.0.1");
 await once(server, "listening");
 const target = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };

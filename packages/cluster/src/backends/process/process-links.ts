@@ -17,8 +17,8 @@ export class ProcessLinks extends LinkProxy {
   #gateway: Promise<number> | undefined;
 
   /**
-   * `folder` gets a file for each proxy listener, named by its port, that holds the gateway's port. Agents read it for
-   * every connection, so they find listeners that open later, and the gateway of a new daemon.
+   * For each proxy listener, `folder` gets a file that is named after the listener's port and contains the gateway's
+   * port. Agents read the file on every connection, so they find listeners that open later, and a new daemon's gateway.
    */
   constructor(folder: string) {
     super("127.0.0.1");
@@ -34,9 +34,9 @@ export class ProcessLinks extends LinkProxy {
     return listener;
   }
 
-  /** `env`, plus what makes an agent identify itself as `caller`. */
+  /** Returns `env` with the preload added that makes an agent identify itself as `caller`. */
   async environment(caller: string, env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
-    // The bundled file also in a checkout, because stripping types would slow every agent's start.
+    // Use the bundled file even in a checkout, because stripping types would slow every agent's start.
     const preload = pathToFileURL(join(await bundleFolder(), "caller-preload.js"));
     preload.search = String(new URLSearchParams({ caller, listeners: this.#folder }));
     const { NODE_OPTIONS = "" } = { ...process.env, ...env };

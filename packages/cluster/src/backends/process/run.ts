@@ -1,4 +1,4 @@
-// One run of a program. It logs to a file and shares no pipe with its parent, so it can outlive it and be adopted.
+// One run of a program. The process logs to a file, not a pipe, so it can outlive its parent and be adopted.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, writeFileSync } from "node:fs";
@@ -20,7 +20,7 @@ export class Run {
   readonly saved: SavedRun;
   readonly log: LogReader;
   readonly exited: Promise<void>;
-  /** How it exited; undefined while it runs. */
+  /** How the process exited; undefined while it runs. */
   exit: string | undefined;
   readonly #child: ChildProcess | undefined;
 
@@ -38,8 +38,8 @@ export class Run {
     const fifo = openFifo(folder);
     const log = openSync(logFile, "a", 0o600);
     try {
-      // A terminal's signals must not reach it. A daemon has no terminal, and its processes stay in its session: Linux
-      // divides the processors among sessions first, so a low priority counts only within one.
+      // Detach the child so that terminal signals do not reach it. A daemon has no terminal, and keeps children in its
+      // session: Linux divides CPU time among sessions first, so a low priority has effect only within a session.
       const child = spawn(command, args, {
         stdio: [fifo?.fd ?? "ignore", log, log],
         env: withoutYarnHooks({ ...process.env, ...env }),

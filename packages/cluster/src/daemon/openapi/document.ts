@@ -9,7 +9,7 @@ cluster with access control requires its management token. The same port is an H
 type Content = Readonly<Record<string, Schema>>;
 
 export interface RouteDescription<Query extends string = string> {
-  /** Generated clients name their methods by it. */
+  /** The OpenAPI `operationId`, after which generated clients name their methods. */
   readonly id: string;
   readonly summary: string;
   readonly query?: Readonly<Record<Query, Schema | Optional>>;

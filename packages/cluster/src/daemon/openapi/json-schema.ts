@@ -1,4 +1,4 @@
-// Builders of JSON Schemas, with which the compiler checks a schema's fields against a type.
+// JSON Schema builders that let the compiler check a schema's fields against a TypeScript type.
 
 export type Schema = Readonly<Record<string, unknown>> & { readonly optional?: never };
 

@@ -1,4 +1,5 @@
-// The bodies of the control API. Those of operations come from their table, and the compiler checks the others' fields.
+// The schemas of the control API's bodies. Operation schemas are generated from `OPERATIONS`. The compiler checks the
+// fields of the other schemas against their types.
 import type { ContainerSettings, NetworkSettings, Performed } from "../../base-cluster.ts";
 import type { DiskHit, FileDamage } from "../../disks/disks.ts";
 import type { Fault } from "../../faults/active-faults.ts";
@@ -35,7 +36,7 @@ const WRITE_COUNTS: Fields<WriteCounts> = {
   unchecked: described("The region is unavailable, or there is no evidence either way.", INTEGER),
 };
 
-/** By name. */
+/** All component schemas of the OpenAPI document, by name. */
 export function schemas(): Record<string, Schema> {
   const mapping = Object.fromEntries(OPERATION_KINDS.map((kind) => [kind, ref(nameOf(kind)).$ref]));
   return {
@@ -50,7 +51,7 @@ export function schemas(): Record<string, Schema> {
   };
 }
 
-/** `ApiDelayOperation` for `api-delay`. */
+/** The name of an operation's schema, such as `ApiDelayOperation` for `api-delay`. */
 function nameOf(kind: OperationKind): string {
   return `${kind.replace(/(?:^|-)(\w)/g, (_, letter: string) => letter.toUpperCase())}Operation`;
 }

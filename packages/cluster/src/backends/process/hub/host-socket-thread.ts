@@ -1,4 +1,5 @@
-// Stays in the host's network namespace, to which the hub cannot return, and creates a socket there for each message.
+// This thread stays in the host's network namespace, to which the hub's main thread cannot return, and creates sockets
+// there on request.
 import { parentPort } from "node:worker_threads";
 import { inetSocket, type Protocol } from "../../../network/linux.ts";
 

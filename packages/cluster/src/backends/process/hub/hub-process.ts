@@ -1,5 +1,5 @@
-// The program of the hub. It owns a network namespace with a bridge and the emulator, and one for each of the cluster's
-// processes. None has an interface in the host's network, and all end with the last process that uses them.
+// The entry point of the hub. The hub owns one network namespace with a bridge and the emulator, and one per cluster
+// process. No namespace has an interface in the host's network, and each disappears with its last process.
 import { execFileSync } from "node:child_process";
 import { getServers } from "node:dns";
 import { once } from "node:events";
@@ -30,7 +30,7 @@ import {
 const BRIDGE = "bridge0";
 const ADDRESS = `${SUBNET}.0.1`;
 const LOOPBACK = "127.0.0.1";
-/** For SSH, HTTP and HTTPS the hub is a transparent proxy to the world outside, as for artifact downloads. */
+/** The hub transparently proxies outbound SSH, HTTP and HTTPS, for example for artifact downloads. */
 const OUTBOUND_PORTS = [22, 80, 443];
 const UNDO_DIVERSION = ["rule add pref 0 lookup local", "rule del pref 1", "rule del pref 2"];
 const NAME_SERVERS = [...new Set(getServers())].filter((it) => isIPv4(it) && it !== "0.0.0.0" && !isOnNetwork(it));
@@ -38,7 +38,7 @@ const NAME_SERVERS = [...new Set(getServers())].filter((it) => isIPv4(it) && it 
 const secret = process.env[SECRET_VARIABLE];
 if (!secret) throw new Error(`${SECRET_VARIABLE} is not set`);
 const members = new Map<string, Member & Attached>();
-/** `namespace port` for each port of the host that is forwarded. */
+/** The host ports already forwarded into a namespace, as "NAMESPACE PORT" keys. */
 const forwarded = new Set<string>();
 const inOrder = createMutex();
 const diskServer = new DiskServer();
@@ -49,7 +49,7 @@ let emulator: Emulator | undefined;
 const commands: Commands = {
   attach: (machine, isStarting) => inOrder(() => attach(machine, isStarting)),
   unplug: (machines) => inOrder(async () => void (await setSilence(machines, "unplugged"))),
-  // A machine may have started again meanwhile.
+  // Skips machines that have restarted since `unplug`.
   mute: (machines) =>
     inOrder(() =>
       setSilence(
@@ -66,13 +66,14 @@ const commands: Commands = {
   impairDisks: (rules, halting) => diskServer.impair(rules, halting),
 };
 
-// These two are created before the hub leaves the host's namespace.
+// The socket thread and the control port must be created before the hub leaves the host's network namespace.
 const hostSocket = startHostSockets();
 const control = createControlPort({ secret, commands, mayReach: isOnNetwork });
 await once(control.listen(0, LOOPBACK), "listening");
 
 const hub: Member = { id: undefined, address: ADDRESS, mac: macOf(ADDRESS), namespace: createNamespace() };
-// A new namespace copies the host's settings. The kernel must neither route the steered packets nor spend time on a firewall.
+// A new namespace inherits the host's settings. The kernel must neither route the packets that are redirected to the
+// emulator, nor spend time on firewall rules.
 setKernel("ipv4/ip_forward", 0);
 setKernel("bridge/bridge-nf-call-iptables", 0);
 // The last route makes the hub accept connections to any address outside the network.
@@ -93,7 +94,10 @@ async function attach(machine: Machine, isStarting: boolean): Promise<Attached> 
   return member;
 }
 
-/** Resolves with false if orphaned sockets remain. A real machine has a new kernel, but spared programs keep this namespace. */
+/**
+ * Sets or ends the machines' silence. A real reboot forgets all connections, but the namespace is kept for programs
+ * that the fault spares, so connections are cleared explicitly. Resolves with false if orphaned sockets remain.
+ */
 async function setSilence(machines: readonly string[], silence: Member["silence"]): Promise<boolean> {
   let hasOrphans = false;
   for (const [id, member] of members) {
@@ -109,7 +113,7 @@ async function setSilence(machines: readonly string[], silence: Member["silence"
   return !hasOrphans;
 }
 
-/** The lines for `ip` that send packets for the namespace's own address through its interface, where they can be dropped. */
+/** `ip` commands that route packets for the namespace's own address via its interface, where they can be dropped. */
 function divertOwnAddress(address: string): string[] {
   return [`rule add pref 1 iif lo to ${address} lookup main`, "rule add pref 2 lookup local", "rule del pref 0"];
 }
@@ -147,12 +151,15 @@ async function openOutbound(): Promise<void> {
   await resolveNamesIn(hub.namespace);
 }
 
-/** The host's name servers may be on its loopback, so each namespace has their addresses itself. */
+/**
+ * Forwards DNS queries to the host. The host's name servers may be on loopback, so each namespace listens on their
+ * addresses itself.
+ */
 async function resolveNamesIn(namespace: string): Promise<void> {
   for (const address of NAME_SERVERS) await forwardDns(socketsIn(namespace), address, hostSocket);
 }
 
-/** The emulator starts when it is first needed, so that the cluster starts sooner. */
+/** Applies the current rules. The emulator starts lazily, so that the cluster starts sooner. */
 async function steer(): Promise<void> {
   const isNeeded = rules.length > 0 || latency !== undefined || [...members.values()].some(({ silence }) => silence);
   if (emulator === undefined && !isNeeded) return;
@@ -161,7 +168,7 @@ async function steer(): Promise<void> {
   emulator.apply([hub, ...members.values()], rules);
 }
 
-/** Enters it, and returns its path. */
+/** Creates and enters a network namespace, and returns its path. */
 function createNamespace(): string {
   const path = `/proc/${process.pid}/fd/${enterNewNamespace()}`;
   // Link-local IPv6 addresses would be a way around the faults.
@@ -169,7 +176,7 @@ function createNamespace(): string {
   return path;
 }
 
-/** The lines for `ip` that give a namespace its addresses. */
+/** `ip` commands that give a namespace its addresses. */
 function setUp(device: string, address: string): string[] {
   return [
     `address add ${address}/16 broadcast + dev ${device}`,
@@ -184,7 +191,7 @@ function ip(...lines: readonly string[]): void {
   execFileSync("ip", ["-batch", "-"], { input: `${lines.join("\n")}\n`, env, stdio: "pipe" });
 }
 
-/** Does nothing if the kernel lacks the feature. */
+/** Sets a network sysctl. Does nothing if the kernel lacks the setting. */
 function setKernel(setting: string, value: number): void {
   if (existsSync(`/proc/sys/net/${setting}`)) writeFileSync(`/proc/sys/net/${setting}`, String(value));
 }

@@ -1,5 +1,5 @@
-// The network of a cluster of processes that has the `network` option. Its processes connect to each other directly, so
-// the hub's emulator carries out `cut` and `slow` too. With `lossyDisks`, the hub also has a mount namespace, in which it
+// The network of a cluster of processes with the `network` option. The processes connect to each other directly, so the
+// hub's emulator also implements `cut` and `slow`. With `lossyDisks`, the hub also has a mount namespace, in which it
 // serves the processes' disks.
 //
 //   client -> API proxy -> hub -> agent      process -> bridge -> process      host -> hub -> task
@@ -22,12 +22,12 @@ import { Run, type SavedRun } from "../run.ts";
 import { type Commands, type Machine, SECRET_VARIABLE, STARTED } from "./protocol.ts";
 import { checkFuse, checkPlatform, explainFailure, explainMountFailure } from "./requirements.ts";
 
-/** A stored format: what is needed to adopt a hub. */
+/** The data that a new daemon needs to adopt a running hub. A stored format. */
 export interface SavedHub {
   readonly process: SavedRun;
   readonly port: number;
   readonly secret: string;
-  /** The path of its network namespace. /proc/PID/ns/net will not do, since the hub enters the others for moments. */
+  /** The path of the hub's network namespace. /proc/PID/ns/net is unreliable, since the hub briefly enters others. */
   readonly namespace: string;
 }
 
@@ -45,12 +45,12 @@ interface Running {
 }
 
 const START_TIMEOUT_MS = 60_000;
-/** Root needs no user namespace, in which it could not run tasks as other users. */
+/** Root skips the user namespace: it needs none, and could not run tasks as other users inside one. */
 const IS_ROOT = process.getuid?.() === 0;
 
 /** @internal */
 export class Hub implements Links {
-  /** Called if the hub exits by itself, which cuts all processes off for good. */
+  /** Called if the hub exits unexpectedly, which permanently disconnects all processes. */
   onFailure = (): void => {};
   onWarning = (_text: string): void => {};
   readonly #setup: HubSetup;
@@ -68,20 +68,20 @@ export class Hub implements Links {
     return this.#current?.saved;
   }
 
-  /** Starts the hub unless it runs. Rejects with the remedy if this machine cannot have one. */
+  /** Starts the hub unless it is running. If this machine cannot run a hub, the error suggests a remedy. */
   start(): Promise<void> {
     return this.#inOrder(async () => {
       if (this.#current === undefined) await this.#spawn();
     });
   }
 
-  /** The start of a command line that runs a program in the machine's namespace, even while the machine is down. */
+  /** The command prefix that runs a program in the machine's namespace, even while the machine is down. */
   async commandIn(machine: Machine): Promise<readonly string[]> {
     await this.start();
     return this.launcher((await this.#running.client.call("attach", machine, false)).namespace);
   }
 
-  /** Gives a machine that starts its namespace and its `disks`. `launcher` is the start of its process's command line. */
+  /** Sets up the namespace and `disks` of a starting machine. `launcher` is the command prefix for its process. */
   async attach(
     machine: Machine,
     disks: readonly Disk[],
@@ -109,7 +109,7 @@ export class Hub implements Links {
     return this.#running.client.call("changeDisks", disks, change);
   }
 
-  /** Default: the hub's own namespace, which is outside every fault. */
+  /** The command prefix that runs a program in `namespace`. Default: the hub's namespace, which no fault affects. */
   launcher(namespace: string = this.#running.saved.namespace): string[] {
     const user = IS_ROOT ? [] : [`--user=/proc/${this.#running.saved.process.pid}/ns/user`, "--preserve-credentials"];
     return ["nsenter", ...user, `--net=${namespace}`, "--"];
@@ -135,7 +135,7 @@ export class Hub implements Links {
     return await this.#running.client.connect(host, port);
   }
 
-  /** The signal is sent synchronously. */
+  /** Sends SIGKILL synchronously, and resolves once the hub has exited. */
   async kill(): Promise<void> {
     const run = this.#current?.run;
     this.close();
@@ -143,7 +143,7 @@ export class Hub implements Links {
     await run?.exited;
   }
 
-  /** The hub keeps running. */
+  /** Disconnects from the hub, which keeps running. */
   close(): void {
     this.#isClosed = true;
     this.#current = undefined;
@@ -164,7 +164,7 @@ export class Hub implements Links {
     if (lossyDisks) checkFuse();
     checkPlatform();
     mkdirSync(reserveEntry(folder, HUB_ENTRY), { recursive: true });
-    // With the user's own ID, the hub keeps its capabilities in the namespace, but agents and tasks have none.
+    // Map the user to their own ID instead of root, so that the hub has capabilities, but agents and tasks do not.
     const user = IS_ROOT ? [] : ["unshare", "--user", "--map-current-user", "--keep-caps"];
     const mounts = lossyDisks ? ["unshare", "--mount", "--propagation=slave"] : [];
     const program = [...(await nodeWithFfi()), join(await bundleFolder(), "hub-process.js")];

@@ -6,7 +6,7 @@ import type { Endpoint, Program } from "../local-process.ts";
 import type { Hub } from "./hub.ts";
 import { AGENT_HTTP, DEVICE, type Machine, SUBNET } from "./protocol.ts";
 
-/** The first is the `rpc` address. NATS has a second port for its peers. */
+/** Each role's listening ports. The first is for the `rpc` address; NATS has a second for its peers. */
 const PORTS: Readonly<Record<Role, readonly number[]>> = {
   nats: [4222, 6222],
   server: [4647],
@@ -15,7 +15,7 @@ const PORTS: Readonly<Record<Role, readonly number[]>> = {
 };
 const NUMBER_MAX = 254;
 
-/** The engine's containers would be on the host's network, where nothing reaches them and no fault applies. */
+/** Disables container drivers: their containers would be on the host's network, unreachable and immune to faults. */
 export const CLIENT_CONFIG: AgentConfig = {
   client: { network_interface: DEVICE, options: { "driver.denylist": "docker,podman" } },
 };
@@ -23,7 +23,10 @@ export const CLIENT_CONFIG: AgentConfig = {
 type Named = Pick<ClusterProcess, "id" | "region" | "role">;
 type Regions = readonly { readonly name: string; readonly processes: readonly ClusterProcess[] }[];
 
-/** Its address follows from its position, which never changes. A process that is not listed yet comes next. */
+/**
+ * Derives the address from the process's position in `regions`, which never changes. A process that is not listed yet
+ * gets the next position.
+ */
 export function machineOf({ id, region, role }: Named, regions: Regions): Machine {
   const regionIndex = regions.findIndex(({ name }) => name === region);
   const processes = regions[regionIndex]?.processes ?? [];
@@ -35,7 +38,7 @@ export function machineOf({ id, region, role }: Named, regions: Regions): Machin
   }
   // Steppe's own connections all end at a server or a NATS node.
   const controlPorts = role === "server" || role === "nats" ? PORTS[role].map((port) => [port, id]) : [];
-  // Only its own region's, or they would be a way around a partition.
+  // A node can reach only its own region's API proxies. Other regions' proxies would bypass a partition.
   const apis = role === "client" ? processes.filter(({ http }) => http !== "") : [];
   return {
     id,
@@ -50,7 +53,7 @@ export function endpointsOf(role: Role, host: string): Endpoint[] {
   return PORTS[role].map((port) => ({ address: `${host}:${port}`, bind: { host, port } }));
 }
 
-/** Overrides the user's configuration, whose HTTP address applies to the API proxy. */
+/** The agent's listening addresses. They override the user's configuration, whose HTTP address the API proxy uses. */
 export function listenConfig({ bind }: Endpoint): AgentConfig {
   return { addresses: { http: AGENT_HTTP.host, rpc: bind.host }, ports: { http: AGENT_HTTP.port, rpc: bind.port } };
 }

@@ -1,4 +1,4 @@
-// Forwarding between network namespaces, by sockets that were created in each.
+// Forwards TCP and DNS between two network namespaces, using a socket created in each.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer, Socket } from "node:net";
@@ -12,10 +12,10 @@ export type SocketSource = (protocol: Protocol) => number | Promise<number>;
 /** Thousands of blocking queries may connect at once. The system lowers this to its own limit. */
 const BACKLOG = 65_535;
 const DNS_PORT = 53;
-/** As long as a resolver waits by default. */
+/** Matches a resolver's default timeout. */
 const DNS_TIMEOUT_MS = 5_000;
 
-/** Listens at `address`, where port 0 is any free one, and resolves with the port. A client without a target is closed. */
+/** Listens at `address` (port 0: any free port), and resolves with the port. Closes connections that have no target. */
 export async function forwardTcp(
   from: SocketSource,
   address: Target,
@@ -53,7 +53,7 @@ async function ask(fd: number, nameServer: string, query: Buffer): Promise<Buffe
   return answer;
 }
 
-/** The query as a response with the code SERVFAIL, so that a lookup on a host without a network fails at once. */
+/** Builds a SERVFAIL response to the query, so that a lookup on an offline host fails at once. */
 function serverFailure(query: Buffer): Buffer {
   return Buffer.concat([query.subarray(0, 2), Buffer.from([0x81, 0x82]), query.subarray(4)]);
 }

@@ -1,4 +1,4 @@
-// What a cluster of processes and its hub agree on.
+// The protocol between a cluster of processes and its hub.
 import type { Disk, DiskChange, DiskReply, DiskRule, RuleHit } from "../../../disks/disks.ts";
 import type { Rule } from "../../../links/rules.ts";
 import type { Station } from "../../../network/forwarder.ts";
@@ -9,34 +9,40 @@ export const STARTED = "hub started";
 /** The first two bytes of every address. The third is the region's number, and the fourth the process's. */
 export const SUBNET = "10.77";
 export const DEVICE = "eth0";
-/** Where an agent serves HTTP in its namespace. 127.0.0.1 has the API addresses that the host knows. */
+/** Where an agent serves HTTP in its namespace. 127.0.0.1 is left free for the API ports forwarded to the host. */
 export const AGENT_HTTP = { host: "127.0.0.2", port: 4646 } as const;
 
 export interface Machine extends Pick<Station, "address" | "controlPorts"> {
   readonly id: string;
-  /** The ports of the host's 127.0.0.1 that work in its namespace too. */
+  /** Ports on the host's 127.0.0.1 that are also reachable from the machine's namespace. */
   readonly hostPorts: readonly number[];
-  /** The port of its own API proxy, which works in the hub's namespace too. Undefined if it has no HTTP API. */
+  /** The port of the machine's API proxy, also reachable from the hub's namespace. Undefined without an HTTP API. */
   readonly apiPort: number | undefined;
 }
 
 export interface Attached {
-  /** The path of its network namespace. */
+  /** The path of the machine's network namespace. */
   readonly namespace: string;
-  /** The port of the host's 127.0.0.1 that leads to its agent's HTTP API; 0 if it has none. */
+  /** The port on the host's 127.0.0.1 that is forwarded to the agent's HTTP API; 0 without an HTTP API. */
   readonly httpPort: number;
 }
 
 export interface Commands {
-  /** Creates the machine's namespace, unless it has one. `isStarting` ends its silence. */
+  /** Creates the machine's namespace, unless it exists. With `isStarting`, also undoes `unplug` and `mute`. */
   attach(machine: Machine, isStarting: boolean): Promise<Attached>;
-  /** Before the kill of a power loss: no packet of these machines passes any more. */
+  /** Drops all packets of these machines. Called before a power loss kills their processes. */
   unplug(machines: readonly string[]): Promise<void>;
-  /** After that kill: the machines forget their connections, and are `muted`. Resolves with false if the kernel cannot forget. */
+  /**
+   * Called after a power loss has killed the processes. Destroys the machines' leftover connections, and from then on
+   * drops only their kernel's replies. Resolves with false if the kernel cannot destroy sockets.
+   */
   mute(machines: readonly string[]): Promise<boolean>;
-  /** As in `Links`. The hub of an earlier release tests nothing, and returns null. */
+  /**
+   * Replaces the rules, tests the `tested` rules with real packets, and resolves with the leaks found. The hub of an
+   * earlier release tests nothing, and returns null.
+   */
   setRules(rules: readonly Rule[], tested: readonly Rule[]): Promise<string[] | null>;
-  /** As in `DiskServer`. */
+  /** Calls `DiskServer.change`. */
   changeDisks(disks: readonly Disk[], change: DiskChange): Promise<DiskReply>;
   impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }

@@ -1,10 +1,10 @@
-// Why a machine cannot give processes their own network or lossy disks, and what to do about it.
+// Errors, with remedies, for a machine that does not support network namespaces or lossy disks.
 import { accessSync, constants } from "node:fs";
 
 const REFUSAL = "partition, degrade, latency and power-loss need network namespaces";
 const CONTAINERS = "run the cluster in containers (-docker, or ContainerCluster)";
 
-/** The first whose pattern occurs in the hub's output applies. */
+/** The first remedy whose pattern matches the hub's error applies. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/spawn unshare ENOENT|unshare: unrecognized option/, "Install util-linux 2.35 or newer"],
   [/spawnSync ip ENOENT/, "Install iproute2"],
@@ -37,7 +37,7 @@ export function explainMountFailure(cause: Error): Error {
   return new Error(`power-loss needs a FUSE mount, which could not be made (${cause.message}). ${remedy}.`, { cause });
 }
 
-/** `lines` is the output of a hub that exited at its start, and then how it exited. */
+/** `lines` is the output of a hub that failed to start, followed by its exit status. */
 export function explainFailure(lines: readonly string[]): Error {
   const reason = lines.find((line) => /^(\w*Error|unshare): /.test(line)) ?? lines.at(-1) ?? "";
   const remedy =
