@@ -14,14 +14,14 @@ export type RequestAction =
 export type RequestRule = RequestAction & {
   /** IDs such as `eu/server-1`. */
   readonly processes: readonly string[];
-  /** How many requests it hits, at all its processes together. Default: all, until it is removed. */
+  /** How many requests the rule affects, summed over its processes. Default: all, until the rule is removed. */
   readonly count?: number | undefined;
-  /** Only requests whose URL starts with this. */
+  /** Restricts the rule to requests whose URL has this prefix. */
   readonly path?: string | undefined;
 };
 
 type Entry = RequestRule & {
-  /** One cell, shared with the main thread: how many requests it has hit. */
+  /** The number of requests that the rule has affected, in a one-element array shared with the main thread. */
   readonly hits: Float64Array;
   readonly removal: AbortController;
 };
@@ -41,7 +41,7 @@ export class ApiFaults {
     this.#entries.delete(id);
   }
 
-  /** Delays add up. Removing one releases the requests that it holds. */
+  /** Waits for all matching delays in turn. Removing a delay rule releases the requests that wait for it. */
   async delay(agent: string, request: Head): Promise<void> {
     const delays = this.#matching(agent, request).filter((it) => it.action === "delay");
     for (const entry of delays) countHit(entry.hits);
@@ -50,7 +50,7 @@ export class ApiFaults {
     }
   }
 
-  /** A request counts for one failure only: the oldest that keeps it from the agent, or else a lost response. */
+  /** Picks at most one failure, and counts the hit: the oldest matching reset or rejection, or else a lost response. */
   takeFailure(agent: string, request: Head): RequestAction | undefined {
     const entries = this.#matching(agent, request);
     const entry =

@@ -39,7 +39,7 @@ async function api() {
     target,
     server,
     seen,
-    /** The status, or the error's code. Connections are kept alive. */
+    /** Resolves with the HTTP status, or with the error code. Connections are kept alive. */
     call: (method: string, path: string, body?: unknown, options?: RequestOptions) =>
       request(method, listener.url + path, body, options).then(
         ({ status }) => status,

@@ -1,5 +1,5 @@
-// A stable address in front of each HTTP API, at which the client's link can be broken. The proxy runs in a thread of
-// its own, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
+// Gives each agent's HTTP API a stable address, where faults between client and agent are injected. The proxy runs in
+// its own thread, because a test may block its event loop on a client, as with `execFileSync("nomad")`.
 
 import { Worker } from "node:worker_threads";
 import { joinAddress } from "@steppe/model/address";
@@ -20,7 +20,7 @@ export interface ApiListener {
   /** `http://host:port`. */
   readonly url: string;
   readonly port: number;
-  /** Where the agent listens now. Undefined, as at first: connections are refused, and the port stays reserved. */
+  /** Sets the agent's address. Initially, and with undefined, the port stays reserved but refuses connections. */
   forwardTo(target: ApiTarget | undefined): Promise<void>;
 }
 
@@ -106,9 +106,9 @@ export class ApiProxy {
   }
 
   #start(): Worker {
-    // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
+    // The thread's file has the same extension as this file: `.ts` in the sources, `.js` in a build.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-    // Without the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
+    // The thread must not inherit the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
     const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {} };
     const thread = new Worker(new URL(`./proxy-thread.${extension}`, import.meta.url), options);
     return thread.on("message", (message: Reply | { readonly write: ApiWrite }) => {

@@ -1,4 +1,4 @@
-// What the proxy reports of a client's write. It may be stored, so tokens and contents are left out here.
+// The proxy's record of a client's write. Records may be stored, so they omit tokens and payloads.
 import { createHash, type Hash } from "node:crypto";
 import { unzipSync } from "node:zlib";
 import type { Head } from "./http-messages.ts";
@@ -7,7 +7,7 @@ import type { Head } from "./http-messages.ts";
 export type BodySummary = Readonly<Record<string, unknown>>;
 
 export interface ApiWrite {
-  /** The agent that it was sent to, such as `eu/server-1`. */
+  /** The agent that received the write, such as `eu/server-1`. */
   readonly part: string;
   readonly method: string;
   /** Path and query. */
@@ -29,18 +29,18 @@ export interface ApiWrite {
 }
 
 const BODY_MAX = 1024 * 1024;
-/** The API reads field names in any case. */
+/** The body fields that a summary keeps. Case-insensitive, like the API. */
 const FIELDS =
   /^(Name|Type|Path|Namespace|Region|IdempotencyToken|(Job|Eval|DispatchedJob|Accessor|QueuedWrite)?ID|\w*Index)$/i;
 const SECRET_PARAMETER = /(?<!idempotency_)token|secret/i;
-/** These take a body, and change nothing. */
+/** Endpoints that are called with PUT or POST but change nothing, so they do not count as writes. */
 const QUERIES = /^\/v1\/(jobs\/(parse|statuses)|validate\/job|search(\/fuzzy)?|job\/[^?]+\/plan)(\?|$)/;
 
 export function isWrite({ words: [method = "", url = ""] }: Head): boolean {
   return method === "DELETE" || (["PUT", "POST", "PATCH"].includes(method) && !QUERIES.test(url));
 }
 
-/** Follows one write through the proxy. */
+/** Records one write's request and response as they pass through the proxy. */
 export class WriteRecorder {
   readonly #agent: string;
   readonly #head: Head;
@@ -111,7 +111,7 @@ function jobSummary(job: object): BodySummary {
   return { ...publicFields(job), ...(names.length > 0 && { Regions: names }) };
 }
 
-/** The API ignores the case of field names. */
+/** Looks up a field case-insensitively, as the API does. */
 export function field(value: unknown, name: string): unknown {
   return Object.entries(value ?? {}).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];
 }

@@ -5,7 +5,7 @@ async function* inPieces(text: string, size: number): AsyncGenerator<Buffer> {
   for (let at = 0; at < text.length; at += size) yield Buffer.from(text.slice(at, at + size));
 }
 
-/** Each message's URL and content, and all bytes as a proxy would pass them on. */
+/** `found` has each message's URL and content. `passed` has all bytes that a proxy would forward. */
 async function read(text: string, size: number) {
   const reader = new MessageReader(inPieces(text, size));
   let [found, passed] = ["", ""];

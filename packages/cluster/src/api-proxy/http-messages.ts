@@ -15,9 +15,9 @@ export interface Chunk {
   readonly isContent: boolean;
 }
 
-/** Twice what an agent accepts. */
+/** The maximum size of a message head in bytes: twice an agent's own limit. */
 const HEAD_MAX = 256 * 1024;
-/** A first line, or as much of one as has arrived. TLS records and websocket frames do not match. */
+/** Matches a complete or partial HTTP/1 start line. TLS records and websocket frames do not match. */
 const FIRST_LINE = /^[\r\n]*(?:$|[A-Z][^\n]*$|HTTP\/1\.|[A-Z-]+ [^ ]+ HTTP\/1\.\d\r\n)/;
 
 export class MessageReader {
@@ -39,7 +39,7 @@ export class MessageReader {
     return undefined;
   }
 
-  /** The body that follows `head`; `defaultLength` applies if that gives none. Throws `Truncated` if it ends early. */
+  /** Reads a body, of `defaultLength` unless the headers give a length. Throws `Truncated` if it ends early. */
   body({ headers }: Head, defaultLength: number): AsyncIterable<Chunk> {
     if (/chunked$/i.test(headers.get("transfer-encoding") ?? "")) return this.#chunks();
     return this.#content(Number(headers.get("content-length") ?? defaultLength));
@@ -93,7 +93,7 @@ export class MessageReader {
   }
 }
 
-/** A body stopped before its end. */
+/** The stream ended in the middle of a body. */
 export class Truncated extends Error {}
 
 function parseHead(bytes: Buffer): Head {

@@ -23,7 +23,7 @@ interface Exchange {
   onEnd?: () => void;
 }
 
-/** A client's connection, and the one to the agent that belongs to it. */
+/** A client's connection to the proxy, paired with the proxy's upstream connection to the agent. */
 export class ProxyConnection {
   readonly ended: Promise<unknown>;
   readonly #client: Socket;
@@ -134,7 +134,7 @@ export class ProxyConnection {
   }
 }
 
-/** Resolves when the socket has taken the bytes, or has closed. */
+/** Resolves when the bytes are written, or the socket has closed. */
 async function send(socket: Socket, bytes: Buffer): Promise<void> {
   if (socket.writable) await new Promise((resolve) => socket.write(bytes, resolve));
 }

@@ -1,4 +1,4 @@
-// The thread behind `ApiProxy`. It carries out calls one at a time, and replies to each in order.
+// The worker thread of `ApiProxy`. Handles calls one at a time, and replies in order.
 import { on, once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";
@@ -55,7 +55,8 @@ async function forward(agent: string, target: Target | undefined): Promise<void>
   const { server, host, port } = listeners.get(agent) as Listener;
   if (target === undefined) return void server.close();
   server.removeAllListeners("connection").on("connection", (client) => {
-    // An agent on all addresses checks the Host header only over loopback, so it is called where the client called.
+    // Connect to the address that the client used: an agent bound to all addresses checks the Host header only on
+    // loopback connections.
     const agentHost = (["0.0.0.0", "::"].includes(target.host) && client.localAddress) || target.host;
     const connection = new ProxyConnection(client, { agent, target: { ...target, host: agentHost }, faults, onWrite });
     connections.add(connection);

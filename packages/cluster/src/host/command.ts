@@ -1,4 +1,4 @@
-// The programs and files of this installation of Steppe, be it a checkout or a package.
+// Locates the programs and files of this Steppe installation, which is a checkout or a package.
 import { execFile } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
@@ -14,7 +14,7 @@ const CHECKOUT = join(import.meta.dirname, "../../../..");
 
 let found: Promise<readonly string[]> | undefined;
 
-/** The command line of `steppe`. A checkout is bundled first, because a bundle starts with half the work. */
+/** The command line of `steppe`. A checkout is bundled first, because a bundle halves the cost of startup. */
 export function steppeCommand(): Promise<readonly string[]> {
   found ??= findCommand();
   return found;
@@ -59,7 +59,7 @@ async function findNode(...args: readonly string[]): Promise<string> {
   return (await finding).stdout.trim();
 }
 
-/** Bundles the sources of a checkout, unless that was done since they last changed. */
+/** Bundles a checkout's sources, unless an up-to-date bundle exists. Resolves with the path of `steppe.js`. */
 async function built(root: string): Promise<string> {
   const all = join(root, ".cache/built");
   const folder = join(all, digestOf(root));
@@ -73,7 +73,7 @@ async function built(root: string): Promise<string> {
   return join(folder, "steppe.js");
 }
 
-/** Keeps the bundles of the last day, because processes may still run from them. */
+/** Deletes bundles older than a day. Processes may still be running from newer bundles. */
 async function removeOld(folder: string): Promise<void> {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   const old = names.map((name) => join(folder, name)).filter((path) => statSync(path).mtimeMs < Date.now() - DAY_MS);
@@ -89,7 +89,7 @@ function digestOf(root: string): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-/** Not `readdirSync`'s own recursion, which calls `stat` for each entry and descends into `node_modules`. */
+/** Avoids `readdirSync`'s `recursive` option, which calls `stat` for each entry and descends into `node_modules`. */
 function sourcesIn(root: string, folder: string): string[] {
   return readdirSync(`${root}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
     const name = `${folder}/${entry.name}`;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { dockerWith, pauseContainer, streamDocker } from "./docker.ts";
 
-// Like a CLI whose engine hangs: it ignores SIGTERM, and a plugin of its own keeps its output open.
+// A fake `docker` whose engine hangs: it ignores SIGTERM, and a child process keeps its output open, as a plugin would.
 const folder = mkdtempSync(join(tmpdir(), "steppe-docker-"));
 writeFileSync(join(folder, "docker"), "#!/bin/sh\ntrap '' TERM\nwhile echo waiting; do sleep 0.05; done &\nwait\n", {
   mode: 0o755,
@@ -21,7 +21,7 @@ test("a stream that never ends rejects at its deadline", async () => {
   await expect(streaming).rejects.toThrow("docker pull did not finish within 0.1 s");
 });
 
-/** A CLI whose first calls fail with the message. */
+/** A fake `docker` whose first `failures` calls fail with `message`. */
 function failingDocker(failures: number, message: string) {
   const bin = mkdtempSync(join(folder, "failing-"));
   const script = `echo >>"$0.calls"\n[ $(wc -l <"$0.calls") -gt ${failures} ] || { echo "${message}" >&2; exit 1; }`;

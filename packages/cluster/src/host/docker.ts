@@ -1,10 +1,10 @@
-// The engine is reached only through its CLI, which knows the user's contexts and credentials. An engine that hangs
-// would hang its caller, so every call has a deadline.
+// The Docker engine is reached only through its CLI, which knows the user's contexts and credentials. An engine that
+// hangs would hang its caller, so every call has a deadline.
 import { type ChildProcessByStdio, execFile, execFileSync, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 
 export interface DockerOptions {
-  /** More variables for the CLI: `--env NAME` passes one to a container without showing it in the process list. */
+  /** Extra environment variables. `--env NAME` passes one to a container without showing it in the process list. */
   readonly env?: NodeJS.ProcessEnv;
   /** Default: 2 minutes, which is enough for a busy engine to create or remove thirty containers. */
   readonly timeoutMs?: number;
@@ -36,7 +36,7 @@ export async function dockerLines(...args: readonly string[]): Promise<string[]>
   return linesOf(await docker(...args));
 }
 
-/** For exit handlers. */
+/** A synchronous `dockerLines`, for exit handlers. */
 export function dockerLinesSync(args: readonly string[], input: Buffer | string = ""): string[] {
   return linesOf(execFileSync("docker", args, { ...limits({}), input, encoding: "utf8", stdio: "pipe" }).trim());
 }
@@ -60,7 +60,7 @@ export async function streamDocker(
   return (await Promise.all([exited, read(child)]))[0];
 }
 
-/** With cgroups v1, runc gives up on a container that waits too long for a processor, and leaves it running. */
+/** Retries, because with cgroups v1, runc gives up pausing a container that waits too long for a CPU. */
 export async function pauseContainer(
   container: string,
   options: DockerOptions = {},
@@ -81,16 +81,16 @@ export async function engineAddress(): Promise<string> {
 }
 
 export interface ContainerInspection {
-  /** `running`, `paused`, `exited` …, or `removed`. */
+  /** Docker's status, such as `running`, `paused` or `exited`; `removed` if the container does not exist. */
   readonly status: string;
   readonly exitCode: number;
   readonly pid: number;
   readonly startedAt: string;
-  /** When it last exited, even if it runs again; "0" if it never has. */
+  /** When the container last exited, even if it has since restarted; "0" if it never has. */
   readonly finishedAt: string;
-  /** The host's port for the one that the container publishes; 0 if it has none. */
+  /** The host port of the container's first published port; 0 if it publishes none. */
   readonly publishedPort: number;
-  /** `NAME=value`. */
+  /** Environment variables, as `NAME=value`. */
   readonly env: readonly string[];
 }
 
@@ -108,7 +108,7 @@ export async function inspect(container: string): Promise<ContainerInspection> {
   }
 }
 
-/** The engine's own records, without those of what has been removed. */
+/** The raw `docker inspect` records. Containers or volumes that no longer exist are skipped. */
 export async function inspectAll<T>(ids: readonly string[], kind: "container" | "volume" = "container"): Promise<T[]> {
   if (ids.length === 0) return [];
   try {

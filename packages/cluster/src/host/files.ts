@@ -40,7 +40,7 @@ export function isHeldOpen(fifo: string): boolean {
   }
 }
 
-/** Empty for what is missing, no directory, or another user's. */
+/** Lists a directory. Empty if the path is missing, is not a directory, or is unreadable. */
 export function namesIn(dir: string): string[] {
   try {
     return readdirSync(dir);

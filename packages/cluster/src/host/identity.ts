@@ -11,7 +11,7 @@ import { sendSignal } from "./process-table.ts";
 export interface Identity {
   readonly pid: number;
   readonly start: string;
-  /** Without /proc: a FIFO that only this process holds open. */
+  /** On systems without /proc: the path of a FIFO that only the identified process holds open, as a sign of life. */
   readonly fifo?: string | undefined;
 }
 
@@ -24,13 +24,16 @@ export function identify(pid: number): Identity {
   return { pid, start: startOf(pid) ?? "ended" };
 }
 
-/** Creates and opens the FIFO of an `Identity`. Polling adopted processes with `ps` would stall the proxies. */
+/**
+ * Creates and opens the FIFO for an `Identity`, on systems without /proc. The alternative, polling adopted processes
+ * with `ps`, would stall the proxies.
+ */
 export function openFifo(folder: string): { readonly path: string; readonly fd: number } | undefined {
   if (HAS_PROC) return undefined;
   const path = join(folder, `${randomUUID()}.fifo`);
   mkdirSync(folder, { recursive: true });
   execFileSync("mkfifo", [path]);
-  // GNU `mkfifo -m` needs /proc.
+  // Set the mode separately, because GNU `mkfifo -m` needs /proc.
   chmodSync(path, 0o600);
   return { path, fd: openSync(path, "r+") };
 }
@@ -55,7 +58,7 @@ export function signalProcess(identity: Identity, signal: NodeJS.Signals): void 
   sendSignal(identity.pid, signal);
 }
 
-/** Resolves with whether it ended in time. */
+/** Resolves with whether the process ended in time. */
 export async function untilEnded(identity: Identity, timeoutMs: number): Promise<boolean> {
   const deadline = performance.now() + timeoutMs;
   while (isRunning(identity) && performance.now() < deadline) await sleep(20);
@@ -66,7 +69,7 @@ export async function untilEnded(identity: Identity, timeoutMs: number): Promise
 export function onEnded(identity: Identity, listener: () => void): void {
   if (isRunning(identity)) {
     const timer = setInterval(() => {
-      // Running `ps` this often would stall the proxies, and a PID is not reused within so short a time.
+      // Without /proc, check only the PID. Polling `ps` would stall the proxies, and PIDs are not reused so fast.
       if (HAS_PROC ? isRunning(identity) : sendSignal(identity.pid, 0)) return;
       clearInterval(timer);
       listener();
@@ -74,7 +77,7 @@ export function onEnded(identity: Identity, listener: () => void): void {
   } else listener();
 }
 
-/** Undefined for a process that has ended, including a zombie. */
+/** The process's start time. Undefined if the process has ended or is a zombie. */
 function startOf(pid: number): string | undefined {
   if (!(pid > 0 && sendSignal(pid, 0))) return undefined;
   return HAS_PROC ? startFromProc(pid) : startFromPs(pid);
@@ -82,7 +85,7 @@ function startOf(pid: number): string | undefined {
 
 function startFromProc(pid: number): string | undefined {
   const stat = readProcessStat(pid);
-  // Ports and locks are held until the last thread has gone.
+  // A zombie with live threads counts as running, because it holds its ports and locks until the last thread exits.
   if (stat === undefined || (stat.state === "Z" && stat.threads <= 1)) return undefined;
   try {
     return `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${stat.startTicks}`;

@@ -5,7 +5,10 @@ import { orEmpty, output } from "./process-table.ts";
 
 const LISTEN = "0A";
 
-/** Whether something listens on the port, and on any address only these processes do. Finding them may be slow. */
+/**
+ * Whether the port has listeners, and all of them, on any address, belong to the processes from `findPids`. `findPids`
+ * may be slow, so it is called only if there is a listener.
+ */
 export function listensAlone(port: number, findPids: () => readonly number[]): boolean {
   const hasProc = existsSync("/proc/net/tcp");
   const listeners = hasProc ? listeningSockets(port) : listeningPids(port);
@@ -14,7 +17,7 @@ export function listensAlone(port: number, findPids: () => readonly number[]): b
   return listeners.every((it) => own.includes(it));
 }
 
-/** As the links in /proc/PID/fd name them. */
+/** The sockets that listen on the port, as `socket:[INODE]`, the format of the links in /proc/PID/fd. */
 function listeningSockets(port: number): string[] {
   const rows = ["tcp", "tcp6"].flatMap((table) =>
     orEmpty(() => readFileSync(`/proc/net/${table}`, "utf8")).split("\n"),
@@ -29,7 +32,7 @@ function openFiles(pid: number): string[] {
   return namesIn(`/proc/${pid}/fd`).map((fd) => orEmpty(() => readlinkSync(`/proc/${pid}/fd/${fd}`)));
 }
 
-/** For macOS. */
+/** The fallback for macOS, which has no /proc. */
 function listeningPids(port: number): string[] {
   return output("lsof", "-nPwt", `-iTCP:${port}`, "-sTCP:LISTEN").match(/\d+/g) ?? [];
 }

@@ -1,4 +1,4 @@
-// The addresses of proxy listeners. Their ports stay reserved while nothing listens, so that they outlast a restart.
+// Reserves ports for proxy listeners. A port stays reserved while nothing listens, so a restarted process keeps it.
 
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
@@ -21,8 +21,9 @@ export interface ReservedPort {
 }
 
 /**
- * Makes `server` listen on `port`, or on a free one if that is 0. No other cluster takes the port before `release`, even
- * while the server is closed: the UDP port of the same number is the lock, which the system frees if the process dies.
+ * Makes `server` listen on `port`, or on a free port if that is 0. No other cluster takes the port before `release`,
+ * even while the server is closed: the UDP port of the same number is the lock, which the system frees if the process
+ * dies.
  */
 export async function reservePort(server: Server, host: string, port: number): Promise<ReservedPort> {
   for (let attempt = 1; ; attempt++) {
@@ -42,7 +43,7 @@ export async function reservePort(server: Server, host: string, port: number): P
   }
 }
 
-/** For a port that the user chose; 0 is always free. Rejects with the remedy. */
+/** Rejects, suggesting a remedy, if a port that the user chose is unavailable. Port 0 always passes. */
 export async function checkPortIsFree(port: number, host = "127.0.0.1"): Promise<void> {
   if (port === 0) return;
   const server = createServer();
@@ -53,7 +54,7 @@ export async function checkPortIsFree(port: number, host = "127.0.0.1"): Promise
   await once(server.close(), "close");
 }
 
-/** By connecting, which also works for a port that only root may listen on. */
+/** Checks by connecting instead of binding, which also works for a port that only root may bind. */
 export async function isPortFree(port: number, host = "127.0.0.1"): Promise<boolean> {
   const socket = connect(port, host);
   return await once(socket, "connect").then(
@@ -73,7 +74,7 @@ export async function isUdpPortFree(port: number, host: string): Promise<boolean
   return error?.code !== "EADDRINUSE";
 }
 
-/** For another program to listen on, with TCP or UDP. */
+/** Finds a port that is free for both TCP and UDP, for another program to listen on. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   const { port, release } = await reservePort(server, "127.0.0.1", 0);
@@ -95,7 +96,7 @@ export function codedError(message: string, code: string | undefined): NodeJS.Er
   return error;
 }
 
-/** For a listener on all addresses, this has the one that an agent would advertise. */
+/** A listener's URL. A wildcard host is replaced with the private address that an agent would advertise. */
 export function urlOf(host: string, port: number): string {
   const reachable = host === "0.0.0.0" || host === "::" ? privateAddress() : host;
   return `http://${joinAddress(reachable, port)}`;

@@ -7,18 +7,18 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** False if it is stopped, or waits in the kernel, where a signal reaches it before it runs again. */
+  /** False if the process is stopped, or in uninterruptible sleep, where signals take effect before it runs again. */
   readonly isActive: boolean;
-  /** `NAME=value`; empty where the system does not expose it. */
+  /** Environment variables, as `NAME=value`; empty if the system does not expose them. */
   readonly environment: readonly string[];
-  /** Path of the file that it has open as `MARK_FD`, or empty. */
+  /** Path of the file that the process has open as descriptor `MARK_FD`, or empty. */
   readonly mark: string;
 }
 
 /** Every process of a task inherits this descriptor from its supervisor. */
 const MARK_FD = 9;
 
-/** Without zombies. Empty where there is neither /proc nor a working `ps`. */
+/** Lists all processes except zombies. Empty where there is neither /proc nor a working `ps`. */
 export function readProcessTable(): ProcessEntry[] {
   if (!existsSync("/proc/self/stat")) return readWithTools();
   return readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) ? readFromProc(Number(name)) : []));
@@ -39,7 +39,10 @@ function readFromProc(pid: number): ProcessEntry[] {
   return [{ pid, parent: stat.parent, group: stat.group, isActive: isActiveState(stat.state), environment, mark }];
 }
 
-/** False also for a process that has ended, and where there is neither /proc nor a working `ps`. */
+/**
+ * Whether the process is running or sleeping. False if it is stopped, in uninterruptible sleep or gone, or if there is
+ * neither /proc nor a working `ps`.
+ */
 export function isActive(pid: number): boolean {
   const state = existsSync("/proc/self/stat")
     ? readProcessStat(pid)?.state
@@ -51,7 +54,7 @@ function isActiveState(state: string): boolean {
   return /^[RSI]/.test(state);
 }
 
-/** The process may have ended, or be another user's. */
+/** Returns "" if a read of /proc fails, as when the process has ended or belongs to another user. */
 export function orEmpty(read: () => string): string {
   try {
     return read();
@@ -60,7 +63,7 @@ export function orEmpty(read: () => string): string {
   }
 }
 
-/** For macOS, which ships both tools. */
+/** Reads the process table with `lsof` and `ps`. For macOS, which has both but no /proc. */
 export function readWithTools(): ProcessEntry[] {
   const open = output("lsof", "-nPw", "-d", String(MARK_FD), "-F", "pfn").matchAll(/^p(\d+)\nf.*\nn(.*)$/gm);
   const marks = new Map([...open].map(([, pid, path]) => [pid, path]));
@@ -80,17 +83,17 @@ export function output(tool: string, ...args: readonly string[]): string {
   return spawnSync(tool, args, { env, encoding: "utf8", timeout: 30_000 }).stdout ?? "";
 }
 
-/** The PIDs of the processes that match, of their descendants, and of the groups that any of these lead. */
+/** The PIDs of the matching processes, their descendants, and the members of the process groups that they lead. */
 export function familyOf(table: readonly ProcessEntry[], matches: (entry: ProcessEntry) => boolean): number[] {
   const family = new Set(table.filter(matches).map(({ pid }) => pid));
-  // A set's iterator also visits what is added on the way.
+  // A set's iterator also visits the members that are added during the loop.
   for (const member of family) {
     for (const { pid, parent, group } of table) if (parent === member || group === member) family.add(pid);
   }
   return [...family];
 }
 
-/** A negative target is a process group. Returns false if it has ended, or is another user's. */
+/** A negative target is a process group. Returns false if the target has ended or belongs to another user. */
 export function sendSignal(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, signal);

@@ -1,4 +1,4 @@
-// Which process is at the other end of a loopback connection. Only Linux tells, in /proc.
+// Identifies the process at the other end of a loopback connection. Works only on Linux, through /proc.
 import { readlinkSync } from "node:fs";
 import { readdir, readFile, readlink } from "node:fs/promises";
 import type { Socket } from "node:net";
@@ -8,14 +8,15 @@ import { type Identity, isRunning } from "./identity.ts";
 const LOOPBACK = "0100007F";
 const INODE_COLUMN = 9;
 
-/** Whether the process itself holds the other end of the socket. False wherever that cannot be proved. */
+/** Whether the process `peer` holds the other end of the socket. False wherever that cannot be proved. */
 export async function isConnectedTo(socket: Socket, peer: Identity): Promise<boolean> {
   const { remoteAddress, remotePort = 0, localPort = 0 } = socket;
   if (remoteAddress !== "127.0.0.1") return false;
   try {
     const ours = readlinkSync(`/proc/self/fd/${(socket as { _handle?: { fd: number } })._handle?.fd}`);
     const theirs = await socketBetween(remotePort, localPort);
-    // Somebody else may have sent the request and reset the connection, whose ports the process has since reused.
+    // Verify our end too: another process may have sent the request and reset the connection, after which `peer` may
+    // have reused the same ports.
     if (theirs === undefined || (await socketBetween(localPort, remotePort)) !== ours) return false;
     return (await openFilesOf(peer.pid)).includes(theirs) && isRunning(peer);
   } catch {
@@ -23,7 +24,7 @@ export async function isConnectedTo(socket: Socket, peer: Identity): Promise<boo
   }
 }
 
-/** The socket's name, as a link in /proc/PID/fd has it. */
+/** The loopback socket with these ports, as `socket:[INODE]`, the format of the links in /proc/PID/fd. */
 async function socketBetween(localPort: number, remotePort: number): Promise<string | undefined> {
   const ends = [localPort, remotePort].map((port) => `${LOOPBACK}:${port.toString(16).toUpperCase().padStart(4, "0")}`);
   const rows = (await readFile("/proc/net/tcp", "latin1")).split("\n");

@@ -1,8 +1,8 @@
-// Stops several containers as nearly at once as Docker can: one call of its CLI sends the requests for all side by side.
+// Stops several containers as close to simultaneously as Docker allows: one CLI call sends all requests in parallel.
 import type { RunningContainer } from "../running.ts";
 import { docker, dockerLines, pauseContainer } from "./docker.ts";
 
-/** Resolves with false if one may still run: a rootless engine on cgroups v1 cannot pause at all. */
+/** Resolves with false if a container may still run: a rootless engine on cgroups v1 cannot pause at all. */
 export async function pauseTogether(containers: readonly RunningContainer[]): Promise<boolean> {
   const retries = await onEachEngine(containers, (engine, ids) =>
     docker(...engine, "pause", ...ids).then(
@@ -13,14 +13,14 @@ export async function pauseTogether(containers: readonly RunningContainer[]): Pr
   return retries.every((it) => it.status === "fulfilled" || /not running|no such container/i.test(String(it.reason)));
 }
 
-/** Resolves with the time of the first exit, or with undefined after an error, as when one had just exited by itself. */
+/** Resolves with the time of the first exit. Undefined after an error, as when a container had already exited. */
 export async function killTogether(containers: readonly RunningContainer[]): Promise<Date | undefined> {
   const startMs = Date.now();
   const exits = await onEachEngine(containers, async (engine, ids) => {
     await docker(...engine, "kill", ...ids);
     const endMs = Date.now();
     const times = await dockerLines(...engine, "inspect", "--format={{.State.FinishedAt}}", ...ids);
-    // An engine in a virtual machine has a clock of its own.
+    // Ignore exit times outside the call's duration, because Docker in a virtual machine has its own clock.
     return times.map(Date.parse).map((ms) => (ms >= startMs && ms <= endMs ? ms : endMs));
   }).catch(() => undefined);
   return exits && new Date(Math.min(...exits));

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 
 /**
  * Runs a command once this process has died, even of SIGKILL: a shell waits on a pipe that closes with the process.
- * Returns a function that dismisses it.
+ * Returns a function that cancels the watchdog.
  */
 export function startWatchdog(command: readonly string[]): () => void {
   const shell = spawn("/bin/sh", ["-c", 'read -r line; exec "$@"', "watchdog", ...command], {

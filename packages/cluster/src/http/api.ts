@@ -2,7 +2,7 @@
 import { Agent } from "node:http";
 import { ApiClient, nodeTransport } from "@steppe/api-client";
 
-/** A server allows one address 100 connections, so idle ones must not use up the user's share. */
+/** Keeps few idle connections: a server allows 100 per client address, and the user's clients share that limit. */
 export const transport = nodeTransport({ agent: new Agent({ keepAlive: true, maxFreeSockets: 16 }) });
 
 export function apiAt(baseUrl: string, token: string | undefined, timeoutMs: number): ApiClient {

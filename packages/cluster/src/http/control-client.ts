@@ -1,4 +1,4 @@
-// The caller's end of a control port.
+// The client for a control port (see `control-port.ts`).
 import type { Duplex } from "node:stream";
 import { codedError } from "../host/ports.ts";
 import { request } from "./request.ts";
@@ -13,7 +13,7 @@ export class ControlClient<Commands extends CommandSet<Commands>> {
   readonly #name: string;
   readonly #headers: Readonly<Record<string, string>>;
 
-  /** `name` is for errors. `port` is on 127.0.0.1. */
+  /** `name` identifies the server in error messages. `port` is on 127.0.0.1. */
   constructor(name: string, port: number, secret: string) {
     this.url = `http://127.0.0.1:${port}`;
     this.#name = name;
@@ -32,7 +32,7 @@ export class ControlClient<Commands extends CommandSet<Commands>> {
     return JSON.parse(text);
   }
 
-  /** A TCP connection to an address on the cluster's network. */
+  /** Opens a TCP tunnel to an address on the cluster's network. */
   async connect(host: string, port: number): Promise<Duplex> {
     return await openTunnel(this.url, host, port, this.#headers).catch(({ code, message }) => {
       throw codedError(`connect ${code ?? message} ${host}:${port}`, code ?? message);

@@ -1,4 +1,5 @@
-// The HTTP port of the router, the emulator and the hub. Tasks and other users of the host can reach it, so every request needs the secret.
+// The HTTP control port of the router, the emulator, the disk server and the hub. Tasks and other users of the host can
+// reach the port, so every request needs the secret.
 import { createHash, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server } from "node:http";
@@ -9,7 +10,7 @@ import { serveTunnel } from "./tunnel.ts";
 
 export interface ControlOptions {
   readonly secret: string;
-  /** `POST /NAME` calls one, with the arguments in a JSON array. */
+  /** Functions by name. `POST /NAME` calls a function, with the JSON array in the body as its arguments. */
   readonly commands: object;
   /** Whether CONNECT may reach this host. */
   readonly mayReach: (host: string) => boolean;
@@ -38,7 +39,7 @@ export function createControlPort({ secret, commands, mayReach }: ControlOptions
   });
 }
 
-/** Rejects with the code alone, from which the host rebuilds the error. */
+/** Rejects with only the error code as the message. `ControlClient` rebuilds the full error from the code. */
 async function dial(host: string, port: number): Promise<Duplex> {
   const socket = connect({ host, port, noDelay: true, allowHalfOpen: true });
   await once(socket, "connect").catch(({ code }) => Promise.reject(new Error(code)));

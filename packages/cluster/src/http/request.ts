@@ -1,4 +1,4 @@
-// The raw request of `steppe/testing`. Its types are declared here, because the published ones must stand alone.
+// The `request` function of `steppe/testing`. Declares its own types, because published types must be self-contained.
 import type { IncomingHttpHeaders } from "node:http";
 import { rawRequest } from "@steppe/api-client";
 import { transport } from "./api.ts";

@@ -1,4 +1,4 @@
-// HTTP CONNECT, by which the host reaches tasks in containers: through the router, and from a command through the daemon.
+// HTTP CONNECT tunnels. The host reaches tasks in containers through the router; CLI commands go through the daemon.
 
 import { once } from "node:events";
 import { type OutgoingHttpHeaders, request } from "node:http";
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 30_000;
 /** Why a tunnel is refused. A chaos run matches this text. */
 export const NO_TASK = "not the address of a task";
 
-/** Rejects with the proxy's reason. */
+/** Opens a tunnel through the proxy at `url`. If the proxy refuses, rejects with the response's reason phrase. */
 export async function openTunnel(
   url: string,
   host: string,
@@ -27,7 +27,7 @@ export async function openTunnel(
   throw new Error(statusMessage);
 }
 
-/** Handles a server's `connect` event. If `connect` rejects, its message is the reason of a 502 response. */
+/** Handles a server's `connect` event. If `connect` rejects, its message is the reason phrase of a 502 response. */
 export async function serveTunnel(
   [{ url = "" }, client, head]: readonly [{ url?: string | undefined }, Duplex, Buffer],
   connect: (host: string, port: number) => Promise<Duplex>,
@@ -39,6 +39,6 @@ export async function serveTunnel(
     return void client.resume().end(`HTTP/1.1 502 ${upstream.message.replace(/[^ -~]+/g, " ")}\r\n\r\n`);
   client.write("HTTP/1.1 200 Connection Established\r\n\r\n");
   upstream.write(head);
-  // Either side learns of a failure by its closed connection.
+  // A failure closes both connections, so it needs no other reporting.
   await pipeline(client, upstream, client).catch(() => upstream.destroy());
 }

@@ -1,13 +1,14 @@
-// Moves frames between the packet socket and the forwarder. It blocks, since Node's event loop cannot watch that socket.
+// Moves frames between the packet socket and the forwarder. This thread blocks, since Node's event loop cannot watch a
+// packet socket.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { Forwarder } from "./forwarder.ts";
 import { awaitReadable, receive, send } from "./linux.ts";
 
 /** An unsegmented packet has up to 64 KiB. */
 const FRAME_BYTES_MAX = 65_536 + 64;
-/** Under a flood, frames that are due must still be sent. */
+/** The most frames read before due frames are sent, so that a flood cannot starve sending. */
 const BATCH = 64;
-/** A new configuration may make frames due earlier, and the process cannot exit while this thread is blocked. */
+/** Limits each wait: a new configuration may make frames due earlier, and a blocked thread delays process exit. */
 const WAIT_MAX_MS = 100;
 
 const socket = workerData as number;
@@ -20,7 +21,8 @@ for (let nextMs = 0; ; ) {
   awaitReadable(socket, Math.min(nextMs - performance.now(), WAIT_MAX_MS));
   for (let n = 0; n < BATCH; n++) {
     const length = receive(socket, buffer);
-    // A configuration that was posted applies to every frame that is sent afterwards, so it needs no confirmation.
+    // Check for a new configuration before each frame. A posted configuration then applies to all later frames, so the
+    // main thread needs no acknowledgement.
     for (let it = receiveMessageOnPort(parent); it !== undefined; it = receiveMessageOnPort(parent)) {
       forwarder.configure(it.message, performance.now());
     }

@@ -1,10 +1,11 @@
-// The network emulator, for processes and for containers. Each bridge has one. To impair a link, it gives
-// the sender a permanent neighbour entry with its own MAC address for the receiver, and forwards what it then gets.
+// The network emulator, one per bridge, for both processes and containers. To impair a link, the emulator gives the
+// sender a permanent neighbour (ARP) entry that maps the receiver's IP address to the emulator's MAC address. It then
+// forwards the frames that it receives.
 //
-// 1. A link without a fault never passes through it, and open connections follow a changed entry at once.
-// 2. While any link may be impaired, all entries are permanent and no station answers ARP. So a container that has just
-//    started reaches nobody until it is known, and its first packets wait in its own kernel.
-// 3. Otherwise the stations are left as they were found.
+// 1. A link without a fault bypasses the emulator, and open connections follow a changed entry at once.
+// 2. While any link may be impaired, all entries are permanent and no station answers ARP. So a new container reaches
+//    nothing until the emulator knows it, and its first packets wait in its own kernel.
+// 3. While no link is impaired, the stations have their original settings.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -17,29 +18,29 @@ import { addRoute, ifPresent, inNamespace, packetSocket, pinnedNeighbours, setNe
 import { type Endpoint, probe } from "./probe.ts";
 
 export interface Member extends Station {
-  /** The path of its network namespace. */
+  /** The path of the member's network namespace. */
   readonly namespace: string;
-  /** Those that it has on other networks, which its packets on this one may have too. */
+  /** The member's addresses on other networks, which may also appear in its packets on this network. */
   readonly otherAddresses?: readonly string[] | undefined;
-  /** Two members that both have networks reach each other only if they share one. Only a cluster of 0.3.0 has them. */
+  /** The member's Compose networks, only in clusters of 0.3.0. Members with disjoint lists cannot communicate. */
   readonly networks?: readonly string[] | undefined;
 }
 
 export interface EmulatorOptions extends Pick<Network, "latency" | "gateway"> {
-  /** Its interface on the bridge, and the MAC address of that. */
+  /** The name of the emulator's interface on the bridge. `mac` is that interface's address. */
   readonly device: string;
   readonly mac: string;
 }
 
-/** The value of `arp_ignore` for which no request is answered. */
+/** The value of `arp_ignore` for which no ARP request is answered. */
 const IGNORE_ALL = 8;
-/** No interface has this MAC address. */
+/** No interface has this MAC address, so frames sent to it are lost. */
 const NOWHERE = "02:00:00:00:00:00";
-/** Marks the controls of `probe.ts`. */
+/** Marks the control datagrams of `probe.ts`, which the emulator forwards under any fault. */
 const TOKEN = randomBytes(TOKEN_BYTES);
 
 export class Emulator {
-  /** Resolves when frames are forwarded without the delay of its start. */
+  /** Resolves once the forwarding thread has started, so that its startup no longer delays frames. */
   readonly ready: Promise<unknown>;
   readonly #options: EmulatorOptions;
   readonly #thread: Worker;
@@ -52,21 +53,21 @@ export class Emulator {
     this.ready = once(this.#thread, "message");
   }
 
-  /** When it returns, the rules are in effect for these members. */
+  /** Applies the rules to these members. The rules are in effect as soon as the call returns. */
   apply(members: readonly Member[], rules: readonly Rule[]): void {
     const stations = members.flatMap((it) => [it, ...(it.otherAddresses ?? []).map((address) => ({ ...it, address }))]);
     const network: Network = { ...this.#options, stations, rules, token: TOKEN };
-    // The thread goes first, since it drops the packets of a station that it does not know.
+    // Configure the thread before redirecting traffic, since it drops the packets of unknown stations.
     this.#thread.postMessage(network);
     const model = new LinkModel(network);
     const isActive =
       rules.length > 0 || network.latency !== undefined || members.some((it) => it.networks ?? it.silence);
     for (const member of members) {
-      // A silent member's own address gets an entry too: the hub routes that address out of the namespace.
+      // A powered-off member also gets an entry for its own address, which the hub routes out of the namespace.
       const receivers = members.filter((to) => to !== member || member.silence);
       const macOf = (to: Member): string => {
         if (areSeparated(member, to) || member.silence === "unplugged" || to.silence === "unplugged") return NOWHERE;
-        // The kernel delivers a packet for the emulator's own interface, so the forwarder could not drop it.
+        // Packets to the emulator's own interface go nowhere: the kernel would deliver them, bypassing the forwarder.
         if (member.silence) return to === member || to.mac === network.mac ? NOWHERE : network.mac;
         return isImpaired(model, member, to) ? network.mac : to.mac;
       };
@@ -76,7 +77,7 @@ export class Emulator {
     }
   }
 
-  /** Leaves them as they were found. */
+  /** Removes the members' permanent neighbour entries, and lets them answer ARP again. */
   release(members: readonly Member[]): void {
     for (const member of members) this.#steer(member, undefined);
   }
@@ -84,10 +85,10 @@ export class Emulator {
   #steer({ namespace, address, mac }: Member, macs: ReadonlyMap<string, string> | undefined): void {
     ifPresent(() =>
       inNamespace(namespace, () => {
-        // The process that named this namespace may have exited, and its PID may be another's.
+        // Verify the namespace by its interface: the path contains a PID, which another process may have reused.
         const device = findInterface((it) => it.address === address && it.mac === mac)?.name;
         if (device === undefined) return;
-        // The address of a station that has left leads to the emulator, in case a new container gets it.
+        // Point the addresses of departed stations at the emulator, in case a new container reuses one.
         const leftOver = macs && this.#options.mac;
         const pinned = pinnedNeighbours(device).map(
           (it) => [it, it === this.#options.gateway ? undefined : leftOver] as const,
@@ -99,7 +100,7 @@ export class Emulator {
   }
 }
 
-/** Tests rules that are in effect with real packets. Resolves with what still works despite them, in words. */
+/** Tests the active rules with real packets. Resolves with a message for each path that escapes the rules. */
 export async function testRules(endpoints: () => readonly Endpoint[], rules: readonly Rule[]): Promise<string[]> {
   const forPackets = rules.filter(({ reachesTasks }) => reachesTasks);
   return forPackets.length === 0 ? [] : await probe(endpoints, forPackets, TOKEN);
@@ -115,7 +116,7 @@ export function addRoutes(namespace: string, mac: string, gateways: ReadonlyMap<
   );
 }
 
-/** In this thread's network namespace. */
+/** Finds an interface in this thread's current network namespace. */
 export function findInterface(
   matches: (info: NetworkInterfaceInfo) => boolean,
 ): (NetworkInterfaceInfo & { readonly name: string }) | undefined {

@@ -1,4 +1,4 @@
-// Clears what the kernel keeps of a dead machine's connections, as a reboot would.
+// Clears the kernel's state for a dead machine's connections, as a reboot would.
 import { constants } from "node:os";
 import { checked } from "../host/libc.ts";
 import { TCP } from "./frame.ts";
@@ -13,13 +13,13 @@ const CLOSING_STATES = (1 << 4) | (1 << 9) | (1 << 11);
 const HEADER = { type: 4, flags: 6 };
 const REQUEST = { family: 16, protocol: 17, states: 20, id: 24, end: 72 };
 const REPLY = { error: 16, id: 20, idEnd: 68, inode: 84 };
-/** A header and a struct nfgenmsg, which name no connection and so all. */
+/** The size of a conntrack flush: a header and a struct nfgenmsg. A delete that names no connection deletes all. */
 const FLUSH_BYTES = 20;
 const DATAGRAM_BYTES_MAX = 32_768;
 
-/** In this thread's network namespace. Returns false if the kernel cannot destroy sockets. */
+/** Acts on this thread's network namespace. Returns false if the kernel cannot destroy sockets. */
 export function forgetConnections(): boolean {
-  // As `conntrack --flush`. An old connection would still be translated to the former address of a task in bridge mode.
+  // Like `conntrack --flush`. Otherwise NAT would still send old connections to a bridge-mode task's former address.
   withNetlinkSocket(NETLINK_NETFILTER, (socket) => send(socket, emptyMessage(CONNTRACK_DELETE, 0, FLUSH_BYTES)));
   return (
     withNetlinkSocket(NETLINK_SOCK_DIAG, (socket) => [AF_INET, AF_INET6].every((it) => destroyOrphans(socket, it))) ??
@@ -27,7 +27,7 @@ export function forgetConnections(): boolean {
   );
 }
 
-/** As `ss --kill`, for the TCP sockets that outlive their process to retransmit their data and FIN. Each sends a last RST. */
+/** Like `ss --kill`: destroys TCP sockets that outlive their process to resend data and FIN. Each sends an RST. */
 function destroyOrphans(socket: number, family: number): boolean {
   const { sockets, errno } = call(socket, request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family));
   const results = sockets
@@ -54,7 +54,7 @@ function request(type: number, flags: number, family: number, id?: Buffer): Buff
   return message;
 }
 
-/** The kernel replies at once, with a message for each socket and a last one that has the error number. */
+/** Sends a netlink request. The kernel replies at once, with one message per socket and a final one with the errno. */
 function call(socket: number, message: Buffer): { sockets: Buffer[]; errno: number } {
   send(socket, message);
   const sockets: Buffer[] = [];

@@ -1,30 +1,30 @@
-// Takes the Ethernet frames that are steered to the emulator, and releases those that survive when they are due. Pure.
+// Queues the Ethernet frames that are redirected to the emulator, and drops each or releases it when due. Pure.
 import { ETHERNET, IP, PAYLOAD, TCP, transportStart, UDP_HEADER_BYTES } from "./frame.ts";
 import { type Conditions, keyOf, type Link, LinkModel } from "./link-model.ts";
 import { segmentsOf } from "./segments.ts";
 
 /** A network namespace on the cluster's network. */
 export interface Station {
-  /** Its machine, such as `eu/client-1`; a docker task has its node's. Undefined: it is outside every fault. */
+  /** The station's machine, such as `eu/client-1`; for a docker task, its node. Undefined if no fault applies. */
   readonly id: string | undefined;
   readonly address: string;
   readonly mac: string;
-  /** The TCP ports of Steppe's own connections, each with the process that it leads to. */
+  /** Maps each TCP port for Steppe's own connections to the ID of the process behind that port. */
   readonly controlPorts?: Readonly<Record<number, string>> | undefined;
   /**
-   * Set while its machine has no power. `unplugged`: no packet passes. `muted`: only its kernel's resets and ICMP replies
-   * are dropped, so that the programs which the fault spares there still reach other machines.
+   * Set while the station's machine has no power. `unplugged`: all packets are dropped. `muted`: only the kernel's TCP
+   * resets and ICMP replies are dropped, so that programs that the fault spares can still reach other machines.
    */
   readonly silence?: "unplugged" | "muted" | undefined;
 }
 
 export interface Network extends Conditions {
   readonly stations: readonly Station[];
-  /** The emulator's own. */
+  /** The emulator's MAC address. */
   readonly mac: string;
-  /** The Docker host, which has no neighbour entries from the emulator and so needs ARP replies. */
+  /** The Docker host's IP address. The emulator sets no neighbour entries on the host, so it answers the host's ARP. */
   readonly gateway: string | undefined;
-  /** A datagram that begins with these 16 bytes is a control of `probe.ts`. */
+  /** The 16-byte prefix that marks the control datagrams of `probe.ts`, which are forwarded under any fault. */
   readonly token?: Uint8Array;
 }
 
@@ -46,7 +46,7 @@ const [TYPE_IP, TYPE_ARP] = [0x0800, 0x0806];
 const [ARP_REQUEST, ARP_REPLY] = [1, 2];
 const [ICMP, ICMP_ECHO_REQUEST] = [1, 8];
 const [TCP_FLAGS, TCP_RST] = [13, 4];
-/** A sender without flow control must not exhaust the memory. */
+/** Limits the queued frames, so that a sender without flow control cannot exhaust memory. */
 const HELD_BYTES_MAX = 256 * 2 ** 20;
 const OUTSIDE_FAULTS: Link = { from: undefined, to: undefined, isControl: false };
 export const TOKEN_BYTES = 16;
@@ -60,7 +60,7 @@ export class Forwarder {
   #token: Uint8Array | undefined;
   #heldBytes = 0;
 
-  /** Also applies to the frames that are held, so that a fault begins and ends at once. */
+  /** The new rules also apply to frames that are already queued, so that a fault begins and ends at once. */
   configure(network: Network, nowMs: number): void {
     this.#stations = new Map(
       network.stations.map((it) => [ipNumber(it.address), { ...it, macBytes: macBytes(it.mac) }]),
@@ -80,16 +80,16 @@ export class Forwarder {
     }
   }
 
-  /** Copies the frame if it keeps it. */
+  /** Handles a received frame. Queued frames are copied, so the caller may reuse the buffer. */
   accept(frame: Buffer, nowMs: number): void {
     if (frame.length < IP.end) return;
     const type = frame.readUInt16BE(ETHER_TYPE);
     if (type === TYPE_ARP && frame.length >= ARP.end) this.#answerArp(frame, nowMs);
-    // A bridge also floods frames that are meant for others.
+    // Check the destination MAC address, because a bridge also floods frames that are meant for other stations.
     if (type === TYPE_IP && this.#mac.compare(frame, ETHERNET, ETHERNET + 6) === 0) this.#route(frame, nowMs);
   }
 
-  /** Sends the frames that are due, each link's in order. Returns when the next is due, or infinity. */
+  /** Sends the frames that are due, in order per link. Returns the time at which the next frame is due, or infinity. */
   release(nowMs: number, send: (frame: Buffer) => void): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [key, { frames }] of this.#queues) {
@@ -107,7 +107,7 @@ export class Forwarder {
   #route(frame: Buffer, nowMs: number): void {
     const source = this.#stations.get(frame.readUInt32BE(IP.source));
     const destination = this.#stations.get(frame.readUInt32BE(IP.destination));
-    // A packet for the emulator's own address is the kernel's to deliver.
+    // The kernel itself delivers packets for the emulator's own address.
     if (source === undefined || destination === undefined || destination.macBytes.equals(this.#mac)) return;
     if (source.silence !== undefined && isKernelReply(frame)) return;
     if (this.#token !== undefined && markOf(frame).equals(this.#token)) {
@@ -119,7 +119,7 @@ export class Forwarder {
     const [sourcePort, destinationPort] = tcpPorts(frame);
     const [from, to] = [source.controlPorts?.[sourcePort], destination.controlPorts?.[destinationPort]];
     const link = { from: from ?? source.id, to: to ?? destination.id, isControl: (from ?? to) !== undefined };
-    // Whole, an offloaded frame would fill the queue of a slow link for seconds, and shut all other packets out.
+    // Split an offloaded frame into packets, or it would fill a slow link's queue for seconds and block all others.
     for (const packet of this.#model.hasRateLimit(link) ? segmentsOf(frame) : [Buffer.from(frame)]) {
       const dueMs = this.#model.arrivalMs(link, packet.length - PAYLOAD, nowMs);
       if (dueMs !== undefined) this.#hold(link, packet, destination.macBytes, dueMs);
@@ -142,7 +142,7 @@ export class Forwarder {
     if (this.#heldBytes + frame.length > HELD_BYTES_MAX) return;
     this.#heldBytes += frame.length;
     destination.copy(frame, ETHERNET);
-    // With the sender's address, the bridge would learn that the sender has moved to the emulator's port.
+    // Rewrite the source MAC address, or the bridge would learn that the sender has moved to the emulator's port.
     this.#mac.copy(frame, ETHERNET + 6);
     const queue = this.#queues.get(keyOf(link)) ?? { link, frames: [] };
     queue.frames.push({ frame, dueMs });
@@ -150,18 +150,18 @@ export class Forwarder {
   }
 }
 
-/** Where a datagram would have the token. */
+/** The first bytes of the UDP payload, where a control datagram has the token. */
 function markOf(frame: Buffer): Buffer {
   const start = transportStart(frame) + UDP_HEADER_BYTES;
   return frame.subarray(start, start + TOKEN_BYTES);
 }
 
-/** Reverses the order of the token's 16-bit words, which leaves the datagram's checksum valid. */
+/** Marks a control datagram as forwarded by reversing the token's 16-bit words, which keeps the UDP checksum valid. */
 export function stamp(token: Buffer): void {
   token.reverse().swap16();
 }
 
-/** Zeros for any other packet. */
+/** Returns zeros if the packet has no TCP header. */
 function tcpPorts(frame: Buffer): [source: number, destination: number] {
   const start = transportStart(frame);
   if (!hasHeaderOf(TCP, frame) || frame.length < start + 4) return [0, 0];
@@ -174,7 +174,7 @@ function isKernelReply(frame: Buffer): boolean {
   return hasHeaderOf(TCP, frame) && ((frame[start + TCP_FLAGS] ?? 0) & TCP_RST) !== 0;
 }
 
-/** Only the first fragment of a packet has the header. */
+/** Whether the frame has this protocol's header. Only the first fragment of an IP packet does. */
 function hasHeaderOf(protocol: number, frame: Buffer): boolean {
   return frame.readUInt8(IP.protocol) === protocol && (frame.readUInt16BE(IP.fragment) & 0x1fff) === 0;
 }

@@ -1,4 +1,4 @@
-// Offsets in a frame. It begins with a virtio header, which carries the state of checksum and segmentation offload.
+// Byte offsets in a frame. A frame begins with a virtio header, which describes checksum and segmentation offload.
 
 export const ETHERNET = 10;
 export const PAYLOAD: number = ETHERNET + 14;

@@ -1,4 +1,4 @@
-// Standing latencies between regions, in the form that flags, scenario files and the library share.
+// Parses the permanent latencies between regions, in the syntax that flags, scenario files and the library share.
 import { didYouMean } from "@steppe/model/did-you-mean";
 import { VALUE_TYPES } from "../faults/parameters.ts";
 

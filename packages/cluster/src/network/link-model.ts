@@ -1,4 +1,5 @@
-// What the rules and the standing latencies do to each packet. Pure: the caller supplies time and randomness.
+// Computes each packet's delay or loss from the fault rules and standing latencies.
+// Pure: the caller supplies time and randomness.
 import { concerns, type PacketQuality, type Rule } from "../links/rules.ts";
 import { type Latency, parseLatency } from "./latency.ts";
 
@@ -6,43 +7,46 @@ import { type Latency, parseLatency } from "./latency.ts";
 export interface Link {
   readonly from: string | undefined;
   readonly to: string | undefined;
-  /** For one of Steppe's own connections, to which `cut` and `slow` apply too. */
+  /** Whether the link carries Steppe's own connections, to which `cut` and `slow` also apply. */
   readonly isControl: boolean;
 }
 
 export interface Conditions {
   readonly rules: readonly Rule[];
-  /** As in `ClusterOptions`. */
+  /** The standing latencies between regions, such as `40ms` or `us:eu=40ms`. */
   readonly latency: string | undefined;
 }
 
 type Quality = Pick<PacketQuality, "latencyMs" | "loss" | "rate"> & Partial<PacketQuality>;
 
-/** Like a router, a bandwidth limit drops what does not fit its buffer, which holds this much traffic and one full packet. */
+/** Like a router, a bandwidth limit buffers this much sending time plus one full packet, and drops the excess. */
 const BACKLOG_MAX_MS = 200;
 const PACKET_BYTES_MAX = 1500;
 /**
- * BBR keeps four to six packets in flight on a slow link. In a smaller buffer it loses its retransmissions too, and leaves the link
- * idle until a timeout. So the buffer for tasks holds this much, if that takes no longer than a second to send.
- * The half packet leaves room for small packets behind a burst of full ones.
+ * The minimum buffer for task traffic: `bytes`, capped at `maxMs` of sending time. BBR keeps four to six packets in
+ * flight on a slow link. With a smaller buffer it also loses its retransmissions, and idles until a timeout. The half
+ * packet leaves room for small packets behind a burst of full ones.
  */
 const TASK_BACKLOG = { bytes: 5.5 * PACKET_BYTES_MAX, maxMs: 1000 };
 
 export class LinkModel {
   readonly #rules: readonly Rule[];
-  /** For a rule with the same region at both ends, which covers both directions: the copy for one of them. */
+  /**
+   * The rules for the opposite direction. A rule with `from === to` covers both directions, so it is cloned here to
+   * give each direction its own bandwidth limit.
+   */
   readonly #reversed: readonly Rule[];
   readonly #standing: Latency;
   readonly #random: () => number;
   readonly #qualities = new Map<string, readonly Quality[] | "cut">();
   /**
-   * When each bandwidth limit has sent all that it accepted. Steppe's own connections are limited apart from the tasks,
-   * since even idle regions exchange some kB a second.
+   * The time at which each bandwidth limit's queue becomes empty. Steppe's own connections and tasks have separate
+   * queues, since even idle regions exchange a few kB per second.
    */
   readonly #idleAtMs = { control: new Map<Quality, number>(), tasks: new Map<Quality, number>() };
 
   constructor({ rules, latency = "0" }: Conditions, random: () => number = Math.random) {
-    // A copy for each rule, so that the two directions of a fault do not share a bandwidth limit.
+    // Clone each rule, so that the two directions of a fault do not share a bandwidth limit.
     this.#rules = rules.map((rule) => structuredClone(rule));
     this.#reversed = this.#rules.map((rule) => (rule.from === rule.to ? structuredClone(rule) : rule));
     this.#standing = parseLatency(latency);
@@ -59,13 +63,13 @@ export class LinkModel {
     return qualities !== "cut" && qualities.some(({ rate }) => Number.isFinite(rate));
   }
 
-  /** The longest that a packet travels, apart from bandwidth limits. Undefined if the link is cut. */
+  /** A packet's maximum delay, ignoring bandwidth limits. Undefined if the link is cut. */
   latencyMaxMs(link: Link): number | undefined {
     const qualities = this.#qualitiesOf(link);
     return qualities === "cut" ? undefined : qualities.reduce((sum, it) => sum + it.latencyMs + (it.jitterMs ?? 0), 0);
   }
 
-  /** When a packet that is sent now arrives. Undefined if it is dropped. */
+  /** The arrival time of a packet that is sent now. Undefined if the packet is dropped. */
   arrivalMs(link: Link, bytes: number, nowMs: number): number | undefined {
     const qualities = this.#qualitiesOf(link);
     if (qualities === "cut") return undefined;

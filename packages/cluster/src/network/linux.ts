@@ -66,7 +66,7 @@ export function inNamespace<T>(path: string, action: () => T): T {
   }
 }
 
-/** Undefined if a namespace or its interface has gone, as that of a container that has stopped meanwhile. */
+/** Runs `action`. Returns undefined if its namespace or interface is gone, as when a container has just stopped. */
 export function ifPresent<T>(action: () => T): T | undefined {
   try {
     return action();
@@ -83,7 +83,7 @@ export function inetSocket(protocol: Protocol): number {
   return checked("socket", libc.socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-/** Undefined if the kernel lacks the protocol. */
+/** Calls `use` with a temporary netlink socket. Returns undefined if the kernel lacks the protocol. */
 export function withNetlinkSocket<T>(protocol: number, use: (socket: number) => T): T | undefined {
   const socket = libc.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
   if (socket < 0) return undefined;
@@ -107,7 +107,7 @@ export function bound(socket: number, host: string, port: number): number {
   }
 }
 
-/** A UDP socket on a free port of all addresses of the family. */
+/** Opens a UDP socket on a free port, bound to the family's wildcard address. */
 export function datagramSocket(family: "IPv4" | "IPv6"): { fd: number; port: number } {
   const domain = family === "IPv4" ? AF_INET : AF_INET6;
   const fd = checked("socket", libc.socket(domain, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
@@ -152,7 +152,7 @@ export function setNeighbours(device: string, macs: ReadonlyMap<string, string |
   }
 }
 
-/** Does nothing if the route exists, or the gateway's interface has gone. */
+/** Adds a host route. Does nothing if the route exists, or the gateway's interface is gone. */
 export function addRoute(address: string, gateway: string): void {
   // struct rtentry: padding, destination, gateway, netmask and flags.
   const request = Buffer.alloc(120);
@@ -164,11 +164,11 @@ export function addRoute(address: string, gateway: string): void {
   closeSync(socket);
 }
 
-/** A socket for all frames that the interface receives, unsegmented, and each behind a virtio header. */
+/** Opens a raw socket for all frames that the interface receives, unsegmented and each with a virtio header. */
 export function packetSocket(device: string): number {
   const socket = checked("socket", libc.socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   checked("setsockopt", setOption(socket, SOL_PACKET, PACKET_VNET_HDR, 1));
-  // These only save work and prevent losses, so a kernel may refuse them.
+  // These options only save work and prevent packet loss, so failures are ignored.
   setOption(socket, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
   for (const option of [SO_SNDBUF, SO_RCVBUF, SO_RCVBUFFORCE])
     setOption(socket, SOL_SOCKET, option, SOCKET_BUFFER_BYTES);
@@ -196,7 +196,7 @@ export function send(socket: number, frame: Buffer): void {
   libc.send(socket, frame, BigInt(frame.length), 0);
 }
 
-/** struct sockaddr_in or sockaddr_in6. */
+/** Encodes a struct sockaddr_in or sockaddr_in6. */
 function inetAddress(address: string, port: number, scope = 0): Buffer {
   const isV6 = address.includes(":");
   const bytes = Buffer.alloc(isV6 ? 28 : 16);

@@ -1,9 +1,10 @@
-// Tests rules with real datagrams between the network namespaces of the machines, at every address that the sender has on
-// its own links: in both address families, and on any second network.
+// Tests fault rules with real datagrams between the machines' network namespaces. Covers every address that is on-link
+// for the sender: in both address families, and on any second network.
 //
-// 1. Each path gets a control, which the emulator forwards at once under any fault, and stamps. A stamped control shows that
-//    the path leads through the emulator, and that the receiver listens. One without the stamp has gone round the emulator.
-// 2. A path that is cut first gets an ordinary datagram, which must not arrive.
+// 1. Each path gets a control datagram, which the emulator stamps and forwards at once under any fault. A stamped
+//    control shows that the path goes through the emulator, and that the receiver listens. An unstamped control has
+//    bypassed the emulator.
+// 2. On a path that is cut, an ordinary datagram precedes the control, and must not arrive.
 import { closeSync } from "node:fs";
 import { BlockList } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
@@ -13,15 +14,15 @@ import { stamp } from "./forwarder.ts";
 import { datagramSocket, ifPresent, inNamespace, receive, sendTo } from "./linux.ts";
 
 export interface Endpoint {
-  /** As in `Station`. */
+  /** The endpoint's machine, such as `eu/client-1`. Undefined if no fault applies. */
   readonly id: string | undefined;
-  /** The name of its container. */
+  /** The name of the endpoint's container. */
   readonly name?: string | undefined;
-  /** The path of its network namespace. */
+  /** The path of the endpoint's network namespace. */
   readonly namespace: string;
-  /** Of one of its interfaces. */
+  /** The MAC address of one of the endpoint's interfaces, used to verify the namespace. */
   readonly mac: string;
-  /** Those on the networks that have an emulator. */
+  /** The endpoint's IP addresses on the networks that have an emulator. */
   readonly addresses: readonly string[];
 }
 
@@ -35,21 +36,21 @@ interface Site extends Endpoint {
 interface Path {
   readonly from: Site;
   readonly to: Site;
-  /** The interfaces of the two. */
+  /** The sender's interface; `destination` is the receiver's. */
   readonly source: NetworkInterfaceInfo;
   readonly destination: NetworkInterfaceInfo;
   readonly isCut: boolean;
 }
 
 const TIMEOUT_MS = 10_000;
-/** How long the last controls are awaited. A container may have stopped, or have a firewall. */
+/** How long to wait for control datagrams. Some never arrive, because a container has stopped or has a firewall. */
 const ROUND_MS = 250;
-/** A path that does not lead through the emulator has no control to wait for. */
+/** How long to wait for leaks on paths that bypass the emulator, where no control datagram is expected. */
 const DETOUR_MS = 20;
 /** On the cluster's network, each sender tests about this many receivers. */
 const RECEIVERS = 8;
 
-/** Resolves with what contradicts the rules, in words; with nothing if they are in effect. `token` marks a control. */
+/** Resolves with a message for each path that escapes the rules. `token` marks the control datagrams. */
 export async function probe(
   endpoints: () => readonly Endpoint[],
   rules: readonly Rule[],
@@ -72,7 +73,7 @@ function open({ id, ...endpoint }: Endpoint): Site[] {
   if (id === undefined) return [];
   const openSockets = (): Site[] => {
     const interfaces = Object.values(networkInterfaces()).flatMap((infos = []) => infos.filter((it) => !it.internal));
-    // The process that named this namespace may have exited, and its PID may be another's.
+    // Verify the namespace by its interface: the path contains a PID, which another process may have reused.
     if (!interfaces.some(({ mac }) => mac === endpoint.mac)) return [];
     const families = [...new Set(interfaces.map(({ family }) => family))];
     return [{ ...endpoint, id, interfaces, sockets: new Map(families.map((it) => [it, datagramSocket(it)])) }];
@@ -97,7 +98,7 @@ function pathsBetween(sites: readonly Site[], rules: readonly Rule[]): Path[] {
   });
 }
 
-/** Resolves with the paths that contradict the rules, or with undefined if nothing was observed. */
+/** Sends one round of datagrams. Resolves with the paths that escape the rules, or undefined if no datagram arrived. */
 async function send(paths: readonly Path[], token: Buffer): Promise<Path[] | undefined> {
   const [ordinary, stamped] = [Buffer.alloc(token.length), Buffer.from(token)];
   stamp(stamped);

@@ -1,4 +1,4 @@
-// The kernel hands over up to 64 KiB of a connection as one frame, for a network card to split. Pure.
+// Segmentation offload in software: the kernel passes up to 64 KiB as one frame, for a network card to split. Pure.
 import { ETHERNET, IP, PAYLOAD, TCP, transportStart, UDP_HEADER_BYTES } from "./frame.ts";
 
 /** Offsets in the virtio header. */
@@ -9,7 +9,7 @@ const TCP_HEADER = { sequence: 4, length: 12, flags: 13, checksum: 16 };
 const UDP_HEADER = { length: 4, checksum: 6 };
 const [FIN, PSH, CWR] = [0x01, 0x08, 0x80];
 
-/** The packets that the frame would be on a wire, each in a new frame. */
+/** Splits the frame into the packets that would be sent on a wire, each in a new frame. */
 export function segmentsOf(frame: Buffer): Buffer[] {
   const size = frame.readUInt16LE(VIRTIO.segmentBytes);
   if (frame.readUInt8(VIRTIO.segmentation) === 0 || size === 0) return [Buffer.from(frame)];
@@ -36,7 +36,7 @@ export function segmentsOf(frame: Buffer): Buffer[] {
       segment.writeUInt32BE((frame.readUInt32BE(sequence) + n * size) >>> 0, sequence);
       segment.writeUInt8(frame.readUInt8(flags) & ~(n > 0 ? CWR : 0) & ~(n < count - 1 ? FIN | PSH : 0), flags);
     } else segment.writeUInt16BE(length, start + UDP_HEADER.length);
-    // The kernel completes the checksum from that of the pseudo-header.
+    // Store only the pseudo-header's sum. The kernel completes the checksum.
     const pseudoHeader = onesComplementSum(segment.subarray(IP.source, IP.end), protocol + length);
     segment.writeUInt16BE(pseudoHeader, start + checksumOffset);
     return segment;
