@@ -72,7 +72,7 @@ test("no fault: large bodies, keep-alive and 100-continue work", async () => {
   expect(await writes()).toMatchObject(Array(2).fill({ status: 200, delivered: true }));
 });
 
-test("no fault: a client that gives up ends the agent's request, and its write has no status", async () => {
+test("no fault: a client's disconnect aborts the agent's request, and the write is reported without status", async () => {
   const { listener, held, writes } = await api();
   const client = send(`${listener.url}/held`, { method: "PUT" })
     .on("error", () => undefined)
@@ -83,7 +83,7 @@ test("no fault: a client that gives up ends the agent's request, and its write h
   await eventually(async () => expect(await writes()).toMatchObject([{ status: undefined, delivered: false }]));
 });
 
-test("no fault: an agent that dies breaks off its response", async () => {
+test("no fault: the client gets a connection error if the agent dies mid-response", async () => {
   const { call, held } = await api();
   const outcome = call("GET", "/held");
   const response = await held();
@@ -91,7 +91,7 @@ test("no fault: an agent that dies breaks off its response", async () => {
   expect(await outcome).toBe("ECONNRESET");
 });
 
-test("websocket: frames pass until a reset", async () => {
+test("websocket frames are forwarded until a reset is injected", async () => {
   const { listener, server, inject } = await api();
   server.on("upgrade", (_, socket) => {
     socket.write("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
@@ -108,7 +108,7 @@ test("websocket: frames pass until a reset", async () => {
   expect(error.code).toBe("ECONNRESET");
 });
 
-test("HTTPS: records pass, and faults are refused", async () => {
+test("HTTPS traffic is forwarded unchanged, and faults on it are rejected", async () => {
   const { part, listener, target } = await behindProxy(createTcpServer((socket) => socket.pipe(socket)));
   await listener.forwardTo({ ...target, isTls: true });
   const socket = connect(listener.port, "127.0.0.1");
@@ -119,7 +119,7 @@ test("HTTPS: records pass, and faults are refused", async () => {
   await expect(proxy.add(0, { action: "reset", processes: [part] })).rejects.toThrow(`${part} serves HTTPS`);
 });
 
-test("part down: connections are refused, and the port is kept for it", async () => {
+test("while an agent is down, its port refuses connections but stays reserved", async () => {
   const { listener, target, call } = await api();
   await listener.forwardTo(undefined);
   expect(await call("GET", "/")).toBe("ECONNREFUSED");
@@ -131,7 +131,7 @@ test("part down: connections are refused, and the port is kept for it", async ()
 test.each([
   ["reject", 503],
   ["reset", "ECONNRESET"],
-] as const)("%s: hits open connections, by path, with one count for all parts", async (kind, outcome) => {
+] as const)("%s: filters by path, also on open connections, with one count for all agents", async (kind, outcome) => {
   const [first, second, spared] = [await api(), await api(), await api()];
   await first.call("GET", "/v1/jobs");
   const id = await first.inject(kind, { processes: [first.part, second.part], count: 2, path: "/v1/job" });
@@ -142,7 +142,7 @@ test.each([
   expect(await first.call("PUT", "/v1/jobs")).toBe(200);
 });
 
-test("refuse: answers a large upload, and a pipelined request in its turn", async () => {
+test("reject: responds to a large upload, and to pipelined requests in order", async () => {
   const { listener, call, inject } = await api();
   await inject("reject", { path: "/b" });
   expect(await call("PUT", "/b", "x".repeat(8e6))).toBe(503);
@@ -151,7 +151,7 @@ test("refuse: answers a large upload, and a pipelined request in its turn", asyn
   expect(await text(socket)).toMatch(/^HTTP\/1.1 200.*HTTP\/1.1 503.*not forwarded/s);
 });
 
-test("reset: ends an open stream only without a count, and under its path", async () => {
+test("reset: ends an open stream only if the rule has no count and matches the path", async () => {
   const { listener, held, inject } = await api();
   const client = send(`${listener.url}/held`)
     .on("error", () => undefined)
@@ -180,7 +180,7 @@ test("lose-response: the write takes effect; reads pass and do not count", async
   expect(retried).toMatchObject({ delivered: true, bodyDigest: lost?.bodyDigest });
 });
 
-test("delay: holds a request for its time, or until it is removed", async () => {
+test("delay: holds a request for the latency, or until the rule is removed", async () => {
   const { call, seen, inject } = await api();
   await inject("delay", { latencyMs: 50, count: 1 });
   const begun = performance.now();
@@ -194,7 +194,7 @@ test("delay: holds a request for its time, or until it is removed", async () => 
   expect(await outcome).toBe(200);
 });
 
-test("reported write: has IDs, also from a compressed response, and no secrets", async () => {
+test("a reported write includes IDs, even from a compressed response, but no secrets", async () => {
   const { call, held, writes } = await api();
   const headers = { "X-Nomad-Token": "hush", "Idempotency-Key": "key" };
   const body = {
@@ -211,7 +211,7 @@ test("reported write: has IDs, also from a compressed response, and no secrets",
   expect(JSON.stringify(write)).not.toContain("hush");
 });
 
-test("event loop blocked on a client: the proxy still answers", async () => {
+test("the proxy responds while the main thread is blocked on a client", async () => {
   const { listener, inject } = await api();
   await inject("reject");
   const script = `http.get("${listener.url}", (response) => response.pipe(process.stdout))`;

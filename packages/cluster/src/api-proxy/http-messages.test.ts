@@ -35,7 +35,7 @@ test("messages are found wherever the stream is split, and no byte changes", asy
 });
 
 test.each(["Content-Length: 5\r\n\r\nab", "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n"])(
-  "an incomplete body is noticed: %j",
+  "an incomplete body throws Truncated: %j",
   async (rest) => {
     await expect(read(`PUT / HTTP/1.1\r\n${rest}`, 100)).rejects.toThrow(Truncated);
   },

@@ -146,7 +146,7 @@ test.each([
   });
 });
 
-test("every route of the document responds as it says", async () => {
+test("every route responds as the OpenAPI document specifies", async () => {
   // A cluster of processes has no Compose project.
   vi.spyOn(cluster, "composeOutput").mockResolvedValueOnce("ready\n");
   const requests = [

@@ -15,7 +15,7 @@ test("an idle connection has no timeout, which a chaos run's next request could 
   expect([status, headers.connection, headers["keep-alive"]]).toEqual([200, "keep-alive", undefined]);
 });
 
-test("the chaos lock has one holder, and is free once that one's connection is gone", async () => {
+test("the chaos lock is exclusive, and is released when its holder disconnects", async () => {
   const server = await openControls();
   onTestFinished(() => server.close());
   server.serve({ cluster: {} } as Controls, () => undefined);

@@ -32,7 +32,7 @@ test.each<Record<string, string>>([
   { "cluster.json": "not JSON" },
   { "cluster.json": HOLDER, log: "", "compose.json": "{}", "certificates/ca.pem": "" },
   { "us/server-1/agent.json": '{"name":"us-server-1"}' },
-])("a folder with %j is refused and left alone", async (files) => {
+])("a directory with %j is refused and left unchanged", async (files) => {
   put(files);
   const before = tree();
   await expect(startDaemon(dir, [])).rejects.toThrow("is not empty");
@@ -42,7 +42,7 @@ test.each<Record<string, string>>([
   expect(tree()).toEqual(before);
 });
 
-test("the folder itself is removed only if Steppe created it", () => {
+test("the directory itself is removed only if Steppe created it", () => {
   for (const folder of [dir, join(dir, "new")]) {
     claimFolder(folder);
     mkdirSync(reserveEntry(folder, "us/server-1"), { recursive: true });
@@ -60,7 +60,7 @@ test("files that the user adds are neither taken over nor removed", () => {
   expect(tree()).toEqual(["log", "us", "us/notes"]);
 });
 
-test("no link or name leads out of the folder", () => {
+test("an entry cannot escape the directory through .. or a symbolic link", () => {
   const folder = join(dir, "cluster");
   put({ "mine/server-1/file": "" });
   claimFolder(folder);
@@ -72,14 +72,14 @@ test("no link or name leads out of the folder", () => {
   expect(existsSync(join(dir, "mine/server-1/file"))).toBe(true);
 });
 
-test("the folder of a running cluster is not given to a second one", async () => {
+test("a second cluster cannot claim a running cluster's directory", async () => {
   claimFolder(dir);
   await expect(Cluster.start({ folder: dir })).rejects.toThrow("is in use");
   await expect(startDaemon(dir, [])).rejects.toThrow("is in use");
   await expect(takeDown(dir)).rejects.toThrow(NoCluster);
 });
 
-test("folders of a release without manifests go down, and keep the user's files", async () => {
+test("deleting a cluster of a release without manifests keeps the user's files", async () => {
   const config = { name: "us-server-1", data_dir: join(dir, "us/server-1/data"), ports: { rpc: 0 } };
   const processes = { "us/server-1/agent.json": JSON.stringify(config), "us/nats-1/log": "" };
   const compose = { services: { "us-server-1": { environment: { STEPPE_LOCAL_CONFIG: "{}" } } } };
@@ -100,7 +100,7 @@ test("folders of a release without manifests go down, and keep the user's files"
   expect(remove).toHaveBeenCalledTimes(3);
 });
 
-test("the folder of a later release is refused and left alone", async () => {
+test("a later release's directory is refused and left unchanged", async () => {
   put({ ".steppe-cluster": JSON.stringify({ version: 2, entries: ["log"] }), log: "" });
   await expect(takeDown(dir)).rejects.toThrow("has format version 2");
   await expect(startDaemon(dir, [])).rejects.toThrow("has format version 2");

@@ -27,7 +27,7 @@ test.each([
   ["wrong", true, 403],
   ["right", false, 403],
 ])(
-  "a tunnel with the %s secret, to a host of the cluster: %s, is answered with %i",
+  "a tunnel request with the %s secret (target inside the cluster: %s) gets status %i",
   async (secret, isInside, status) => {
     const target = await listen(createServer((socket) => socket.end()));
     const port = await listen(createControlPort({ secret: "right", commands: {}, mayReach: () => isInside }));

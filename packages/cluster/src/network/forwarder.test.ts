@@ -52,7 +52,7 @@ test("a frame is held for the latency, and then goes to its station's MAC addres
   expect(released(forwarder, 40)).toEqual([tcp(US.address, EU.address, 80, [EU.mac, OWN_MAC])]);
 });
 
-test("under a rate limit, an offloaded frame becomes packets, and does not shut other packets out", () => {
+test("under a rate limit, an offloaded frame is split into packets, and does not block other packets", () => {
   const forwarder = configure(new Forwarder(), [{ ...CUT, quality: { latencyMs: 0, loss: 0, rate: 20_000 } }]);
   const small = tcp(US.address, EU.address, 80);
   // The rest of a TCP header with the sequence number 1, and FIN and ACK.
@@ -72,7 +72,7 @@ test("under a rate limit, an offloaded frame becomes packets, and does not shut 
 test.each([
   ["a partition drops them", [CUT], 0],
   ["a heal releases them", [], 1],
-])("frames are held for a minute: %s at once", (_, rules, count) => {
+])("when frames are delayed by a minute, %s at once", (_, rules, count) => {
   const forwarder = configure(new Forwarder(), [slowBy(60_000)]);
   forwarder.accept(tcp(US.address, EU.address, 80), 0);
 
@@ -80,7 +80,7 @@ test.each([
   expect(released(forwarder, 60_000)).toEqual([]);
 });
 
-test("a port of the router counts as the process behind it", () => {
+test("a packet to a router port is subject to the faults of the process behind that port", () => {
   const forwarder = configure(new Forwarder(), [CUT]);
   for (const port of [7002, 7004]) forwarder.accept(tcp(US.address, ROUTER.address, port), 0);
 

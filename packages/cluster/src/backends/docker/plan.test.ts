@@ -54,7 +54,7 @@ test("ports, configuration, environment and controls reach the container", () =>
   expect(args).toContain("--env=GREETING=a b");
 });
 
-test("a node is not told the management token", () => {
+test("a node agent's configuration omits the management token", () => {
   expect(planned({ acl: true }, "eu/server-1").config.acl.replication_token).toBe("the-token");
   expect(planned({ acl: true }, "eu/client-1").config.acl).toEqual({ enabled: true });
 });
@@ -65,12 +65,12 @@ test("TLS is on unless it is turned off", () => {
   expect(planned({}, "us/nats-1", { STEPPE_TLS: "off" }).args).toContain("--env=STEPPE_TLS=off");
 });
 
-test("a chosen image runs its own code, and the default image this installation's", () => {
+test("a custom image runs its own code, and the default image runs this installation's code", () => {
   expect(planned({}, "us/server-1").args.join()).toContain("target=/app/dist");
   expect(planned({}, "us/server-1", { STEPPE_IMAGE: "steppe:old" }).args.join()).not.toContain("target=/app/dist");
 });
 
-test("fixed addresses stay clear of the gateway and of those that the engine assigns", () => {
+test("fixed addresses avoid the gateway and the range that Docker assigns", () => {
   expect(upperHalf("192.168.16.0/20")).toBe("192.168.24.0/21");
   expect(fixedAddress("10.1.0.0/24", 125)).toBe("10.1.0.127");
   expect(() => fixedAddress("10.1.0.0/24", 126)).toThrow("too small");

@@ -36,7 +36,7 @@ async function node(env: NodeJS.ProcessEnv, ...args: readonly unknown[]): Promis
   return (await promisify(execFile)(process.execPath, args.map(String), { env })).stdout;
 }
 
-test("an agent and its forks identify themselves, also to a new holder", async () => {
+test("an agent and its forks identify themselves to the proxy, even after the proxy is replaced", async () => {
   const { proxy, port, env } = await isolated();
   const parent = join(folder, "parent.cjs");
   writeFileSync(parent, `require("child_process").fork(__dirname + "/client.cjs", ["${port}"], { execArgv: [] })`);
@@ -46,7 +46,7 @@ test("an agent and its forks identify themselves, also to a new holder", async (
   expect(await node(env, client, port)).toBe("hello");
 });
 
-test("outsiders are served, and an agent's other connections are left alone", async () => {
+test("a cut affects neither programs outside the cluster nor an agent's unproxied connections", async () => {
   const { proxy, port, env } = await isolated();
   proxy.setRules([{ from: "us/server-1", to: "*", quality: "cut" }]);
   expect([await node({}, client, port), await node(env, client, target.port)]).toEqual(["hello", "hello"]);

@@ -55,9 +55,9 @@ test.each<[string, object, object?, object?, object?]>([
   ["a volume that nobody writes", volume("data", true), volume("data", true)],
   ["a configuration file", bind(import.meta.filename), bind(import.meta.filename)],
   ["a volume within one region", volume("data"), inRegion("us", volume("data"))],
-  ["directories whose names begin alike", bind("/shop/data"), bind("/shop/data2")],
+  ["directories whose names share a prefix", bind("/shop/data"), bind("/shop/data2")],
   [
-    "a directory below another region's, as a copy of its own",
+    "a separately copied directory inside another region's mount",
     bind("/shop"),
     bind("/shop/data"),
     {},
@@ -86,13 +86,13 @@ test.each<[string, object]>([
   ["in place of your macvlan one", { driver: "macvlan", ipam: { config: [{ subnet: "192.168.1.0/24" }] } }],
   ["has no IPv6", { enable_ipv6: true, ipam: { config: [{ subnet: "fd00::/64" }] } }],
   ["has another interface name than br-shop", { driver_opts: { "com.docker.network.bridge.name": "br-shop" } }],
-])("a network that the copy cannot have as it is becomes a plain bridge: %s", (text, web) => {
+])("a network with unsupported settings becomes a plain bridge: %s", (text, web) => {
   expect(planNetworks({ services: { app: on("web") }, networks: { web } })).toMatchObject([
     { isOfCluster: true, pool: undefined, differences: [expect.stringContaining(text)] },
   ]);
 });
 
-test("a model that Compose has printed is made one that Compose can read", () => {
+test("the output of docker compose config is converted to valid Compose input", () => {
   const printed = `services:
   app:
     build: { ssh: ["k: /shop/key", default] }
@@ -122,7 +122,7 @@ test("a model that Compose has printed is made one that Compose can read", () =>
   expect(formatModel(model)).toContain('"/a$$b"');
 });
 
-test("only a name that means one other container is pinned, at its address on the network that Docker prefers", () => {
+test("only unambiguous names of other containers are pinned, to the address on Docker's preferred network", () => {
   const model: Model = {
     name: "shop",
     networks: { a: { name: "a", internal: true }, b: { name: "b" }, c: { name: "c" } },
@@ -143,7 +143,7 @@ test("only a name that means one other container is pinned, at its address on th
   expect(pinned).toContain("db.a:10.0.2.2");
 });
 
-test("the cluster's copy has none of the user's names in the engine, and publishes on loopback", () => {
+test("the cluster's copy shares no Docker names with the user's project, and publishes ports on loopback", () => {
   const [web, dns] = [
     { target: 80, published: "8080" },
     { target: 53, published: "53", host_ip: "0.0.0.0", protocol: "udp" },
@@ -181,7 +181,7 @@ test("the cluster's copy has none of the user's names in the engine, and publish
   });
 });
 
-test("the region for all others goes to the services that have none, and share no network with one that has", () => {
+test("the default region applies to services that neither have a region nor inherit one through network_mode", () => {
   const services = { app: {}, db: inRegion("eu"), sidecar: { network_mode: "service:db" }, tool: {} };
   const placed = placeServices({ services }, { "*": "us", tool: "" });
   expect(placed.map(({ region }) => region)).toEqual(["us", "eu", "eu", undefined]);
@@ -195,7 +195,7 @@ test.each<[string, Model["services"], Record<string, string>?]>([
   ["the service app is in the unknown region mars", { app: inRegion("mars") }],
   ["eu-api is the name of a region or of one of its processes", { "eu-api": inRegion("us") }],
   ['the label steppe.port of app must be a port, got "http"', { app: { labels: { "steppe.port": "http" } } }],
-])("placing is rejected with: %s", (message, services, regions = {}) => {
+])("an invalid service placement is rejected with: %s", (message, services, regions = {}) => {
   expect(() => checkServices(placeServices({ services }, regions), ["us", "eu"])).toThrow(message);
 });
 
@@ -210,7 +210,7 @@ test.each([
   ["crash sidecar", "crash eu/service:b"],
   ["partition service:a -from b", "partition eu/service:a -from eu/service:b"],
   ["freeze eu/service:a/2", "freeze eu/service:a/2"],
-])("%s is %s", (written, meant) => {
+])("%s resolves to %s", (written, meant) => {
   expect(withMachines(parseOperation(written), SERVICES)).toEqual(parseOperation(meant));
   expect(processesTargeted([], parseOperation(written), SERVICES)).toEqual([]);
 });

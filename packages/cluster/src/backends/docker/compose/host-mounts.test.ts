@@ -46,12 +46,12 @@ function settle(mounts: string[], { choices = {}, inUse = "", lossyDisks = false
 
 test.each<[string, string[], Parameters<typeof settle>[1], string[]]>([
   ["nothing else uses it", ["./data"], { inUse: "./data2" }, ["./data shared for s0"]],
-  ["another container has it", ["./data"], { inUse: "./data" }, ["./data copy for s0"]],
-  ["another container has a directory above it", ["./data"], { inUse: "/" }, ["./data copy for s0"]],
-  ["another container has a directory below it", ["./data"], { inUse: "./data/wal" }, ["./data copy for s0"]],
+  ["another container mounts it", ["./data"], { inUse: "./data" }, ["./data copy for s0"]],
+  ["another container mounts a parent directory", ["./data"], { inUse: "/" }, ["./data copy for s0"]],
+  ["another container mounts a subdirectory", ["./data"], { inUse: "./data/wal" }, ["./data copy for s0"]],
   ["it is named through a link", ["./link"], { inUse: "./data" }, ["./data copy for s0"]],
   ["it is a single file", ["./app.db"], { inUse: "./app.db" }, ["./app.db copy for s0"]],
-  ["it is a volume in disguise", ["disguised", "./data:ro"], { inUse: "./data" }, ["./data copy for s0,s1"]],
+  ["it is a volume backed by a bind", ["disguised", "./data:ro"], { inUse: "./data" }, ["./data copy for s0,s1"]],
   ["it is a network share", ["nfs"], { inUse: "device:nas:/export" }, ["nfs copy for s0"]],
   [
     "the run can lose power",
@@ -59,21 +59,28 @@ test.each<[string, string[], Parameters<typeof settle>[1], string[]]>([
     { lossyDisks: true },
     ["./data copy for s0", "./missing copy for s1"],
   ],
-  ["it is no data of the user's", ["plain", "memory", "./data:ro", "/dev", "/x/docker.sock"], { lossyDisks: true }, []],
+  [
+    "it has no writable user data",
+    ["plain", "memory", "./data:ro", "/dev", "/x/docker.sock"],
+    { lossyDisks: true },
+    [],
+  ],
   ["mounts are nested", ["./data/wal", ".", "./app.db:ro"], { lossyDisks: true }, [". copy for s0,s1,s2"]],
   [
-    "the user chooses for a part",
+    "the user chooses a mode for a subdirectory",
     [".", "./data", "./data/wal"],
     { choices: { data: "empty" } },
     [". shared for s0", "./data empty for s1,s2"],
   ],
   [
-    "the user chooses for all others",
+    "the user chooses a default mode",
     ["disguised", "./app.db"],
     { choices: { "*": "empty", disguised: "shared" }, inUse: "." },
     ["./data shared for s0", "./app.db empty for s1"],
   ],
-])("a writable mount when %s", (_, mounts, situation, trees) => expect(settle(mounts, situation).trees).toEqual(trees));
+])("a mount gets the right mode when %s", (_, mounts, situation, trees) =>
+  expect(settle(mounts, situation).trees).toEqual(trees),
+);
 
 test.each<[RegExp, string[], Parameters<typeof settle>[1]]>([
   [/^.* write to your own \.\/data\..*a crash can damage it.*-compose-mounts PATH=copy.*$/, ["./data"], {}],

@@ -29,11 +29,11 @@ test.each<[string, string, DiskUser[], string[], RegExp?]>([
     [],
     /backup-1 goes on using it/,
   ],
-  ["that volume, and both lose power", "eu", [user("db", [volume("data")]), BACKUP], ["data"]],
-  ["that volume, and the other is down", DB, [user("db", [volume("data")]), { ...BACKUP, isUp: false }], ["data"]],
-  ["that volume and its own", DB, [user("db", [volume("data"), volume("wal")]), BACKUP], ["wal"]],
+  ["a volume whose reader also loses power", "eu", [user("db", [volume("data")]), BACKUP], ["data"]],
+  ["a volume whose reader is down", DB, [user("db", [volume("data")]), { ...BACKUP, isUp: false }], ["data"]],
+  ["a shared and a private volume", DB, [user("db", [volume("data"), volume("wal")]), BACKUP], ["wal"]],
   [
-    "a directory of the user's",
+    "a bind mount of the user's directory",
     DB,
     [user("db", [volume("logs"), volume("data", { isVolume: false })])],
     ["logs"],
@@ -42,7 +42,7 @@ test.each<[string, string, DiskUser[], string[], RegExp?]>([
   ["no volume", "eu", [user("db", [])], [], /there is no volume in db-1/],
   ["only a configuration file", DB, [user("db", [volume("conf", { isFile: true })])], ["conf"], /there is no volume/],
   ["a volume, beside a service without one", "eu", [user("db", [volume("data")]), user("app", [])], ["data"]],
-])("a power loss of a service with %s", (_, target, users, lost, reason) => {
+])("a power loss finds the affected and the untested mounts of a service with %s", (_, target, users, lost, reason) => {
   const disks = new ServiceDisks(users);
   expect(disks.losable(target).map(({ path }) => path)).toEqual(lost);
   expect(disks.uncovered(target).map((it) => it.reason)).toEqual(reason ? [expect.stringMatching(reason)] : []);
