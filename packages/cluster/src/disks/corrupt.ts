@@ -1,5 +1,5 @@
 // Damages one file of each machine. Nothing outside the machine's data is touched: no symbolic link is followed, no
-// mount is entered, and a file with a second name is left alone, since that name may be anywhere.
+// mount is entered, and a file with several hard links is skipped, since the other links may be anywhere.
 import { closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { namesIn } from "../host/files.ts";
@@ -61,7 +61,7 @@ function damageFile(
       ftruncateSync(fd, length);
       return { effect: "truncated", bytes: size - length };
     }
-    // Different bytes, so that no flip undoes another.
+    // Choose distinct bytes, so that no flip undoes another.
     const positions = new Set<number>();
     while (positions.size < Math.min(bits, size)) positions.add(random(size));
     for (const position of positions) {

@@ -1,8 +1,9 @@
-// The requests that wait for a slow disk. Each takes effect only when it is due, so a power loss takes what a waiting sync
-// was to save.
+// The FUSE requests that a slow disk delays. A request takes effect only after its delay, so a power loss during a
+// delayed sync loses that sync's data.
 //
-// The kernel can neither stop nor kill a caller until its request has a reply. It announces the first signal to that
-// caller instead. A real disk ignores signals, so only a machine that is about to go down aborts the request.
+// The kernel can neither stop nor kill a process until its request has a reply. Instead, it sends INTERRUPT when the
+// process gets its first signal. A real disk ignores signals, so the request is aborted only if the machine is about to
+// crash.
 
 interface Delayed {
   readonly request: Buffer;
@@ -11,7 +12,7 @@ interface Delayed {
 }
 
 export class DelayedRequests {
-  /** By the kernel's ID. */
+  /** Keyed by the kernel's request ID. */
   readonly #waiting = new Map<bigint, Delayed>();
   #isHalting = false;
 
@@ -26,14 +27,17 @@ export class DelayedRequests {
     this.#waiting.set(id, { request: Buffer.from(request), dueMs: performance.now() + delayMs, isSignalled: false });
   }
 
-  /** Returns the request if it is aborted. */
+  /** Records that the request's caller got a signal. Returns the request if the signal aborts it. */
   signal(id: bigint): Buffer | undefined {
     const delayed = this.#waiting.get(id);
     if (delayed !== undefined) delayed.isSignalled = true;
     return this.#isHalting && this.#waiting.delete(id) ? delayed?.request : undefined;
   }
 
-  /** Ends the waits that no rule calls for any more, and those that no signal could abort. */
+  /**
+   * Ends all delays once the disk is no longer slow. Before a crash, ends the delays of requests that were already
+   * signalled, because no second INTERRUPT will arrive to abort them.
+   */
   update({ isSlow, isHalting }: { readonly isSlow: boolean; readonly isHalting: boolean }): void {
     this.#isHalting = isHalting;
     for (const it of this.#waiting.values()) if (!isSlow || (isHalting && it.isSignalled)) it.dueMs = 0;

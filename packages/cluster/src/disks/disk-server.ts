@@ -1,6 +1,7 @@
-// Mounts lossy disks over their real directories, in this process's mount namespace. It runs in the hub, or in a container.
+// Mounts lossy disks over their real directories, in this process's mount namespace. The disk server runs in the hub
+// (the process that owns the cluster's namespaces), or in a container.
 //
-// After a power loss has undone the unsynced changes, the disk is mounted anew, which empties the kernel's caches.
+// After a power loss has undone the unsynced changes, the disk is remounted, which empties the kernel's caches.
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync, write } from "node:fs";
 import { statfs } from "node:fs/promises";
@@ -18,15 +19,18 @@ import { detach, FILE_SYSTEM, mountFuse } from "./linux.ts";
 const THREAD = new URL(`./disk-thread.${import.meta.url.endsWith(".ts") ? "ts" : "js"}`, import.meta.url);
 
 export class DiskServer {
-  /** By path. */
+  /** Keyed by disk path. */
   readonly #mounts = new Map<string, Mount>();
-  /** By the path of the disk, and then by allocation. They outlast a mount. */
+  /** Keyed by disk path, then by allocation ID. Kept across remounts. */
   readonly #lastWrites = new Map<string, Map<string | undefined, LastWrite>>();
   readonly #hits = new Map<string, RuleHit>();
   readonly #inOrder = createMutex();
   #rules: readonly (DiskRule & CountedRule)[] = [];
 
-  /** Except for `mount` and `sync`, nothing may be using the disks. Only those that were mounted are so afterwards. */
+  /**
+   * Applies the change. Except for `mount` and `sync`, the disks must not be in use, because the mounted ones are
+   * remounted.
+   */
   change(disks: readonly Disk[], change: DiskChange): Promise<DiskOutcome> {
     return this.#inOrder(async () => {
       const mounts = disks.flatMap(({ path }) => this.#mounts.get(path) ?? []);
@@ -49,8 +53,8 @@ export class DiskServer {
   }
 
   /**
-   * Replaces the rules, which outlast a mount. `halting` are the paths of the disks whose machines are about to go down.
-   * Resolves with all hits of these rules so far, once every disk obeys them.
+   * Replaces the rules, which persist across remounts. `halting` lists the paths of the disks whose machines are about
+   * to crash. Once the rules are in effect on every disk, resolves with all their hits so far.
    */
   impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]> {
     return this.#inOrder(async () => {
@@ -63,13 +67,13 @@ export class DiskServer {
     });
   }
 
-  /** Whether the process, in whatever mount namespace, has the disk's current mount. Undefined if it has exited. */
+  /** Whether the process's mount namespace has the disk's current mount. Undefined if the process has exited. */
   isMountedIn(pid: number, { path }: Disk): boolean | undefined {
     const device = mountsOf("self")?.findLast((it) => it.path === path)?.device;
     return mountsOf(pid)?.some((it) => it.device === device);
   }
 
-  /** Also what an earlier process has left mounted at these paths. */
+  /** Unmounts all disks, and any that an earlier disk server left mounted at `paths`. */
   unmountAll(paths: readonly string[]): Promise<void> {
     return this.#inOrder(async () => {
       await Promise.all([...this.#mounts.values()].map((it) => it.change({ kind: "remount" })));
@@ -112,7 +116,7 @@ class Mount {
   readonly #device: number;
   /** Rejects if the thread has failed. */
   readonly #ended: Promise<unknown>;
-  /** A descriptor of the mount, which leads there even after its directory was deleted. */
+  /** A file descriptor of the mount's root, which stays usable even if the mount point is deleted. */
   readonly #top: number;
 
   private constructor(data: DiskThreadData) {
@@ -138,14 +142,14 @@ class Mount {
     return mount;
   }
 
-  /** Any change but `sync` and `impair` ends the mount. */
+  /** Sends the change to the disk's thread. Any change but `sync` and `impair` also unmounts the disk. */
   async change(change: ThreadRequest): Promise<ThreadReply> {
     const reply = once(this.#thread, "message");
     this.#thread.postMessage(change);
     const woken = statfs(fileOf({ fd: this.#top }));
     const [[outcome]] = await Promise.all([reply, woken]);
     if (change.kind === "impair") {
-      // The write fails for an inode that the kernel has forgotten.
+      // Errors are ignored: the eviction fails for an inode that the kernel has already forgotten.
       for (const id of outcome.cached) await new Promise((done) => write(this.#device, evictionOf(id), done));
     } else if (change.kind !== "sync") await this.#ended;
     return outcome;

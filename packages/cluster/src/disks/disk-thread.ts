@@ -1,4 +1,4 @@
-// The thread that serves one mount. It blocks between requests, and reads its messages whenever `statfs` was called.
+// The thread that serves one mount. It blocks on /dev/fuse, and checks for a message only after a `statfs` request.
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import type { Disk, DiskChange, DiskOutcome, RuleHit } from "./disks.ts";
 import { FuseServer } from "./fuse.ts";
@@ -17,9 +17,9 @@ export type ThreadRequest =
   | { readonly kind: "impair"; readonly rules: readonly CountedRule[]; readonly isHalting: boolean };
 
 export interface ThreadReply extends Required<DiskOutcome> {
-  /** Since the last reply. */
+  /** The hits since the last reply. */
   readonly hits: readonly RuleHit[];
-  /** The inodes whose cached pages would keep their reads from failing. */
+  /** IDs of the inodes to evict from the page cache, because cached reads would bypass a rule that fails reads. */
   readonly cached: readonly number[];
 }
 
@@ -47,6 +47,6 @@ for (;;) {
     hits: impairments.takeHits(),
     cached,
   } satisfies ThreadReply);
-  // After any other change, what the kernel has cached is wrong, and the disk is mounted anew.
+  // Any other change invalidates the kernel's caches, so the thread exits and the disk is remounted.
   if (change.kind !== "sync" && change.kind !== "impair") break;
 }

@@ -1,13 +1,13 @@
-// What a cluster and the program that serves its disks agree on. The web UI loads this file.
+// Types and helpers that a cluster shares with its disk server. The web UI loads this file.
 
 /** A directory that a machine stores data in. */
 export interface Disk {
   /** Such as `eu/client-1`, or `eu/service:db/1`. */
   readonly machine: string;
   readonly path: string;
-  /** Precedes the paths of its files in reports. Empty for the data directory of a process. */
+  /** Prepended to the disk's file paths in reports. Empty for the data directory of a process. */
   readonly prefix: string;
-  /** It is the data directory of a node agent. */
+  /** Whether the disk is the data directory of a node agent. */
   readonly isNode: boolean;
 }
 
@@ -17,9 +17,9 @@ export interface Corruption {
   readonly files?: string;
   /** How many bits to flip. Default: 1. */
   readonly bits?: number;
-  /** Cuts the file short instead. */
+  /** Truncates the file instead of flipping bits. */
   readonly truncate?: boolean;
-  /** Chooses the file and the place. Default: 1. */
+  /** Seeds the choice of the file, and of the position in it. Default: 1. */
   readonly seed?: number;
 }
 
@@ -40,11 +40,11 @@ export interface SlowDiskOptions {
 
 /** Which calls `fail-disk` fails. Default: all syncs. */
 export interface FailDiskOptions {
-  /** Fails writes instead. */
+  /** Fails writes instead of syncs. */
   readonly writes?: boolean;
-  /** Fails reads instead. */
+  /** Fails reads instead of syncs. */
   readonly reads?: boolean;
-  /** As in `Corruption`. */
+  /** A glob for the files to affect, as in `Corruption`. */
   readonly files?: string;
   /** Fails only this many calls. */
   readonly count?: number;
@@ -53,15 +53,15 @@ export interface FailDiskOptions {
 /** `allocate` is any call that needs a new block. */
 export type DiskCall = "sync" | "write" | "read" | "allocate";
 
-/** What makes a disk slow, full or failing. */
+/** The settings that make a disk slow, full or failing. */
 export interface Impairment extends Pick<FailDiskOptions, "files" | "count"> {
   readonly calls: readonly DiskCall[];
-  /** Without it, the calls fail. */
+  /** The delay of each call. If absent, the calls fail instead. */
   readonly latencyMs?: number;
 }
 
 export interface DiskRule extends Impairment {
-  /** The fault's. */
+  /** The ID of the fault that created the rule. */
   readonly id: number;
   readonly disks: readonly Disk[];
 }
@@ -82,7 +82,7 @@ export type DiskChange =
 export interface FileDamage {
   /** Such as `eu/client-1`, or `eu/service:db/1`. */
   readonly machine: string;
-  /** Relative to the process's data directory. In a volume, the path at which its user sees it. */
+  /** Relative to the process's data directory. In a volume, the path as the task or container sees it. */
   readonly path: string;
   /**
    * `lost writes`: unsynced data is gone. `lost file`, `lost rename` and `lost removal`: the creation, renaming or removal
@@ -103,7 +103,7 @@ export interface LastWrite {
   readonly machine: string;
   /** The ID of the allocation. Absent for a volume. */
   readonly allocation?: string | undefined;
-  /** As in `FileDamage`. */
+  /** The file that was written, in the same form as in `FileDamage`. */
   readonly path: string;
   /** In ISO 8601. */
   readonly time: string;
@@ -115,25 +115,25 @@ export interface DiskOutcome {
   readonly lastWrites?: readonly LastWrite[];
 }
 
-/** A disk server that was taken over from an older release replies with the damage alone. */
+/** A disk server that an older release started replies with only the list of damaged files. */
 export type DiskReply = DiskOutcome | FileDamage[];
 
 export function outcomeOf(reply: DiskReply): DiskOutcome {
   return Array.isArray(reply) ? { damage: reply } : reply;
 }
 
-/** Data of a service that a power loss could not take. */
+/** Data of a service that a power loss could not affect. */
 export interface Uncovered {
-  /** Where the service has it mounted. Absent if the service has no volume at all, or wrote to none. */
+  /** The data's mount point in the service. Absent if the service has no volume at all, or wrote to none. */
   readonly mount?: string | undefined;
-  /** With the remedy. */
+  /** Why the data was not affected, and how to change that. */
   readonly reason: string;
 }
 
-/** On a node: the directories of the tasks' output and of the records of their processes, which a fault must leave for its report. */
+/** Matches a node's task logs and supervisor records. Disk faults spare them, because fault reports need them. */
 export const NODE_RECORDS: RegExp = /^alloc\/(\.supervisor|[^/]+\/alloc\/logs)(\/|$)/;
 
-/** A line for each machine, which names the files that lost most. Steppe's own files follow in lines of their own. */
+/** Returns a line for each machine that names its most damaged files. Steppe's own files get separate lines. */
 export function describeDamage(damage: readonly FileDamage[], filesMax = 3): string[] {
   const [ofServices, ofSteppe] = [damage.filter((it) => !it.isOfSteppe), damage.filter((it) => it.isOfSteppe)];
   return [
@@ -165,7 +165,7 @@ function describeFile({ path, effect, bytes, isKeptByExt4 }: FileDamage): string
   return `${shortPath(path)} (${effect}, ${bytesOf(bytes)}${isKeptByExt4 ? ", unlike on ext4" : ""})`;
 }
 
-/** With short allocation IDs, and without the characters that a terminal would act on. */
+/** Shortens the allocation ID, and replaces control characters, which a terminal would interpret. */
 function shortPath(path: string): string {
   return path.replace(/^(alloc\/[\da-f]{8})[\da-f-]{28}/, "$1").replace(/[\p{Cc}\p{Bidi_Control}]/gu, "?");
 }

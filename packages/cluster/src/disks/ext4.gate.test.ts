@@ -1,4 +1,4 @@
-// The lossy disk beside real ext4. It needs root, and a loop device.
+// Compares the lossy disk with real ext4. Needs root and a loop device.
 import { expect, test } from "vitest";
 import { compareWithExt4, remainsIn, remainsOnLossyDisk } from "./testing/compare.ts";
 import { Ext4 } from "./testing/ext4.ts";

@@ -5,11 +5,11 @@ import { fstatSync } from "node:fs";
 import { BLOCK, restore } from "./unsynced-data.ts";
 
 export class FailedBlocks {
-  /** By position: what the disk has, which is followed by zeros up to the end of the block. */
+  /** Each failed block's content on disk, keyed by file offset. A short buffer is implicitly padded with zeros. */
   readonly #onDisk = new Map<number, Buffer>();
   readonly #dirty = new Set<number>();
 
-  /** `blocks` are those that were dirty, each as of the last sync that succeeded. */
+  /** Records a failed sync. `blocks` are the dirty blocks, with their content as of the last successful sync. */
   add(blocks: Iterable<readonly [at: number, synced: Buffer]>): void {
     for (const [at, synced] of blocks) if (!this.#onDisk.has(at)) this.#onDisk.set(at, synced);
     this.#dirty.clear();
@@ -24,7 +24,7 @@ export class FailedBlocks {
     this.#dirty.clear();
   }
 
-  /** Returns how many bytes were changed. */
+  /** Reverts the failed blocks to their content on disk. Returns how many bytes changed. */
   lose(fd: number): number {
     const { size } = fstatSync(fd);
     let changed = 0;

@@ -1,5 +1,5 @@
-// The numbers of <linux/fuse.h>: the opcodes, and the byte offsets in each request's `struct fuse_*_in`. `end` is where the
-// name or data after the struct begins.
+// Constants of <linux/fuse.h>: the opcodes, and the byte offsets in each request's `struct fuse_*_in`. `end` is the
+// offset of the name or data that follows the struct.
 
 export const OPCODES = {
   LOOKUP: 1,
@@ -29,7 +29,7 @@ export const OPCODES = {
   SYNCFS: 50,
 } as const;
 
-/** Not a request: the caller of another one has got a signal. */
+/** The opcode by which the kernel reports that the caller of a pending request got a signal. */
 export const INTERRUPT = 36;
 export const NOTIFY_INVAL_INODE = 2;
 

@@ -1,8 +1,8 @@
 // Serves a lossy disk to the kernel, by the protocol of <linux/fuse.h>, version 7.31. The kernel turns `fdatasync`,
-// `msync` and writes with O_SYNC into FSYNC, and itself keeps locks, permissions and the page cache.
+// `msync` and writes with O_SYNC into FSYNC, and handles locks, permissions and the page cache itself.
 //
-// A request that has no handler gets ENOSYS. The kernel then does without it, as for OPEN and FLUSH, or falls back on
-// another, as from CREATE on MKNOD.
+// A request that has no handler gets ENOSYS. The kernel then skips that operation (OPEN, FLUSH), or falls back to
+// another (from CREATE to MKNOD).
 import * as fs from "node:fs";
 import { constants as os } from "node:os";
 import { DelayedRequests } from "./delayed-requests.ts";
@@ -19,7 +19,7 @@ interface Request {
   readonly gid: number;
 }
 
-/** Returns the body of the reply, if that has one. */
+/** Returns the reply's body as a Buffer. Any other result gives an empty reply. */
 type Handler = (request: Request) => unknown;
 
 const WRITE_MAX = 2 ** 20;
@@ -27,7 +27,7 @@ const WITHOUT_REPLY: readonly number[] = [OPCODES.FORGET, OPCODES.BATCH_FORGET];
 const [ASYNC_READ, BIG_WRITES, AUTO_INVAL_DATA, MAX_PAGES] = [1, 1 << 5, 1 << 12, 1 << 22];
 const [SET_MODE, SET_UID, SET_GID, SET_SIZE, SET_ATIME, SET_MTIME] = [1, 2, 4, 8, 16, 32];
 const [RENAME_NOREPLACE, FALLOC_KEEP_SIZE, FSYNC_FDATASYNC, SETGID] = [1, 1, 1, 0o2000];
-/** How long the kernel may miss what a program outside the mount has changed. */
+/** How long the kernel caches names and attributes, and so may miss changes made outside the mount. */
 const CACHE_SECONDS = 1;
 const SLOW_CALLS = new Map<number, DiskCall>([
   [OPCODES.FSYNC, "sync"],
@@ -42,7 +42,7 @@ export class FuseServer {
   readonly #input = Buffer.allocUnsafeSlow(WRITE_MAX + 8_192);
   readonly #output = Buffer.allocUnsafeSlow(WRITE_MAX);
   readonly #handlers: ReadonlyMap<number, Handler>;
-  /** The names of each directory that is open, as of the start of its listing. */
+  /** The entry names of each open directory, as of the start of its listing. Keyed by directory handle. */
   readonly #listings = new Map<number, string[]>();
   #lastHandle = 0;
 
@@ -53,7 +53,7 @@ export class FuseServer {
     this.#handlers = new Map(handlers.map(([name, handler]) => [OPCODES[name], handler]));
   }
 
-  /** Blocks, and returns only after a STATFS. So another thread can get this one's attention by calling `statfs`. */
+  /** Serves requests synchronously until a STATFS arrives, so another thread can make it return by calling `statfs`. */
   serve(): void {
     for (let opcode = 0; opcode !== OPCODES.STATFS; ) {
       for (const request of this.delayed.takeDue()) this.#reply(request, ...this.#handle(request));
@@ -164,7 +164,7 @@ export class FuseServer {
       UNLINK: remove,
       RMDIR: remove,
       RENAME: (it) => rename(it, IN.rename.end),
-      // The kernel has checked that nothing is replaced.
+      // For RENAME_NOREPLACE, the kernel has already checked that the destination does not exist.
       RENAME2: (it) =>
         it.body.readUInt32LE(IN.rename2.flags) === RENAME_NOREPLACE ? rename(it, IN.rename2.end) : fail("EINVAL"),
       READ: ({ inode, body }) =>
@@ -194,13 +194,13 @@ export class FuseServer {
     };
   }
 
-  /** Each such reply is a reference, until the kernel forgets it. */
+  /** Builds a LOOKUP reply. Each reply gives the kernel a reference to the inode, which FORGET releases. */
   #lookUp(entry: Entry): Buffer {
     const [{ id }, stats] = this.#disk.inodes.lookUp(entry);
     return Buffer.concat([longs(id, 0, CACHE_SECONDS, CACHE_SECONDS, 0), attributesOf(stats)]);
   }
 
-  /** The name is at `at` in the request. The file belongs to the caller, and not to this process. */
+  /** Creates a file that the request's caller owns. `at` is the offset of the file name in the request body. */
   #create(request: Request, at: number, mode: number | undefined, make: (file: Buffer) => void): Buffer {
     const entry = entryOf(request, at);
     this.#disk.create(entry, (file) => {
@@ -242,7 +242,7 @@ export class FuseServer {
       const padded = Buffer.from(name.padEnd(8 * Math.ceil(name.length / 8), "\0"), "latin1");
       room -= DIRENT.end + padded.length;
       if (room < 0) break;
-      // `..` may lead into the mount, where this thread would wait for itself.
+      // Stat `.` in place of `..`, which may lead back into the mount and deadlock this thread.
       const stats = fs.lstatSync(fileAt({ directory: inode, name: name === ".." ? "." : name }), {
         bigint: true,
         throwIfNoEntry: false,
@@ -254,7 +254,9 @@ export class FuseServer {
   }
 }
 
-/** Written to the device, this drops an inode's pages from the kernel's cache. The serving thread would wait for itself. */
+/**
+ * Builds the /dev/fuse message that evicts an inode's cached pages. Sending it from the serving thread would deadlock.
+ */
 export function evictionOf(inodeId: number): Buffer {
   const body = longs(inodeId, 0, 0);
   return Buffer.concat([words(OUT_HEADER.end + body.length, NOTIFY_INVAL_INODE, 0, 0), body]);
@@ -274,7 +276,7 @@ function attributesOf(stats: fs.BigIntStats): Buffer {
   ]);
 }
 
-/** A request ends with ENOENT if its caller was killed. */
+/** Returns undefined if the I/O on /dev/fuse was interrupted. ENOENT means that the request's caller was killed. */
 function unlessInterrupted(call: () => number): number | undefined {
   try {
     return call();

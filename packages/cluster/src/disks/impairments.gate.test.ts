@@ -1,4 +1,4 @@
-// A mounted lossy disk that is full or failing, beside real ext4. It needs root, FUSE and a loop device.
+// Compares a mounted lossy disk that is full or failing with real ext4. Needs root, FUSE and a loop device.
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,7 +47,7 @@ function on(file: string, call: (fd: number) => unknown): unknown {
 
 const write = (file: string, at: number, length: number, letter = "x") =>
   on(file, (fd) => fs.writeSync(fd, letter.repeat(length), at));
-/** Such as `a4096 _100`, where `_` is a zero byte. */
+/** Run-length encodes the file, as in `a4096 _100`, where `_` is a zero byte. */
 const runsIn = (file: string) =>
   (
     fs
@@ -68,7 +68,7 @@ test.for([
     on(file, fs.fsyncSync);
     const repair = await disk.failNewBlocks();
     write(file, 4_096, 8_192, "b");
-    // This device reports its failure as ENOSPC.
+    // Accept any error code, because the loop device reports its failure as ENOSPC.
     const hasFailed = on(file, fs.fsyncSync) !== "ok";
     await repair();
     const [retry, cached] = [on(file, fs.fsyncSync), runsIn(file)];

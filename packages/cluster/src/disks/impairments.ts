@@ -1,11 +1,11 @@
-// The rules that make one lossy disk slow, full or failing, and the calls that have met them.
+// The rules that make one lossy disk slow, full or failing, and their hits: the calls that they delayed or failed.
 import { join } from "node:path";
 import type { Disk, DiskCall, DiskRule, RuleHit } from "./disks.ts";
 import { type Entry, pathOf } from "./inodes.ts";
 import { allocationOf, fileFilter, isOfSteppe } from "./ownership.ts";
 
 export interface CountedRule extends Omit<DiskRule, "disks"> {
-  /** How many calls have matched. The threads of all the rule's disks share it. */
+  /** Counts the matching calls, in memory that the threads of all the rule's disks share. */
   readonly matches: BigInt64Array;
 }
 
@@ -24,24 +24,24 @@ export class Impairments {
     this.#rules = rules.map((it) => ({ ...it, covers: fileFilter(this.#disk, it.files) }));
   }
 
-  /** Those since the last call. */
+  /** Returns and clears the hits recorded since the last call. */
   takeHits(): RuleHit[] {
     const hits = [...this.#hits.values()];
     this.#hits.clear();
     return hits;
   }
 
-  /** Whether any rule fails such calls. */
+  /** Whether any rule fails this kind of call. Records no hit. */
   mayFail(call: DiskCall): boolean {
     return this.#rules.some((it) => it.latencyMs === undefined && it.calls.includes(call));
   }
 
-  /** Counts as a hit. */
+  /** Whether the call must fail. Records a hit for each matching rule. */
   fails(call: DiskCall, entry: Entry | undefined): boolean {
     return this.#rules.filter((it) => it.latencyMs === undefined && this.#meets(it, call, entry)).length > 0;
   }
 
-  /** Counts as a hit. Latencies add up. */
+  /** Sums the latencies of the matching rules, and records a hit for each. */
   delayMs(call: DiskCall, entry: Entry | undefined): number {
     return this.#rules.reduce(
       (sum, it) => (it.latencyMs && this.#meets(it, call, entry) ? sum + it.latencyMs : sum),

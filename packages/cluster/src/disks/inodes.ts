@@ -1,43 +1,43 @@
-// The files and directories of the real disk that the kernel knows, or that an unsynced change needs. Each is held by a
-// descriptor, so renaming it changes nothing here, and one that was removed can still be brought back.
+// The real disk's files and directories that the kernel or an unsynced change refers to. Each is held open by a file
+// descriptor, so it stays reachable after a rename, and can be restored after a removal.
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, readlinkSync } from "node:fs";
 import type { FailedBlocks } from "./failed-blocks.ts";
 import type { UnsyncedData } from "./unsynced-data.ts";
 
-/** Names are bytes, held as Latin-1. */
+/** A directory entry. File names are arbitrary bytes, so `name` is decoded as Latin-1. */
 export interface Entry {
   readonly directory: Inode;
   readonly name: string;
 }
 
 export interface Inode {
-  /** The kernel's name for it. */
+  /** The FUSE node ID. */
   readonly id: number;
   readonly key: string;
   /** Opened with O_PATH. */
   fd: number;
-  /** For reading and writing, once that was needed. */
+  /** A descriptor for reading and writing, opened on first use. */
   dataFd?: number;
-  /** The names under which it was seen, the latest first. Empty for the root, and once they are removed. */
+  /** The inode's known directory entries, latest first. Empty for the root, and once all are removed. */
   entries: readonly Entry[];
   readonly isDirectory: boolean;
   readonly linkTarget: Buffer | undefined;
-  /** Whatever happens to it, or below it, is synced at once. */
+  /** Whether changes to this directory, and below it, count as synced immediately. */
   readonly isExempt: boolean;
-  /** The references of the kernel, and of unsynced changes of names. */
+  /** How many references the kernel and unsynced name changes hold. */
   references: number;
-  /** How many unsynced changes create, rename or remove it. */
+  /** How many unsynced changes create, rename or remove the inode. */
   unsyncedNames: number;
-  /** Whether its last change was Steppe's own, and not a service's. */
+  /** Whether Steppe itself, rather than a service, last changed the inode. */
   isOfSteppe?: boolean | undefined;
   unsyncedData?: UnsyncedData | undefined;
   failedBlocks?: FailedBlocks;
-  /** The end of what `fallocate` has reserved. On the real disk that is a hole. */
+  /** The end of the range that `fallocate` has reserved. The real file has no blocks allocated for that reservation. */
   reservedSize?: number;
 }
 
 export const O_PATH = 0o10000000;
-/** As FUSE requires. */
+/** FUSE requires this node ID for the root. */
 const ROOT_ID = 1;
 
 export class Inodes {
@@ -46,7 +46,7 @@ export class Inodes {
   readonly #exempt: RegExp | undefined;
   #lastId = ROOT_ID - 1;
 
-  /** `exempt` is for paths below the root. */
+  /** `exempt` matches the directories that get `isExempt`, by their path relative to the root. */
   constructor(rootFd: number, exempt: RegExp | undefined) {
     this.#exempt = exempt;
     this.#add(rootFd, fstatSync(rootFd, { bigint: true }), undefined).references = Infinity;
@@ -60,7 +60,7 @@ export class Inodes {
     return this.#byId.get(id) ?? fail("ESTALE");
   }
 
-  /** The caller has to `release` it. Does not follow a link. */
+  /** Adds a reference to the entry's inode, which the caller must `release`. Does not follow a symbolic link. */
   lookUp(entry: Entry): [Inode, BigIntStats] {
     const fd = openEntry(entry);
     const stats = fstatSync(fd, { bigint: true });
@@ -68,7 +68,7 @@ export class Inodes {
     if (known !== undefined) closeSync(fd);
     const inode = known ?? this.#add(fd, stats, entry);
     moveEntry(inode, entry, entry);
-    // A program outside the mount may have renamed the file.
+    // Drop stale entries: a program outside the mount may have renamed the file.
     inode.entries = inode.entries.slice(0, inode.isDirectory ? 1 : Number(stats.nlink));
     inode.references++;
     return [inode, stats];
@@ -107,7 +107,7 @@ export function fail(code: string): never {
   throw error;
 }
 
-/** A path that leads to the inode itself, even if it is a link or has no name. */
+/** A path to the inode itself, even if it is a symbolic link or has been unlinked. */
 export function fileOf({ fd }: Pick<Inode, "fd">): string {
   return `/proc/self/fd/${fd}`;
 }
@@ -144,7 +144,7 @@ export function isExempt(inode: Inode | undefined): boolean {
   return lineageOf(inode).some((it) => it.isExempt);
 }
 
-/** From the root, as text. Empty without an entry. */
+/** The entry's path relative to the root, decoded as UTF-8. Empty without an entry. */
 export function pathOf(entry: Entry | undefined): string {
   const names = [entry, ...lineageOf(entry?.directory).map((it) => it.entries[0])].flatMap((it) => it?.name ?? []);
   return Buffer.from(names.reverse().join("/"), "latin1").toString();

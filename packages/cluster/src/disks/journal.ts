@@ -1,8 +1,8 @@
-// Which changes of names ext4 is sure to have committed.
+// Models ext4's journal, to determine which name changes (creations, renames, removals) ext4 must have committed.
 //
-// ext4 gathers all changes of metadata in one running transaction, and commits transactions in order. A sync of a
-// directory commits the running one. A sync of a file commits only the one in which the file last changed, and for
-// `fdatasync` only its creation, its length and its blocks count as changes. ext4's timer is left out.
+// ext4 collects all metadata changes in one running transaction, and commits transactions in order. Syncing a directory
+// commits the running transaction. Syncing a file commits only up to the transaction in which the file last changed,
+// and for `fdatasync` only its creation, length and blocks count as changes. ext4's periodic commit is not modelled.
 import type { Inode } from "./inodes.ts";
 
 export type SyncCall = "fsync" | "fdatasync";
@@ -14,7 +14,7 @@ export type SyncCall = "fsync" | "fdatasync";
 type Aspect = "layout" | "growth" | "attributes";
 
 interface Transaction {
-  /** The position of its last change of a name. */
+  /** The position of the transaction's last name change. */
   end: number;
 }
 
@@ -23,12 +23,12 @@ export class Journal {
   #committed = 0;
   readonly #lastChanges = new WeakMap<Inode, Partial<Record<Aspect, Transaction>>>();
 
-  /** The changes of names up to this position are committed. */
+  /** The name changes up to this position are committed. */
   get committed(): number {
     return this.#committed;
   }
 
-  /** Returns the position of a new change of a name. */
+  /** Adds a name change to the running transaction, and returns its position. */
   append(): number {
     return ++this.#running.end;
   }
@@ -41,7 +41,7 @@ export class Journal {
     });
   }
 
-  /** Appended data that is cut off again may never have reached the journal. */
+  /** Forgets the file's growth, because appended data that is truncated again may never have reached the journal. */
   cancelGrowth(inode: Inode): void {
     delete this.#lastChanges.get(inode)?.growth;
   }
@@ -51,7 +51,7 @@ export class Journal {
     const ofFile = call === "fsync" ? [attributes] : [layout, growth];
     const awaited = inode.isDirectory ? [this.#running] : ofFile;
     this.#committed = Math.max(this.#committed, ...awaited.map((it) => it?.end ?? 0));
-    // Any sync may commit more, by allocating delayed blocks. So later changes may be in another transaction.
+    // Start a new transaction: on ext4, any sync may commit the running one by allocating delayed blocks.
     this.#running = { end: this.#running.end };
   }
 }

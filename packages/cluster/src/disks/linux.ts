@@ -21,16 +21,16 @@ const SECOND_NS = 1_000_000_000n;
 
 export const FILE_SYSTEM = "fuse.steppe";
 
-/** `device` is an open /dev/fuse. The tasks of root may run as other users, whose rights the kernel checks. */
+/** `device` is an open /dev/fuse. Under root, tasks may run as other users, so the kernel checks permissions. */
 export function mountFuse(path: string, device: number): void {
   const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;
-  // In a user namespace, `allow_other` would shut out the owner's processes outside it.
+  // In a user namespace, `allow_other` would deny access to the owner's processes outside that namespace.
   const others = process.geteuid?.() === 0 ? ",allow_other" : "";
   const options = `fd=${device},rootmode=40000,${owner},default_permissions${others}`;
   checked("mount", libc.mount("steppe", path, FILE_SYSTEM, 0n, options));
 }
 
-/** With the mounts below it. Does nothing if there is no mount. */
+/** Lazily unmounts `path` and the mounts below it. Does nothing if there is no mount. */
 export function detach(path: string): void {
   libc.umount2(path, MNT_DETACH);
 }
@@ -43,7 +43,7 @@ export function mknod(file: Buffer, mode: number, device: number): void {
   checked("mknodat", libc.syscall(SYS_MKNODAT, BigInt(AT_FDCWD), terminated(file), BigInt(mode), BigInt(device)));
 }
 
-/** To the nanosecond, unlike `utimes`. Does nothing to another user's file, which one may write but not date. */
+/** Like `utimes`, with nanosecond precision. Fails silently on another user's file, even a writable one. */
 export function setTimes(file: string, { atimeNs, mtimeNs }: BigIntStats): void {
   const timespecs = [atimeNs, mtimeNs].flatMap((ns) => {
     const fraction = ((ns % SECOND_NS) + SECOND_NS) % SECOND_NS;
@@ -52,7 +52,7 @@ export function setTimes(file: string, { atimeNs, mtimeNs }: BigIntStats): void 
   libc.utimensat(AT_FDCWD, file, Buffer.from(BigInt64Array.from(timespecs).buffer), 0);
 }
 
-/** Where the next hole begins. The end of the file counts as one, and `position` must lie before it. */
+/** The offset of the file's next hole, or else of its end. `position` must be before the end. */
 export function nextHole(fd: number, position: number): number {
   return checked("lseek", Number(libc.lseek(fd, BigInt(position), SEEK_HOLE)));
 }
@@ -61,7 +61,7 @@ export function nextHole(fd: number, position: number): number {
 export function readWithin(fd: number, buffer: Buffer, timeoutMs: number): number {
   if (timeoutMs === Infinity) return readSync(fd, buffer, 0, buffer.length, null);
   libc.poll(Buffer.from(Int32Array.of(fd, POLLIN).buffer), 1n, Math.max(0, Math.ceil(timeoutMs)));
-  // The kernel may withdraw a request after announcing it.
+  // Read without blocking, because the kernel may withdraw a request after `poll` has reported it.
   libc.fcntl(fd, F_SETFL, constants.O_NONBLOCK);
   try {
     return readSync(fd, buffer, 0, buffer.length, null);

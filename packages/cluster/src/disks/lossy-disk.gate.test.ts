@@ -7,7 +7,7 @@ import { UnmountedDisk } from "./testing/unmounted-disk.ts";
 
 const NAMES = ["a", "b", "c"];
 
-/** A directory is `/`, and a file its content in hex. */
+/** Maps each path to the file's content in hex, or to `/` for a directory. */
 function treeOf(root: string): Map<string, string> {
   const paths = fs.readdirSync(root, { recursive: true, encoding: "utf8" }).sort();
   const contentOf = (file: string) => (fs.statSync(file).isDirectory() ? "/" : fs.readFileSync(file, "hex"));
@@ -15,7 +15,7 @@ function treeOf(root: string): Map<string, string> {
 }
 
 class Machine extends UnmountedDisk {
-  /** The new paths of renames. */
+  /** The destination paths of renames. */
   readonly moved = new Set<string>();
 
   constructor() {
@@ -23,7 +23,7 @@ class Machine extends UnmountedDisk {
     onTestFinished(() => this[Symbol.dispose]());
   }
 
-  /** Returns the paths that it may have changed. Many changes are invalid, and fail as they would for a program. */
+  /** Attempts a random change, and returns the paths that may have changed. Many attempts are invalid, and fail. */
   change(random: Random): string[] {
     const directories = [".", ...[...treeOf(this.root)].flatMap(([path, it]) => (it === "/" ? path : []))];
     const [path = "", other = ""] = [0, 1].map(() =>
@@ -73,7 +73,7 @@ test("lossy disk: what was synced and then left alone survives, whatever the see
   let checked = 0;
   for (const seed of SEEDS) {
     const [machine, random] = [new Machine(), seeded(seed, "test")];
-    /** Undefined for a name that must be absent. */
+    /** The content that each path must have after the power loss. Undefined if the path must be absent. */
     const promised = new Map<string, string | undefined>();
     for (let n = 0; n < 80; n++) {
       for (const changed of machine.change(random))

@@ -1,6 +1,6 @@
 // A disk that can lose power. Every change goes straight to the real disk, where programs outside the mount see it, and
-// what it takes to undo the change is kept until the change is synced. A sync therefore only forgets, and a power loss
-// undoes what is left. Permissions, owners and times are never undone.
+// an undo record is kept until the change is synced. A sync therefore only discards undo records, and a power loss
+// applies the remaining ones. Permissions, owners and times are never undone.
 import { fstatSync, ftruncateSync, readSync, renameSync, rmdirSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -15,7 +15,7 @@ import { type Random, seeded } from "./random.ts";
 import { blockEndOf, UnsyncedData } from "./unsynced-data.ts";
 import { type NameChange, UnsyncedNames } from "./unsynced-names.ts";
 
-/** A file whose unsynced data is gone, with the paths and the size that it had before. */
+/** A file after its unsynced data was undone. `paths` and `size` are from before the power loss. */
 interface LostData {
   readonly inode: Inode;
   readonly paths: readonly string[];
@@ -29,10 +29,10 @@ export class LossyDisk {
   readonly #disk: Disk;
   readonly #names: UnsyncedNames;
   readonly #journal = new Journal();
-  /** By allocation. */
+  /** Keyed by allocation ID, which is undefined in a volume. */
   readonly #lastWrites = new Map<string | undefined, { readonly path: string; readonly timeMs: number }>();
 
-  /** `rootFd` is the real directory. */
+  /** `rootFd` is a descriptor of the real directory under the mount. */
   constructor(disk: Disk, rootFd: number) {
     this.#disk = disk;
     this.impairments = new Impairments(disk);
@@ -54,7 +54,7 @@ export class LossyDisk {
   create(to: Entry, make: (file: Buffer) => void): void {
     make(fileAt(to));
     this.#holding(to, (inode) => {
-      // A node agent makes the directories of tasks.
+      // A new directory does not count as a service's write, because the node agent creates the tasks' directories.
       if (!inode.isDirectory) this.#noteWrite(inode);
       this.#journal.touch(inode, "layout");
       this.#changeName({ inode, to });
@@ -79,7 +79,7 @@ export class LossyDisk {
     try {
       this.#holding(from, (inode) => {
         renameSync(fileAt(from), fileAt(to));
-        // The old name tells who renames: a node agent moves templates and artifacts into place.
+        // Attribute the write by the old name, because the node agent renames templates and artifacts into place.
         this.#noteWrite(inode);
         if (replaced !== undefined) replaced.isOfSteppe = inode.isOfSteppe;
         this.#changeName({ inode, from, to, replaced });
@@ -94,7 +94,7 @@ export class LossyDisk {
     return buffer.subarray(0, readSync(dataFdOf(inode), buffer, 0, buffer.length, position));
   }
 
-  /** On a full disk, it writes only what fits. */
+  /** Returns the number of bytes written, which may be a short write on a full disk. */
   write(inode: Inode, position: number, whole: Buffer): number {
     if (this.impairments.fails("write", inode.entries[0])) fail("EIO");
     const data = whole.subarray(0, this.#roomFor(inode, position, whole.length));
@@ -133,7 +133,7 @@ export class LossyDisk {
     }
     writeBack(inode);
     if (inode.isDirectory) this.#noteWrite(inode);
-    // What a task keeps must not depend on when its node agent happens to sync.
+    // A node agent's syncs bypass the journal, so that their timing does not decide which task files survive.
     const isOfAgent = this.#disk.isNode && isOfSteppe(this.#disk, pathOf(inode.entries[0]));
     if (!isOfAgent) this.#journal.sync(inode, call);
     this.#names.sync(inode, isOfAgent ? Infinity : this.#journal.committed);
@@ -147,7 +147,7 @@ export class LossyDisk {
     }
   }
 
-  /** Without a seed, all that was not synced is lost. With one, the oldest changes of names and some data survive. */
+  /** Undoes all unsynced changes. With a seed, a random prefix of the name changes and some of the data survive. */
   losePower({ seed, ext4 }: PowerLossOptions = {}): FileDamage[] {
     const { machine, prefix } = this.#disk;
     const randomFor = (purpose: string) => (seed === undefined ? undefined : seeded(seed, `${machine}/${purpose}`));
@@ -164,7 +164,7 @@ export class LossyDisk {
     const [gone, back] = [paths.find((it) => !after.includes(it)), after.find((it) => !paths.includes(it))];
     const path = gone ?? back ?? (bytes > 0 ? paths[0] : undefined);
     if (path === undefined) return undefined;
-    // The name alone would not have saved a file whose data was never synced.
+    // If none of a lost file's data was synced, ext4 would keep only an empty file, which does not count as kept.
     const isEmptied = after.length === 0 && size > 0 && fstatSync(inode.fd).size === 0;
     return {
       machine: this.#disk.machine,
@@ -183,13 +183,13 @@ export class LossyDisk {
 
   #noteWrite(inode: Inode): void {
     const path = pathOf(inode.entries[0]);
-    // A file that was removed while open stores nothing.
+    // Ignore writes to a file that was unlinked while open: they store nothing.
     if (path === "" && !inode.isDirectory) return;
     inode.isOfSteppe = isOfSteppe(this.#disk, path);
     if (!inode.isOfSteppe) this.#lastWrites.set(allocationOf(this.#disk, path), { path, timeMs: Date.now() });
   }
 
-  /** How many of these bytes have a block, or can get one. */
+  /** How many of the `length` bytes can be written. A full disk accepts only those in allocated or reserved blocks. */
   #roomFor(inode: Inode, position: number, length: number): number {
     if (!this.impairments.mayFail("allocate")) return length;
     const { size } = fstatSync(inode.fd);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Disk, NODE_RECORDS } from "./disks.ts";
 
 const OF_TASKS = /^(alloc\/[^/]+|host_volumes)\//;
-/** A node agent writes templates, tokens and payloads under such a name, and then renames them. */
+/** Matches the temporary files that a node agent writes templates, tokens and payloads to before renaming them. */
 const STAGED_BY_AGENT = /\/\.[^/]+\.steppe$/;
 
 export function isOfSteppe({ isNode, prefix }: Disk, path: string): boolean {
@@ -12,12 +12,12 @@ export function isOfSteppe({ isNode, prefix }: Disk, path: string): boolean {
   return !OF_TASKS.test(path) || NODE_RECORDS.test(path) || STAGED_BY_AGENT.test(path);
 }
 
-/** Undefined in a volume. */
+/** The ID of the allocation whose directory contains the path. Undefined in a volume. */
 export function allocationOf({ isNode }: Disk, path: string): string | undefined {
   return isNode ? /^alloc\/([^/]+)/.exec(path)?.[1] : undefined;
 }
 
-/** Tells whether a fault acts on a path. Without a glob that is any file, and on a node any file of a task. */
+/** Returns a predicate for the paths that a fault affects. Without a glob: all files, or on a node all task files. */
 export function fileFilter(disk: Disk, glob: string | undefined): (path: string) => boolean {
   const pattern = glob === undefined ? undefined : patternOf(glob);
   return (path) =>
@@ -25,7 +25,7 @@ export function fileFilter(disk: Disk, glob: string | undefined): (path: string)
     (pattern?.test(join(disk.prefix, path)) ?? (!disk.isNode || !isOfSteppe(disk, path)));
 }
 
-/** Not `path.matchesGlob`, which Node 20.16 lacks. */
+/** Compiles a glob that matches the end of a path. Node 20.16 lacks `path.matchesGlob`. */
 function patternOf(glob: string): RegExp {
   const wildcards = new Map([
     ["**/", "(.*/)?"],

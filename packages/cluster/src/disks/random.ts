@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 
-/** Returns a whole number from 0 to below `limit`. */
+/** Returns an integer in [0, limit). */
 export type Random = (limit: number) => number;
 
 /** Each purpose has its own sequence, so that what happens to one file does not depend on the others. */
@@ -13,7 +13,7 @@ export function seeded(seed: number, purpose: string): Random {
       .readUIntBE(0, 6) % limit;
 }
 
-/** Allocations have other IDs in every run. */
+/** Strips UUIDs, so that a seed gives the same result although allocation IDs differ between runs. */
 export function withoutIds(path: string): string {
   return path.replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "");
 }

@@ -1,11 +1,11 @@
-// What it takes to undo the writes to one file since its last sync: its length then, and the blocks that have changed.
+// The undo record for one file's writes since its last sync: the synced length, and the old content of changed blocks.
 import { fstatSync, ftruncateSync, readSync, writeSync } from "node:fs";
 import type { Random } from "./random.ts";
 
 export const BLOCK = 4_096;
-/** A disk writes this much at once, or not at all. */
+/** The number of bytes that a disk writes atomically. */
 const SECTOR = 512;
-/** A file with more is written back, as the kernel does when it is short of memory. */
+/** A file with more overwritten blocks counts as synced, like the kernel's writeback under memory pressure. */
 const BLOCKS_MAX = 2 ** 28 / BLOCK;
 const NOTHING = Buffer.alloc(0);
 
@@ -16,9 +16,9 @@ export function blockEndOf(size: number): number {
 export class UnsyncedData {
   readonly #fd: number;
   readonly #syncedSize: number;
-  /** The least since the sync. All that follows was appended. */
+  /** The file's smallest size since the sync. All data beyond that offset was appended. */
   #shortestSize: number;
-  /** As they were synced, by their position. */
+  /** The synced content of each changed block, keyed by file offset. */
   readonly #blocks = new Map<number, Buffer>();
 
   constructor(fd: number) {
@@ -31,7 +31,7 @@ export class UnsyncedData {
     return this.#shortestSize;
   }
 
-  /** The blocks that a sync would write, each with its synced data. A truncation has freed what lay behind it. */
+  /** The blocks that a sync would write, each with its synced content. Content that a truncation freed is omitted. */
   *dirtyBlocks(): Iterable<readonly [at: number, synced: Buffer]> {
     const end = this.#shortestSize;
     const { size } = fstatSync(this.#fd);
@@ -41,7 +41,10 @@ export class UnsyncedData {
     for (let at = blockEndOf(end); at < size; at += BLOCK) yield [at, NOTHING];
   }
 
-  /** Call before a write, or with an `end` of Infinity before a truncation. Returns false if it has too much to keep. */
+  /**
+   * Saves the synced content of a range. Call before a write, or with an `end` of Infinity before a truncation. Returns
+   * false if that would exceed `BLOCKS_MAX`.
+   */
   preserve(start: number, end: number): boolean {
     const syncedEnd = Math.min(end, this.#syncedSize);
     if (this.#blocks.size + (Math.min(end, this.#shortestSize) - start) / BLOCK > BLOCKS_MAX) return false;
@@ -55,8 +58,8 @@ export class UnsyncedData {
   }
 
   /**
-   * Returns how many bytes were lost or changed. With `random`, the writes may also all survive, or be torn: each
-   * overwritten sector is then old or new, and what was appended ends early.
+   * Undoes the writes, and returns how many bytes were lost or changed. With `random`, the writes may instead all
+   * survive, or be torn: each overwritten sector is then old or new, and appended data is cut short.
    */
   lose(random: Random | undefined): number {
     const fate = (["lost", "torn", "kept"] as const)[random?.(3) ?? 0];
@@ -79,7 +82,7 @@ export class UnsyncedData {
   }
 }
 
-/** Returns how many of the file's present bytes differed. */
+/** Writes `old` back at `position`, and returns how many existing bytes that changed. */
 export function restore(fd: number, position: number, old: Buffer): number {
   const now = Buffer.alloc(old.length);
   const length = readSync(fd, now, 0, now.length, position);

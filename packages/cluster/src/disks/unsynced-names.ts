@@ -1,11 +1,11 @@
 // The creations, renames and removals that were not synced, in their order, and how to undo them.
 //
-// The strict rule for names:
+// Without the `ext4` option, these strict rules apply:
 // 1. Syncing a directory syncs the changes of its entries.
 // 2. Syncing a file or directory also syncs its own name, and those of the directories above it, as far as ext4 does.
 //    POSIX does not promise that, but correct programs rely on it.
 // 3. A rename is undone whole or not at all.
-// 4. A synced change takes with it the earlier ones that it builds on. So the rest can be undone, newest first.
+// 4. Syncing a change also syncs the earlier changes that it depends on, so the rest can be undone, newest first.
 import {
   chmodSync,
   closeSync,
@@ -35,13 +35,15 @@ export interface NameChange {
   readonly inode: Inode;
   readonly from?: Entry | undefined;
   readonly to?: Entry | undefined;
-  /** What had the name `to` before. */
+  /** The inode that a rename overwrote at `to`. */
   readonly replaced?: Inode | undefined;
-  /** In the journal. */
+  /** The change's position in the `Journal`. */
   readonly position: number;
 }
 
-/** Beyond this the oldest are written back, because each holds a descriptor, and perhaps a removed file. */
+/**
+ * Beyond this limit the oldest changes count as synced, because each holds a descriptor, and perhaps a removed file.
+ */
 const CHANGES_MAX = 20_000;
 
 export class UnsyncedNames {
@@ -56,7 +58,7 @@ export class UnsyncedNames {
     return this.#changes.length;
   }
 
-  /** Call once the real disk has the change. */
+  /** Records a change that has already been applied to the real disk. */
   add(change: NameChange): void {
     const { inode, from, to, replaced } = change;
     if (replaced !== undefined) moveEntry(replaced, to, undefined);
@@ -72,7 +74,7 @@ export class UnsyncedNames {
     for (const change of this.#changes.splice(0, count)) this.#forget(change);
   }
 
-  /** Changes after the position `committed` stay unsynced. */
+  /** Syncs the name changes that `synced` depends on, except those after the journal position `committed`. */
   sync(synced: Inode, committed = Infinity): void {
     const named = new Set(lineageOf(synced));
     if (!synced.isDirectory && [...named].every(({ unsyncedNames }) => unsyncedNames === 0)) return;
@@ -90,14 +92,14 @@ export class UnsyncedNames {
       }
       for (const it of entries) places.add(placeOf(it));
       for (const it of [inode, ...entries.flatMap(({ directory }) => lineageOf(directory))]) named.add(it);
-      // A directory can go only once it is empty.
+      // Only an empty directory can be removed or replaced, so the changes that emptied it are synced too.
       directories.add((to === undefined ? inode : replaced) ?? synced);
       this.#forget(change);
     }
     this.#changes = left.reverse();
   }
 
-  /** The inodes must not be used afterwards, except for their entries. */
+  /** Undoes the changes after a journal position. Afterwards, only the `entries` of their inodes may be used. */
   undoAfter(position: number): void {
     const kept = this.#changes.findLastIndex((it) => it.position <= position) + 1;
     for (const change of this.#changes.splice(kept).reverse()) {
@@ -134,7 +136,9 @@ function restore(inode: Inode, entry: Entry): void {
   moveEntry(inode, undefined, entry);
 }
 
-/** An inode without a name cannot get one again, so a copy takes its place. Sockets and FIFOs hold no data, and stay away. */
+/**
+ * Restores an unlinked inode as a copy, since it cannot be linked again. Skips sockets and FIFOs, which hold no data.
+ */
 function recreate(inode: Inode, entry: Entry): void {
   const [stats, file, removedFd] = [fstatSync(inode.fd, { bigint: true }), fileAt(entry), inode.fd];
   if (inode.linkTarget !== undefined) symlinkSync(inode.linkTarget, file);

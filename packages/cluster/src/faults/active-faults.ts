@@ -13,16 +13,16 @@ export interface Fault {
   /** Pass this to `undo`. */
   readonly id: number;
   readonly operation: Operation;
-  /** IDs of the processes that it still affects. */
+  /** IDs of the processes that the fault still affects. */
   readonly parts: readonly string[];
   /**
-   * The names of your joined containers that it hit: those that `crash` or `freeze` took down, and those at the ends that
-   * `partition` or `degrade` names. Absent if there are none.
+   * The names of your joined containers that the fault hit: those that `crash` or `freeze` took down, and those on a
+   * side that `partition` or `degrade` names. Absent if there are none.
    */
   readonly containers?: readonly string[];
   /** For an API fault in `cluster.faults`: how many requests it has affected. */
   readonly hits?: number;
-  /** For `slow-disk`, `fill-disk` and `fail-disk` on lossy disks: the calls that met it, as of the last `refresh`. */
+  /** For `slow-disk`, `fill-disk` and `fail-disk` on lossy disks: the affected calls, as of the last `refresh`. */
   readonly diskHits?: readonly DiskHit[];
 }
 
@@ -37,15 +37,15 @@ export interface Aimed {
 export interface Outcome {
   /** For each operation: its fault, if it creates one. */
   readonly faults: readonly (Fault | undefined)[];
-  /** When the machines of an outage stopped. */
+  /** For a crash, power loss or freeze: when the machines stopped. */
   readonly stoppedAt: Date | undefined;
 }
 
-/** Hands operations to their families, and keeps the list of active faults for them. */
+/** Dispatches operations to their implementations in `families/`, and keeps the list of active faults. */
 export class ActiveFaults implements FaultList<Operation> {
   readonly context: Context<Operation>;
   #faults: readonly Fault[] = [];
-  /** Those that are being applied. Their families add them to the list. */
+  /** The outages that are still being injected. Each fault's `apply` adds it to `#faults`. */
   readonly #pending = new Set<Fault>();
   #lastId = 0;
 
@@ -57,7 +57,9 @@ export class ActiveFaults implements FaultList<Operation> {
     return this.#faults.flatMap(({ operation }) => OPERATIONS[operation.kind].rules?.(operation) ?? []);
   }
 
-  /** Oldest first. Drops those that have ended without `undo`: by a restart, or with their last request. */
+  /**
+   * Lists the faults, oldest first. Prunes any that ended without `undo`: by a restart, or by reaching their `count`.
+   */
   list(): readonly Fault[] {
     this.#faults = this.#faults.flatMap((fault) => {
       const remainder = OPERATIONS[fault.operation.kind].fault?.remainder;
@@ -87,9 +89,9 @@ export class ActiveFaults implements FaultList<Operation> {
     this.#faults = this.#faults.filter((it) => it.id !== id);
   }
 
-  /** Applies operations of one kind side by side. */
+  /** Applies operations of one kind concurrently. */
   async apply(operations: readonly Aimed[]): Promise<Outcome> {
-    // A fault that has ended must not come back when its processes go down again.
+    // Prune ended faults first, or they would look active again once their processes go down.
     this.list();
     const all = operations.map((it) => this.#prepare(it));
     const faults = all.map((it) => (it.id === 0 ? undefined : it));
@@ -132,7 +134,7 @@ export class ActiveFaults implements FaultList<Operation> {
   async #inject(applied: Fault): Promise<void> {
     const { apply, outage, scope } = OPERATIONS[applied.operation.kind];
     if (outage !== undefined && applied.containers !== undefined) await this.#takeDown(applied, applied.containers);
-    // Any operation on processes may end a fault, and with it the outage of its containers.
+    // Any operation on processes may end a fault, whose containers must then be brought back.
     else if (scope === "processes" || scope === "faults")
       await apply(this.context, applied).finally(() => this.#hold());
     else await apply(this.context, applied);
@@ -148,7 +150,10 @@ export class ActiveFaults implements FaultList<Operation> {
     return (this.context.joined()?.known ?? []).flatMap((it) => (isHit(it) ? it.name : [])).sort();
   }
 
-  /** Takes the target's Compose services out of their outages. They have no process whose state would end those. */
+  /**
+   * Removes the target's Compose containers from crash and freeze faults. Other faults end when a process changes
+   * state, but a Compose service has no cluster process.
+   */
   #bringBack({ kind, target }: Operation & { readonly target: string }): void {
     const { states } = OPERATIONS[kind];
     const known = this.context.joined()?.known ?? [];
@@ -166,7 +171,7 @@ export class ActiveFaults implements FaultList<Operation> {
     );
   }
 
-  /** The containers go down together with the processes. */
+  /** Takes the fault's processes and containers down concurrently. Rejects if a container keeps running. */
   async #takeDown(fault: Fault, containers: readonly string[]): Promise<void> {
     const takeContainersDown = async (): Promise<void> => {
       await this.#hold();
@@ -181,7 +186,7 @@ export class ActiveFaults implements FaultList<Operation> {
     await onEach(steps, (it) => it).finally(() => this.#pending.delete(fault));
   }
 
-  /** Gives each joined container the state that follows from the faults. A crash takes precedence. */
+  /** Crashes, freezes or restores each joined container to match the faults. A crash takes precedence over a freeze. */
   #hold(): Promise<void> | undefined {
     return this.context.joined()?.hold(() => {
       const outages = new Map<string, Outage>();

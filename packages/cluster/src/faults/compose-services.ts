@@ -1,4 +1,4 @@
-// The services of a Compose project, as faults, probes and status see them. Pure.
+// Types and pure helpers that describe a Compose project's services to faults, probes and status output.
 
 /** The options that put a Compose project under a cluster's faults. */
 export interface ComposeOptions {
@@ -15,9 +15,9 @@ export interface ComposeOptions {
   /** The Compose profiles to enable. Default: `COMPOSE_PROFILES`. */
   readonly composeProfiles?: readonly string[] | undefined;
   /**
-   * What the services get for a writable bind mount, by its path as in the Compose file, or by the name of a volume that
-   * is one in disguise. The key `*` stands for all others. Default: `copy` if another container has the path mounted or
-   * the cluster has `lossyDisks`, and otherwise `shared`.
+   * The mode of each writable bind mount, by its path as in the Compose file, or by the name of a volume that binds a
+   * host directory. The key `*` stands for all others. Default: `copy` if another container has the path mounted or the
+   * cluster has `lossyDisks`, and otherwise `shared`.
    */
   readonly composeMounts?: Readonly<Record<string, MountMode>> | undefined;
   /** With `pinned`, a container's names resolve while it is down. With `docker`, they do not. Default: `pinned`. */
@@ -29,7 +29,7 @@ export type MountMode = "shared" | "copy" | "empty";
 
 export const MOUNT_MODES: readonly MountMode[] = ["shared", "copy", "empty"];
 export const DNS_MODES: readonly string[] = ["pinned", "docker"];
-/** In `composeRegions` and `composeMounts`. */
+/** The wildcard key of `composeRegions` and `composeMounts`. */
 export const ALL_OTHERS = "*";
 
 /** A fixed port that a Compose service publishes. */
@@ -42,22 +42,22 @@ export interface PublishedPort {
 /** A service of the cluster's Compose project. */
 export interface ComposeService {
   readonly name: string;
-  /** Undefined if it is outside all faults. */
+  /** Undefined if the service has no region, so that no fault affects it. */
   readonly region: string | undefined;
-  /** Its name in faults, such as `eu/service:db`. A service that shares another's network has that one's. */
+  /** Its name in faults, such as `eu/service:db`. A service that shares another service's network shares this name. */
   readonly machine: string | undefined;
   /** Its `steppe.service` label: a second name, which it shares with the other instances of one store. */
   readonly instanceOf: string | undefined;
   readonly replicas: number;
-  /** Another service waits for it to complete, as for a migration. */
+  /** Whether another service waits for this one to complete, as for a migration. */
   readonly completes: boolean;
-  /** The port that probes and workloads connect to. Undefined if only its image can tell. */
+  /** The port that probes and workloads connect to. Undefined if it has to be read from the image. */
   readonly port: number | undefined;
   /** The fixed TCP ports that it publishes. */
   readonly published: readonly PublishedPort[];
-  /** The same for UDP. Absent if there are none. */
+  /** The fixed UDP ports that it publishes. Absent if there are none. */
   readonly publishedUdp?: readonly PublishedPort[] | undefined;
-  /** The paths that were copied for it while another container had them mounted. Absent if there are none. */
+  /** The service's bind mounts that were copied while another container had them mounted. Absent if there are none. */
   readonly liveCopies?: readonly string[] | undefined;
 }
 
@@ -76,21 +76,21 @@ export interface ComposeContainer {
   /** When it last started, and last exited, in ISO 8601 by the engine's clock. Undefined if it never has. */
   readonly startedAt?: string | undefined;
   readonly exitedAt?: string | undefined;
-  /** The last that it had on the first of its networks. The cluster's containers reach it there. */
+  /** The container's last IP address on its first network. The cluster's containers reach it there. */
   readonly address: string | undefined;
-  /** That of its service, or else the lowest that its image exposes. */
+  /** The service's `port`, or else the lowest port that the image exposes. */
   readonly port: number | undefined;
 }
 
 const PREFIX = "service:";
-/** The project name of a cluster's copy, which differs in each run. */
+/** Matches the project name under which a cluster runs its copy of a Compose project. The name differs in each run. */
 const COPY_PREFIX = /^steppe-[0-9a-f]{8}-compose-/;
 
-/** Reads the items of a flag such as `-compose-regions us,db=eu`, in which a value alone is that of all others. */
+/** Parses the items of a flag such as `-compose-regions us,db=eu`. An item without a key sets the default. */
 export function readChoices(items: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     items.map((item) => {
-      // A path may contain the sign too.
+      // Split at the last `=`, because the key may be a path that contains one.
       const at = item.lastIndexOf("=");
       return at < 0 ? [ALL_OTHERS, item] : [item.slice(0, at), item.slice(at + 1)];
     }),
@@ -105,7 +105,7 @@ export function isServiceMachine(name: string): boolean {
   return name.includes(`/${PREFIX}`);
 }
 
-/** The service of this name, and those that are its instances. */
+/** The services that have this name, or have it as their `steppe.service` label. */
 export function servicesNamed(services: readonly ComposeService[], name: string): ComposeService[] {
   return services.filter((it) => it.name === name || it.instanceOf === name);
 }
@@ -114,7 +114,7 @@ export function serviceNames(services: readonly ComposeService[]): string[] {
   return [...new Set(services.flatMap(({ name, instanceOf }) => [name, instanceOf ?? name]))];
 }
 
-/** `eu/service:db` for `db` or `service:db`. Any other name is returned as it is. */
+/** Expands `db` or `service:db` to `eu/service:db`. Any other name is returned unchanged. */
 export function machineNamed(services: readonly ComposeService[], name: string): string {
   const matches = servicesNamed(services, name.startsWith(PREFIX) ? name.slice(PREFIX.length) : name);
   const [service] = matches;
@@ -136,7 +136,7 @@ export function isComposeContainer(name: string): boolean {
   return COPY_PREFIX.test(name);
 }
 
-/** `db-1` for a container of a Compose service. Any other name is returned as it is. */
+/** Strips the project prefix from a Compose container's name, leaving `db-1`. Any other name is returned unchanged. */
 export function shortName(container: string): string {
   return container.replace(COPY_PREFIX, "");
 }
@@ -148,7 +148,7 @@ export function describeContainers(names: readonly string[]): string {
   return [...new Set(names.map(originOf))].map((it) => `${it} containers: ${namesOf(it).join(", ")}`).join("; ");
 }
 
-/** Why services may have failed to start, and the remedy. */
+/** Hints for a failed start: one for each bind mount that was copied while in use. */
 export function liveCopyHints(services: readonly ComposeService[]): string[] {
   return [...new Set(services.flatMap(({ liveCopies = [] }) => liveCopies))].map(
     (path) =>
@@ -156,7 +156,7 @@ export function liveCopyHints(services: readonly ComposeService[]): string[] {
   );
 }
 
-/** Undefined if it runs, and passes any health check. */
+/** Describes what is wrong with the container. Undefined if it is running, and passes any health check. */
 export function containerProblem({ state, health = "healthy" }: ComposeContainer): string | undefined {
   if (state !== "running") return state === "exited" || state === "completed" ? "has exited" : `is ${state}`;
   return health === "healthy" ? undefined : `is ${health}`;

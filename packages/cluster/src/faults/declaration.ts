@@ -1,4 +1,4 @@
-// What an operation declares about itself. Code outside `families/` reads these properties, never an operation's kind.
+// The properties that each operation declares. Code outside `families/` reads these, and never tests for a kind.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { DiskChange, DiskHit } from "../disks/disks.ts";
 import type { Links, Rule } from "../links/rules.ts";
@@ -22,7 +22,7 @@ export const TARGET: Parameter = {
   help: "The region or process to act on, or for some operations a Compose service.",
 };
 
-/** Processes, the links between them, clients' requests to their HTTP APIs, a whole region, or other faults. */
+/** What an operation acts on: processes, their links, requests to their HTTP APIs, a whole region, or other faults. */
 export type Scope = "processes" | "links" | "requests" | "region" | "faults";
 
 /** An operation with the IDs of the processes that it acts on. Only a fault has an ID other than 0. */
@@ -35,7 +35,7 @@ export interface Applied<Op> {
   readonly diskHits?: readonly DiskHit[];
 }
 
-/** A fault that hits no container has no such field. */
+/** Replaces the fault's `containers`, and omits the field if the list is empty. */
 export function withContainers<Op>(
   { containers: _, ...fault }: Applied<Op>,
   containers: readonly string[],
@@ -50,22 +50,24 @@ export interface Targets {
   readonly containers: { readonly diskSizeMb?: number | undefined } | undefined;
   /** Undefined without lossy disks. */
   readonly impairedDisks: ImpairedDisks | undefined;
-  /** Undefined in a cluster of processes. */
+  /** The user's containers that have joined the cluster. Undefined unless the cluster runs in containers. */
   joined(): Joined | undefined;
   process(id: string): ClusterProcess;
   /** Whether the process is a NATS node, or a server with the embedded log. */
   storesLog(id: string): boolean;
-  /** Finds what runs on the machines of these processes. Operations on the processes wait for `until`. */
+  /** Finds everything that runs on these processes' machines, and blocks their operations until `until` resolves. */
   reserve(ids: readonly string[], until: Promise<void>): Promise<Running>[];
   setDraining(region: string, isDraining: boolean): Promise<void>;
 }
 
-/** The cluster's active faults. Each family adds its own, since only it knows when one has taken effect. */
+/**
+ * The cluster's active faults. Each fault's `apply` calls `add`, since only it knows when the fault has taken effect.
+ */
 export interface FaultList<Op> {
   readonly rules: readonly Rule[];
   add(fault: Applied<Op>): void;
   remove(id: number): void;
-  /** Oldest first. */
+  /** The active faults with this `FaultBehavior.effect`, oldest first. */
   withEffect(effect: string): readonly Applied<Op>[];
   /** Throws if the fault is not active. */
   get(id: number): unknown;
@@ -81,58 +83,62 @@ export interface Declaration<Op> {
   readonly group: "Processes" | "Machines" | "Network" | "HTTP API" | "Regions" | "Recovery";
   readonly summary: string;
   readonly parameters: readonly Parameter[];
-  /** What was done, as a sentence. It claims no effect: effects are observed. */
+  /** A sentence for the report that says what was done. It must not claim effects, which the report measures. */
   describe(operation: Op): string;
 
   readonly scope: Scope;
-  /** Of the target's processes, it acts on those with these roles and in these states. Default: all. */
+  /** The operation acts only on the target's processes with these roles and in these states. Default: all. */
   readonly roles?: readonly Role[];
   readonly states?: readonly ProcessState[];
-  /** The state of those processes afterwards. Default: unchanged. */
+  /** The state in which the operation leaves its processes. Default: unchanged. */
   readonly leavesState?: ProcessState;
-  /** It also hits the tasks of a node agent that runs on this machine. */
+  /** Whether the operation also affects the tasks of a node agent that runs outside a container. */
   readonly reachesTasks?: boolean;
-  /** It may name a Compose service in place of a region or process. */
+  /** Whether the target may be a Compose service, besides a region or process. */
   readonly takesServices?: boolean;
-  /** What it does to the machines and joined containers of its target, until it ends. All of them are stopped before `apply`. */
+  /** The state of the target's machines and joined containers during the fault. All are stopped before `apply` acts. */
   readonly outage?: Outage;
-  /** Its machines send nothing while they are down, not even the end of their connections. */
+  /** Whether the machines send no packets while they are down, not even a FIN or RST. */
   readonly isSilent?: boolean;
-  /** Several of its kind can hit their targets at one instant. */
+  /** Whether several operations of this kind can hit their targets simultaneously. */
   readonly isInstant?: boolean;
-  /** Its processes keep running, but cannot store a write. */
+  /** Whether the fault leaves processes running, but unable to store a write. */
   readonly blocksWrites?: boolean;
-  /** It destroys data, and requires all of the target's processes to be in one of `states`. */
+  /** Whether the operation destroys data. If so, all of the target's processes must be in one of `states`. */
   readonly isDestructive?: boolean;
-  /** When aimed, random faults do it to single instances only. On a region it would damage Steppe's own servers. */
+  /** Whether chaos runs with `aim` target only single instances. Hitting a region would damage Steppe's own servers. */
   readonly sparesRegions?: boolean;
-  /** It undoes every fault with one of these scopes. */
+  /** The operation undoes every fault with one of these scopes. */
   readonly undoes?: readonly Scope[];
   readonly needsContainers?: boolean;
-  /** A cluster of processes supports it only with the `network` option. */
+  /** Outside containers, the operation requires the cluster's `network` option. */
   readonly needsNetwork?: boolean;
-  /** A cluster supports it only with the `lossyDisks` option. */
+  /** The operation requires the cluster's `lossyDisks` option. */
   readonly needsLossyDisks?: boolean;
-  /** Containers with the `diskSizeMb` option support it too. */
+  /** In containers, the `diskSizeMb` option can stand in for `lossyDisks`. */
   readonly worksWithDiskSize?: boolean;
-  /** On lossy disks it hits only the programs that make a certain call, which its `diskHits` list. */
+  /** On lossy disks, the fault affects only programs that make certain disk calls, and lists those in `diskHits`. */
   readonly impairsDisks?: boolean;
-  /** Only a power loss at this time reveals what it does to data, so random faults add one if their kinds allow it. */
+  /**
+   * When a power loss must occur to reveal the fault's data loss. Random scenarios add one, if that kind is allowed.
+   */
   readonly powerLoss?: "during" | "after";
-  /** It spares tasks, and this is the kind of fault that does the same to them. */
+  /** For a fault that spares tasks: the equivalent kind that affects them too, such as `partition` for `cut`. */
   readonly counterpart?: string;
-  /** Chaos runs draw it when they are given no kinds. Setting this on another fault changes what every seed gives. */
+  /**
+   * Whether chaos runs draw this fault by default. Setting this on another fault changes the scenario of every seed.
+   */
   readonly isRandomByDefault?: boolean;
-  /** Its effect on links. */
+  /** The network rules that apply while the fault is active. */
   rules?(operation: Op): readonly Rule[];
-  /** Its effect on the target's disks, which follows `apply`. */
+  /** The change to make to the target's disks after `apply`. */
   diskChange?(operation: Op): DiskChange;
 
-  /** Why its parameters make no sense together; undefined if they do. */
+  /** Returns an error message if the combination of parameters is invalid. */
   mistake?(operation: Op): string | undefined;
-  /** Why this cluster cannot do it to these processes; undefined if it can. */
+  /** Returns an error message if this cluster cannot apply the operation to these processes. */
   limitation?(context: Context<Op>, processes: readonly string[]): string | undefined;
-  /** Throws if it cannot be applied right now, for a reason other than `states`. */
+  /** Throws if the operation cannot be applied right now, for a reason other than `states`. */
   check?(context: Context<Op>, operation: Op): void;
   apply(context: Context<Op>, applied: Applied<Op>): Promise<unknown>;
   /** Present if the operation is a fault: it stays active, has an ID, and can be undone. */
@@ -143,9 +149,13 @@ export interface FaultBehavior<Op> {
   /** Faults with the same effect can overlap, as `kill eu/server-1` and `crash eu` do. */
   readonly effect: string;
   undo(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
-  /** What is still active of it; undefined if it has ended without `undo`. Default: all of it. */
+  /**
+   * Returns the part of the fault that is still active, or undefined if it ended without `undo`. Default: all of it.
+   */
   remainder?(context: Context<Op>, fault: Applied<Op>): Applied<Op> | undefined;
-  /** Takes it over from a daemon that died, and with it the proxies. Default: it is still in effect. */
+  /**
+   * Reapplies the fault after a daemon has died, along with its proxies. By default, the fault is assumed to persist.
+   */
   restore?(context: Context<Op>, fault: Applied<Op>): Promise<unknown>;
 }
 

@@ -6,7 +6,7 @@ import { isIn } from "../links/rules.ts";
 
 export interface ImpairedDisksDeps {
   disksOf(target: string): Promise<Disk[]>;
-  /** As in `DiskServer`. */
+  /** Calls `DiskServer.impair` on the cluster's disk server. */
   impair(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 }
 
@@ -25,7 +25,7 @@ export class ImpairedDisks {
     return this.#rules.some(({ latencyMs }) => latencyMs);
   }
 
-  /** As of the last `refresh`. */
+  /** The disk calls that the fault has affected, as of the last `refresh`. */
   hitsOf(fault: number): DiskHit[] {
     return this.#hits.flatMap(({ id, ...hit }) => (id === fault ? hit : []));
   }
@@ -47,7 +47,9 @@ export class ImpairedDisks {
     if (this.#rules.length > 0) await this.#update((rules) => rules);
   }
 
-  /** While `takeDown` runs, a signal aborts the calls that wait for the targets' disks. */
+  /**
+   * While `takeDown` runs, lets signals abort delayed calls on the targets' disks, so that the callers can be killed.
+   */
   async halt<T>(targets: readonly string[], takeDown: () => Promise<T>): Promise<T> {
     this.#halting.add(targets);
     try {

@@ -3,22 +3,25 @@ import type { Running } from "../running.ts";
 
 export interface JoinedContainer {
   readonly name: string;
-  /** The ID of the process whose machine it shares, or one of its own, such as `eu/container:db`. */
+  /** The ID of the process whose machine the container shares, or else its own ID, such as `eu/container:db`. */
   readonly machine: string;
-  /** Network faults do not reach it otherwise. */
+  /** Whether the container is on an emulated network. If not, network faults do not affect it. */
   readonly isOnNetwork: boolean;
 }
 
 export type Outage = "crashed" | "frozen";
 
 export interface Joined {
-  /** Those that run, or that a fault holds down, as of the last call. */
+  /** The containers that are running, or are down because of a fault, as of the last method call. */
   readonly known: readonly JoinedContainer[];
   refresh(): Promise<void>;
-  /** Takes the containers with these names down, and brings all others back. Calls `wanted` when earlier calls have ended. */
+  /**
+   * Crashes or freezes the containers that `wanted` names, and restores all others. `wanted` is evaluated once earlier
+   * calls have finished.
+   */
   hold(wanted: () => ReadonlyMap<string, Outage>): Promise<void>;
   /** Finds the running containers with these names, for the caller to stop. Later calls wait for `until`. */
   reserve(names: readonly string[], outage: Outage, until: Promise<void>): Promise<Running>;
-  /** Those of these names that the engine shows as running. */
+  /** Filters `names` to the containers that Docker reports as running. */
   survivors(names: readonly string[]): Promise<string[]>;
 }

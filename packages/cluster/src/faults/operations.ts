@@ -30,7 +30,7 @@ export type FaultKind = Exclude<
   "wipe" | "corrupt" | "sync" | "undrain" | "restart" | "resume" | "heal" | "undo"
 >;
 
-/** Random faults are drawn by their position here, so a different order would change what every seed gives. */
+/** Random faults are drawn by their position here, so a different order would change the scenario of every seed. */
 export const OPERATIONS = {
   ...PROCESS_FAULTS,
   ...MACHINE_FAULTS,
@@ -44,7 +44,7 @@ export const OPERATIONS = {
 
 export const OPERATION_KINDS: readonly OperationKind[] = Object.keys(OPERATIONS) as OperationKind[];
 
-/** Completes "KIND requires …". Undefined if the cluster's disks support the operation. */
+/** The missing disk feature, for the message "KIND requires …". Undefined if the disks support the operation. */
 export function missingDisks(
   kind: OperationKind,
   { lossyDisks, diskSizeMb }: { readonly lossyDisks?: boolean | undefined; readonly diskSizeMb?: number | undefined },
@@ -54,12 +54,12 @@ export function missingDisks(
   return "lossy disks: start the cluster with -lossy-disks, or with the library's lossyDisks option";
 }
 
-/** Whether it stays active, has an ID, and can be undone. */
+/** Whether the operation stays active, has an ID, and can be undone. */
 export function isFault(kind: OperationKind): boolean {
   return OPERATIONS[kind].fault !== undefined;
 }
 
-/** Whether it leaves processes down, so that undoing it starts them. */
+/** Whether the operation leaves processes down, so that undoing it starts them. */
 export function takesDown(kind: OperationKind): boolean {
   return DOWN.some((state) => state === OPERATIONS[kind].leavesState);
 }

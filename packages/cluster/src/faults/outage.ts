@@ -1,11 +1,11 @@
 // How `crash`, `power-loss` and `freeze` begin: all their machines stop at one instant.
 //
-// 1. Find what runs. This takes long, and the machines and their clients work on meanwhile.
-// 2. Stop all of it, with nothing in between. A stopped process keeps its connections, so no other one notices.
-// 3. Stop what has forked since step 1.
+// 1. Find all processes and containers. This is slow, and the machines and their clients keep working meanwhile.
+// 2. Suspend them all in one burst. A suspended process keeps its connections, so its peers notice nothing.
+// 3. Suspend the processes that were forked since step 1.
 // 4. Silence the network of machines without power. Any earlier, a service would go idle before it stops. Any later, the
 //    kernel would close its connections.
-// 5. Kill, unless it is a freeze.
+// 5. Kill everything, unless the fault is a freeze.
 //
 // Docker's own kill lets a paused container run again for a moment. Where `Links.killPaused` cannot prevent that, a crash
 // kills containers in step 2.
@@ -18,8 +18,8 @@ import type { Applied, Targets } from "./declaration.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 
 /**
- * The faults are of one kind, and `inject` has their family apply them. Resolves with the instant of step 2, or with
- * undefined if Docker could not stop a container.
+ * Runs the steps above for faults of one kind. `inject` calls each fault's `apply`. Resolves with the time of step 2,
+ * or with undefined if Docker could not stop a container.
  */
 export async function startOutage(
   { reserve, joined, links }: Targets,
@@ -35,8 +35,9 @@ export async function startOutage(
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
-  // Nothing is awaited between these calls. So the family's work is next in each machine's queue, and completes the fault
-  // even if a step fails. And two outages reserve their machines in the same order, so neither waits for the other for ever.
+  // Do not await between these calls. The work of `inject` is then next in each machine's queue, and completes the
+  // fault even if a step fails. Concurrent outages also reserve all machines in the same order, so they cannot
+  // deadlock.
   const found = reserve(ids, released);
   if (containers !== undefined) found.push(containers.reserve(names, outage, released));
   const injected = inject();
@@ -62,9 +63,9 @@ export async function startOutage(
 async function stopAll(machines: readonly Running[], pausesAll: boolean): Promise<Date | undefined> {
   const containers = machines.flatMap((it) => it.containers ?? []);
   const toKill = containers.filter(({ needsPause }) => !pausesAll && !needsPause);
-  // Docker takes long to begin, so signals that went first would be far ahead.
+  // Pause containers first: Docker is slow to act, so signals sent before it would stop their processes much earlier.
   const isPaused = await pauseTogether(containers.filter((it) => !toKill.includes(it)));
-  // Each signal may cost this process its processor, so the user's tasks come before Steppe's own processes.
+  // This process may be preempted after any signal, so stop the user's tasks before Steppe's own processes.
   for (const { tasks = [] } of machines) for (const target of tasks) sendSignal(target, "SIGSTOP");
   const signalled = new Date();
   for (const machine of machines) machine.stopProcess?.();

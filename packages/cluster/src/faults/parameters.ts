@@ -4,27 +4,27 @@ import { formatDuration, parseDuration } from "../duration.ts";
 export type Value = string | number | boolean;
 
 export interface Parameter {
-  /** Its name in JSON. */
+  /** The parameter's name in JSON. */
   readonly field: string;
-  /** Its name on a command line, without the dash; undefined if it is positional. */
+  /** The command-line flag, without the dash; undefined for a positional parameter. */
   readonly flag?: string;
   readonly type: keyof typeof VALUE_TYPES;
   readonly isRequired?: boolean;
   readonly default?: Value;
-  /** The values that random faults choose from. Default: those of its type. */
+  /** The values that random faults choose from. The default depends on `type`. */
   readonly draws?: readonly (Value | undefined)[];
   readonly help: string;
 }
 
 interface ValueType {
-  /** Stands for the value in help. */
+  /** Represents the value in help text. */
   readonly placeholder: string;
-  /** Completes "FIELD must be …". */
+  /** Completes the error message "FIELD must be …". */
   readonly expected: string;
-  /** Completes "-FLAG needs …", where text is written differently from JSON. */
+  /** Replaces `expected` in command-line errors, for types whose syntax there differs from JSON. */
   readonly expectedText?: string;
   accepts(value: unknown): boolean;
-  /** The same values as a JSON Schema. */
+  /** A JSON Schema for the values that `accepts` allows. */
   readonly schema: Readonly<Record<string, unknown>>;
   /** For invalid text, returns a value that `accepts` rejects. */
   parse(text: string): unknown;
@@ -102,7 +102,7 @@ export const VALUE_TYPES: Readonly<
     expected: "a pattern without spaces, such as *.wal or data/**",
     accepts: (value) => typeof value === "string" && /^\S+$/.test(value),
     schema: { type: "string", pattern: "^\\S+$" },
-    // A step of a scenario is no shell command, but people quote it like one.
+    // Strip quotes: no shell parses a scenario step, but people quote globs as if one did.
     parse: (text) => text.replace(/^(['"])(.*)\1$/, "$2"),
     format: String,
   },

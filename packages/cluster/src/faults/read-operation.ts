@@ -15,7 +15,7 @@ export function readOperation(value: unknown): Operation {
   const { parameters } = OPERATIONS[kind];
   const known = ["kind", ...parameters.map(({ field }) => field)];
   for (const [field, it] of given) {
-    // A client with one structure for all kinds sends the others' fields empty.
+    // Ignore empty unknown fields: a client that uses one struct for all kinds sends its unused fields as zero values.
     if (it && !known.includes(field))
       throw new Error(`${kind} has no field ${field}: expected one of ${known.join(", ")}${didYouMean(field, known)}`);
   }
@@ -31,7 +31,7 @@ export function readOperation(value: unknown): Operation {
   return operation;
 }
 
-/** Parses an operation as `steppe cluster` takes it. Throws with what is wrong. */
+/** Parses an operation in the syntax of `steppe cluster`. Throws if it is invalid. */
 export function parseOperation(line: string | readonly string[]): Operation {
   const [verb = "", ...words] = typeof line === "string" ? line.trim().split(/\s+/) : line;
   const kind = OPERATION_KINDS.find((it) => it === verb);

@@ -26,14 +26,14 @@ export function processesNamed<P extends Named>(
   );
 }
 
-/** The operation with `eu/service:db` in place of `db`. */
+/** Expands the Compose service names in an operation, such as `db`, to machine names, such as `eu/service:db`. */
 export function withMachines(operation: Operation, services: readonly ComposeService[]): Operation {
   if (!("target" in operation)) return operation;
   const from = "from" in operation && operation.from !== undefined && { from: machineNamed(services, operation.from) };
   return { ...operation, target: machineNamed(services, operation.target), ...from };
 }
 
-/** Selects by name and role, which never change. Throws if that leaves no process, unless the target is a Compose service. */
+/** Selects the targets by name and role, ignoring state. Throws if none matches, unless a Compose service is named. */
 export function processesTargeted<P extends Named>(
   all: readonly P[],
   written: Operation,
@@ -60,8 +60,8 @@ export function processesTargeted<P extends Named>(
 }
 
 /**
- * Those of the targeted processes whose state allows it, and those that prevent it. `pause eu` skips a server that was
- * killed, unless that leaves nothing to pause.
+ * Returns the targeted processes whose state allows the operation, and those whose state blocks it. `pause eu` skips a
+ * killed server, which blocks the operation only if nothing else is left to pause.
  */
 export function splitByState<P extends Pick<ClusterProcess, "state">>(
   targeted: readonly P[],
@@ -72,7 +72,7 @@ export function splitByState<P extends Pick<ClusterProcess, "state">>(
   return [allowed, isDestructive || allowed.length === 0 ? targeted.filter((it) => !allowed.includes(it)) : []];
 }
 
-/** Returns the first list of `splitByState`, or throws for the second. */
+/** Returns the processes whose state allows the operation. Throws if the state of another process blocks it. */
 export function processesInState(targeted: readonly ClusterProcess[], operation: Operation): ClusterProcess[] {
   const [allowed, blocking] = splitByState(targeted, operation);
   if (blocking.length === 0 || !("target" in operation)) return allowed;

@@ -1,4 +1,4 @@
-// Plays a sequence on the lossy disk and on ext4, and compares what a power loss leaves.
+// Runs the same file operations on the lossy disk and on ext4, and compares the files that survive a power loss.
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,7 +10,7 @@ import { UnmountedDisk } from "./unmounted-disk.ts";
 
 interface Remains {
   readonly names: Names;
-  /** By the ID of the file. */
+  /** Keyed by file ID. */
   readonly contents: ReadonlyMap<number, Buffer>;
 }
 
@@ -64,7 +64,7 @@ function compare(sequence: Sequence, real: Remains, seed: number): Comparison {
   };
 }
 
-/** Each place must be as in one of `states`, and no older than its guarantee. */
+/** Asserts that each directory entry matches one of `states`, and that no synced name or data was lost. */
 function checkRemains(label: string, { names, contents }: Remains, sequence: Sequence, states: readonly Names[]): void {
   for (const place of [0, ...names.values()].flatMap((id) => NAMES.map((name) => `${id}/${name}`))) {
     const oldest = sequence.guaranteed.get(place) ?? 0;

@@ -42,17 +42,17 @@ export class Ext4 implements Disposable {
     this.#mount();
   }
 
-  /** Returns the function that frees the space. */
+  /** Fills the file system, and returns a function that frees the space. */
   fill(): () => void {
     return fillUp(this.#top);
   }
 
   /**
-   * Makes the device fail the writes to blocks that are free now, until the returned function is called. Only those are holes
-   * in the image, so the journal keeps working.
+   * Makes the device fail writes to the currently free blocks, until the returned function is called. Only free blocks
+   * are holes in the image, so the journal keeps working.
    */
   failNewBlocks(): () => void {
-    // A new mount has set no blocks aside for files that grow.
+    // Remount, to drop the blocks that ext4 has preallocated for growing files.
     execFileSync("umount", [this.#top]);
     this.#mount();
     execFileSync("fallocate", ["-l", "32M", this.#image]);
@@ -65,12 +65,12 @@ export class Ext4 implements Disposable {
     fs.rmSync(this.#folder, { recursive: true });
   }
 
-  /** With a late timer, so that a slow machine commits no more than a fast one. */
+  /** Mounts with a long commit interval, so that a slow machine commits no more than a fast one. */
   #mount(): void {
     execFileSync("mount", ["-t", "ext4", "-o", "loop,commit=600", this.#image, this.#top]);
   }
 
-  /** The same call would stop the machine's own ext4, so the descriptor must be on the image's loop device. */
+  /** Checks first that `fd` is on the image's loop device, because the ioctl could also shut down the host's ext4. */
   #shutDown(fd: number): void {
     const { dev } = fs.fstatSync(fd, { bigint: true });
     const [major, minor] = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
@@ -80,14 +80,14 @@ export class Ext4 implements Disposable {
   }
 }
 
-/** The owner of a file is its ID, by which it is recognized after the power loss. */
+/** Creates a file or directory. Its ID is stored as the owner's UID, to identify the file after the power loss. */
 export function make(file: fs.PathLike, { call, id }: Extract<Step, { id: number }>): void {
   if (call === "mkdir") fs.mkdirSync(file);
   else fs.writeFileSync(file, "", { flag: "wx" });
   fs.chownSync(file, id, 0);
 }
 
-/** Only for the two small file systems of an `Ext4`. */
+/** Writes a filler file until ENOSPC. Use only on the two small file systems that `Ext4` mounts. */
 function fillUp(directory: string): () => void {
   const file = join(directory, "filler");
   withFile(file, "w", (fd) => {
@@ -108,7 +108,8 @@ function play(root: string, step: Step): unknown {
       return make(file, step);
     case "write":
       return withFile(file, "r+", (fd) => {
-        // An overwrite enters the journal only by the file's time, which some kernels advance once per tick.
+        // An overwrite is journaled only if it changes the mtime, which some kernels advance once per tick, so repeat
+        // it.
         for (const { mtimeMs } = fs.fstatSync(fd); fs.fstatSync(fd).mtimeMs === mtimeMs; )
           fs.writeSync(fd, Buffer.alloc(step.length, step.byte), 0, step.length, step.at);
       });

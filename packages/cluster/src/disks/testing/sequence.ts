@@ -41,11 +41,11 @@ const CALLS: readonly Step["call"][] = [
 
 export class Sequence {
   readonly steps: Step[] = [];
-  /** At first, and after each step. */
+  /** The initial state, followed by the state after each step. */
   readonly states: Names[] = [new Map()];
-  /** For each place, the oldest of `states` that it may return to. */
+  /** For each place (see `Names`), the index of the oldest state that a power loss may revert it to. */
   readonly guaranteed: Map<string, number> = new Map();
-  /** By the ID of the file. */
+  /** Keyed by file ID. */
   readonly contents: Map<number, Content> = new Map();
   readonly #names = new Map<string, number>();
   readonly #random: Random;
@@ -61,7 +61,7 @@ export class Sequence {
     }
   }
 
-  /** Undefined if the step would fail. */
+  /** Draws a random step. Returns undefined if the step would fail. */
   #draw(): Step | undefined {
     const random = this.#random;
     const pick = <T>(items: readonly T[]): T => items[random(items.length)] as T;
@@ -89,7 +89,7 @@ export class Sequence {
       case "remove":
         return when(path !== "." && this.#pathsBelow(path).length === 1, { call, path });
       default:
-        // A sync of a directory leaves ext4 nothing to lose.
+        // Sync directories less often, because a directory sync makes ext4 commit all name changes.
         return when(isFile || random(3) === 0, { call, path });
     }
   }
@@ -112,7 +112,7 @@ export class Sequence {
     const places = isFile ? [] : NAMES.map((name) => `${id}/${name}`);
     for (let above = path; above !== "."; above = dirname(above)) {
       const place = this.#placeOf(above);
-      // An ID is the number of the state in which the file first existed.
+      // A file's ID is the index of the first state that contains the file.
       const isAsAtCreation = since(place) <= id;
       if (isFile && !isAsAtCreation && (above !== path || call === "fdatasync")) break;
       places.push(place);
@@ -125,7 +125,7 @@ export class Sequence {
     return isAlike && this.#idOf(path) !== this.#idOf(to) && this.#pathsBelow(to).length === 1;
   }
 
-  /** With the path itself. */
+  /** Lists the path and all its descendants. */
   #pathsBelow(path: string): string[] {
     return this.#idOf(path) === undefined ? [] : [path, ...NAMES.flatMap((it) => this.#pathsBelow(join(path, it)))];
   }

@@ -84,7 +84,7 @@ function faultOnRequests<Op extends RequestFilter>(
   };
 }
 
-/** "the next 3 requests to eu under /v1/job/". */
+/** Describes the affected requests, such as "the next 3 requests to eu under /v1/job/". */
 function matching({ target, count, path }: Targeted<string> & RequestFilter, noun: string): string {
   const next = count === 1 ? `the next ${noun}` : `the next ${count} ${noun}s`;
   return `${count === undefined ? `every ${noun}` : next} to ${target}${path === undefined ? "" : ` under ${path}`}`;

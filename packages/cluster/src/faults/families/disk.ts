@@ -1,11 +1,11 @@
-// Faults of what a machine has stored.
+// Faults that lose or corrupt a machine's stored data.
 import type { Corruption, PowerLossOptions } from "../../disks/disks.ts";
 import { onEach } from "../../process.ts";
 import { type Family, TARGET, type Targeted } from "../declaration.ts";
 import { crashing } from "./machine.ts";
 import { actionOnProcesses, DOWN } from "./process.ts";
 
-/** A fault of a machine's disk, or the operation that keeps a power loss from taking what was written so far. */
+/** A fault of a machine's disk, or `sync`, which protects all earlier writes from a power loss. */
 export type DiskFault =
   | (Targeted<"power-loss"> & PowerLossOptions)
   | (Targeted<"corrupt"> & Corruption)

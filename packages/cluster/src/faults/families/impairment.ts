@@ -113,14 +113,16 @@ function impairing<Op extends Targeted<string>>(
   };
 }
 
-/** As an operator would. A log may keep rejecting writes after its disk has failed one. */
+/**
+ * Restarts a process that the disk fault broke, as an operator would. A log may reject all writes after a disk error.
+ */
 async function revive(process: ClusterProcess, hasLogFailed: boolean): Promise<void> {
   const isStuck = hasLogFailed && process.state === "running";
   if (isStuck) await process.stop();
   if (isStuck || process.state === "failed") await process.start();
 }
 
-/** The disk of a container with `diskSizeMb` is really filled. */
+/** With `diskSizeMb`, fills or frees the containers' real disks to match the active faults. */
 async function fillSizedDisks<Op>({ containers, process, faults }: Context<Op>, { parts }: Applied<Op>): Promise<void> {
   const isFull = (id: string): boolean => faults.withEffect(FULL).some((it) => it.parts.includes(id));
   if (containers?.diskSizeMb) await onEach(parts, (id) => process(id).setDiskFull?.(isFull(id)));

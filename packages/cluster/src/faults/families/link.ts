@@ -1,4 +1,4 @@
-// Network faults. The rules follow from the active faults, so each can be undone alone.
+// Network faults. The rules are derived from the active faults, so each fault can be undone independently.
 import type { LinkQuality, PacketQuality, Rule } from "../../links/rules.ts";
 import { type Applied, type Context, type Family, TARGET, type Targeted } from "../declaration.ts";
 import { type Parameter, VALUE_TYPES } from "../parameters.ts";
@@ -124,7 +124,7 @@ async function inject<Op extends LinkFault>(context: Context<Op>, fault: Applied
     const leaks = (await links.setRules(faults.rules, faults.rules.slice(earlier))) ?? [];
     if (leaks.length > 0) throw noEffect(fault.operation, leaks);
   } catch (error) {
-    // The first error is the one that explains the failure.
+    // Ignore an error of the undo, so that it does not mask the original error.
     await undo(context, fault).catch(() => undefined);
     throw error;
   }

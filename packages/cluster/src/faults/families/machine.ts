@@ -60,7 +60,7 @@ export const MACHINE_FAULTS: Family<MachineFault> = {
   },
 };
 
-/** What a crash has in common with a power loss. */
+/** The part of the declaration that `crash` and `power-loss` share. */
 export function crashing<Op>(): Omit<Declaration<Op>, "summary" | "describe"> {
   return {
     ...faultOnProcesses(TAKES_DOWN, (processes) => onEach(processes, (it) => it.crash())),

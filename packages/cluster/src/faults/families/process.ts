@@ -1,4 +1,4 @@
-// Faults of a process alone, and the two effects that they share with the faults of its machine.
+// Faults that affect only a process, and the effects `TAKES_DOWN` and `STALLS`, which machine faults use too.
 import { type ClusterProcess, onEach, type ProcessState, STOP_ORDER } from "../../process.ts";
 import { type Declaration, type Family, TARGET, type Targeted, withContainers } from "../declaration.ts";
 
@@ -20,7 +20,7 @@ interface Effect {
 
 export const TAKES_DOWN: Effect = {
   name: "down",
-  // A process that is frozen while it is down is still down afterwards.
+  // Freezing a process that is down does not end the fault that took it down.
   lastsWhile: [...DOWN, "frozen"],
   async revert(process) {
     const isFrozen = process.state === "frozen";
@@ -94,7 +94,7 @@ export function faultOnProcesses<Op>({ name, lastsWhile, revert }: Effect, injec
         if (fault.parts.length === 0) return fault.containers && fault;
         const parts = fault.parts.filter((id) => lastsWhile?.includes(process(id).state) ?? true);
         if (parts.length === 0) return undefined;
-        // A container comes back with the process whose machine it shares.
+        // A container that shares a process's machine leaves the fault when that process does.
         const ended = fault.parts.filter((id) => !parts.includes(id));
         const back = joined()?.known.flatMap(({ name, machine }) => (ended.includes(machine) ? name : []));
         return withContainers({ ...fault, parts }, fault.containers?.filter((name) => !back?.includes(name)) ?? []);
