@@ -1,4 +1,4 @@
-// What still keeps a registration of a job from being healthy in all its regions.
+// Finds the obstacles that still keep a submitted job from being healthy in all its regions.
 import { type AllocListStub, type Deployment, type JobRegion, type TaskGroup, whyNotRunning } from "@steppe/api-client";
 import {
   errorOutput,
@@ -18,12 +18,12 @@ import { isSingleton, type JobSpec, namespaceOf } from "./spec.ts";
 import type { Registration } from "./submit.ts";
 import { agentOf, type JobTarget } from "./target.ts";
 
-/** Longer than a server waits for a region that has just been lost, so that the lost region is blamed. */
+/** Exceeds a server's own timeout for a newly unreachable region, so that the error names that region. */
 const ALL_REGIONS_TIMEOUT_MS = 15_000;
 
 interface Finding {
   readonly text: string;
-  /** Why, one line each. */
+  /** The underlying causes, one line each. */
   readonly reasons?: readonly string[];
   /** Waiting longer is unlikely to help. */
   readonly isFinal?: boolean;
@@ -44,7 +44,7 @@ export async function findObstacles(target: JobTarget, spec: JobSpec, registrati
       return (await rollback(regional)) ?? { text: "another write has changed or stopped the job", isFinal: true };
     });
   }
-  // Only the region that received the registration is sure to know that the others should have it.
+  // Query the region that received the registration: the other regions may not know of it yet.
   const options = { id: spec.ID, namespace: namespaceOf(spec), timeoutMs: ALL_REGIONS_TIMEOUT_MS };
   const view = await readRegion(target, home, "GET /v1/job/{id}/regions", options).catch((error: Error) => error);
   if (view instanceof Error) return [{ region: home, text: view.message }];
@@ -72,7 +72,7 @@ async function inspectRow(target: JobTarget, spec: JobSpec, row: JobRegion): Pro
   return await inspect(regional, regional.job.Type === "service" ? row.Wanted : undefined);
 }
 
-/** Undefined unless the job's current version is what `auto_revert` put in place of the one before. */
+/** Reports the previous version's failed deployment, if any, as the sign of a rollback by `auto_revert`. */
 async function rollback(regional: RegionalJob): Promise<Finding | undefined> {
   const deployment = await deploymentOf(regional, regional.job.Version - 1);
   return deployment?.Status === "failed" ? { text: describe(deployment), isFinal: true } : undefined;
@@ -114,7 +114,7 @@ async function inspect(regional: RegionalJob, count?: number): Promise<Finding |
   return outgoing && { text: `${outgoing.Name} of version ${outgoing.JobVersion} has not stopped` };
 }
 
-/** What the tasks that have yet to start are doing, such as downloading an image. */
+/** Describes the latest event of each pending task, such as an image download. */
 function lastEvents({ TaskGroup, TaskStates }: AllocListStub): string[] {
   return Object.entries(TaskStates ?? {}).flatMap(([task, { State, Events }]) => {
     const last = State === "pending" ? Events?.at(-1) : undefined;
@@ -156,7 +156,7 @@ async function unreadyService(regional: RegionalJob, running: readonly AllocList
   return undefined;
 }
 
-/** Such a check may fail for good in a healthy job, and then its service never passes. */
+/** A check with `on_update = "ignore"` may fail forever in a healthy job, so its service may never pass. */
 function ignoresACheck(group: TaskGroup): boolean {
   const services = [group, ...(group.Tasks ?? [])].flatMap(({ Services }) => Services ?? []);
   return services.some(({ Checks }) => Checks?.some(({ OnUpdate }) => OnUpdate === "ignore"));

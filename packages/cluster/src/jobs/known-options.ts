@@ -1,6 +1,6 @@
 import { didYouMean } from "@steppe/model/did-you-mean";
 
-/** For callers without types: a misspelled option would silently do nothing. */
+/** Protects JavaScript callers, for whom a misspelled option would silently do nothing. */
 export function rejectUnknownOptions(options: object, known: readonly string[]): void {
   if (typeof options !== "object" || options === null)
     throw new Error(`the options must be an object with any of ${known.join(", ")}`);

@@ -1,4 +1,4 @@
-// Ports of this machine that lead elsewhere, such as to tasks to which it has no route.
+// Forwards local TCP ports to other addresses, such as those of tasks that this machine has no route to.
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -9,7 +9,7 @@ type Connect = (host: string, port: number) => Promise<Duplex>;
 
 export class PortForwards {
   readonly #connect: Connect;
-  /** By the address that they lead to. */
+  /** Keyed by destination address. */
   readonly #servers = new Map<string, Promise<Server>>();
   readonly #clients = new Set<Socket>();
 
@@ -17,7 +17,7 @@ export class PortForwards {
     this.#connect = connect;
   }
 
-  /** Resolves with the local port, which is the same for each call with this address. Default: any free one. */
+  /** Forwards a local port, by default any free one, and resolves with it. Calls for one destination share the port. */
   async open(host: string, port: number, local: ListenOptions = { host: "127.0.0.1", port: 0 }): Promise<number> {
     const address = joinAddress(host, port);
     const server = this.#servers.get(address) ?? this.#listen(host, port, local);
@@ -36,7 +36,7 @@ export class PortForwards {
       client.on("error", () => client.destroy()).on("close", () => this.#clients.delete(client));
       const upstream = await this.#connect(host, port).catch(() => undefined);
       if (upstream === undefined) client.resetAndDestroy();
-      // Either side learns of a failure by its closed connection.
+      // A failure is reported to both sides only by closing their connections.
       else await pipeline(client, upstream, client).catch(() => upstream.destroy());
     });
     await once(server.unref().listen(local), "listening");

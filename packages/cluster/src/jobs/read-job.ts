@@ -10,7 +10,7 @@ interface ReadOptions {
   readonly vars?: Readonly<Record<string, unknown>> | undefined;
   readonly varFiles?: readonly string[] | undefined;
   readonly region?: string | undefined;
-  /** The variables may be meant for other jobs, so those that this one does not declare are ignored. */
+  /** Ignore variables that this job does not declare, because they may be meant for other jobs. */
   readonly sharesVariables?: boolean;
 }
 
@@ -29,7 +29,7 @@ export async function readJob(source: string | object, options: ReadOptions): Pr
   return { ...job, Region: region };
 }
 
-/** By the steppe command, because some HCL functions need a newer Node than the caller may run on. */
+/** Parses in a `steppe` subprocess, because some HCL functions need a newer Node than the caller may run on. */
 async function parseHcl(file: string, { vars = {}, varFiles = [], sharesVariables }: ReadOptions): Promise<object> {
   const [command = "", ...first] = await steppeCommand();
   const flags = [
@@ -44,12 +44,15 @@ async function parseHcl(file: string, { vars = {}, varFiles = [], sharesVariable
   return JSON.parse(stdout);
 }
 
-/** A list or an object is read as an HCL expression, in whose strings `${` and `%{` would start a template. */
+/** Formats a `-var` value. Lists and objects are parsed as HCL, so the template markers `${` and `%{` are escaped. */
 function asFlag(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value).replaceAll(/([$%])\{/g, "$1$1{");
 }
 
-/** Undefined for HCL, for HCL's JSON syntax, and for broken JSON, in which the HCL parser will find the line. */
+/**
+ * Parses a job in the API's JSON format. Returns undefined for HCL, for HCL's JSON syntax, and for invalid JSON, whose
+ * error the HCL parser then reports with a line number.
+ */
 function apiJsonOf(text: string): object | undefined {
   try {
     const json = JSON.parse(text);
@@ -62,7 +65,7 @@ function apiJsonOf(text: string): object | undefined {
 export async function readTextFile(file: string): Promise<string> {
   try {
     const bytes = await readFile(file);
-    // Each ASCII character has a zero byte there, and the first follows the byte-order mark at the latest.
+    // In UTF-16 each ASCII character has a zero byte, so the first four bytes have one even with a byte-order mark.
     if (bytes.subarray(0, 4).includes(0)) throw new Error("the text is in UTF-16; save it as UTF-8");
     return new TextDecoder().decode(bytes);
   } catch (cause) {

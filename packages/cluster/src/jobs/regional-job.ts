@@ -1,4 +1,4 @@
-// A job as one region has it, and why some of its allocations are not up.
+// Reads a job's state in one region, and explains why some of its allocations are not up.
 import {
   type AllocListStub,
   type Job,
@@ -20,9 +20,9 @@ export interface RegionalJob {
   readonly target: JobTarget;
   readonly region: string;
   readonly job: Job;
-  /** Of all its versions. */
+  /** The allocations of all versions of the job. */
   readonly allocations: readonly AllocListStub[];
-  /** Reads a route with the job's ID. */
+  /** Calls an API route in this region, with the job's ID as `{id}`. */
   read<R extends Route>(route: R): Promise<Routes[R]>;
 }
 
@@ -33,12 +33,12 @@ export async function readRegionalJob(target: JobTarget, spec: JobSpec, region: 
   return { target, region, job, allocations, read };
 }
 
-/** Whether it has allocations of its own, rather than only launching other jobs. */
+/** Whether the job runs allocations itself. Periodic and parameterized jobs only launch other jobs. */
 export function runsAllocations({ Periodic, ParameterizedJob, Stop }: Job): boolean {
   return !(Periodic || ParameterizedJob || Stop);
 }
 
-/** The allocations that are neither stopped nor replaced. */
+/** A job's current allocations (neither stopped nor replaced), grouped by status. */
 export interface Tally {
   readonly current: readonly AllocListStub[];
   readonly up: readonly AllocListStub[];
@@ -47,7 +47,7 @@ export interface Tally {
   readonly failed: readonly AllocListStub[];
 }
 
-/** A batch allocation that has completed is up. For one that is pending or running, `isUp` decides. */
+/** A completed batch allocation counts as up. For a pending or running allocation, `isUp` decides. */
 export function tally(
   job: Job,
   allocations: readonly AllocListStub[],
@@ -68,17 +68,17 @@ export function isActive({ ClientStatus }: AllocListStub): boolean {
   return ClientStatus === "pending" || ClientStatus === "running";
 }
 
-/** Neither stopped nor replaced. */
+/** Whether the allocation is neither stopped nor replaced. */
 export function isWanted({ DesiredStatus, NextAllocation }: AllocListStub): boolean {
   return DesiredStatus === "run" && !NextAllocation;
 }
 
-/** An allocation is listed as running as long as any one of its tasks runs. */
+/** Whether a task is waiting to restart. The allocation's status hides that as long as any other task runs. */
 export function isRestarting({ TaskStates }: AllocListStub): boolean {
   return Object.values(TaskStates ?? {}).some(({ State, Restarts }) => State === "pending" && Restarts > 0);
 }
 
-/** How many allocations the job asks for. A system job asks for one on each node, so those that it has decide. */
+/** How many allocations the job should run. For a system job that depends on the nodes, so `placed` is counted. */
 export function wantedCount({ Type, TaskGroups }: Job, placed: readonly AllocListStub[]): number {
   if (Type.startsWith("sys")) return Math.max(new Set(placed.map((it) => `${it.NodeName} ${it.TaskGroup}`)).size, 1);
   return (TaskGroups ?? []).reduce((sum, { Count }) => sum + (Count ?? 1), 0);
@@ -117,7 +117,7 @@ export function leaseObstacle({ Singleton, Regions }: JobRegions): string | unde
   return lacking && `${lacking.Region} does not have it`;
 }
 
-/** Services are rescheduled forever, so an allocation also counts if it never started or is itself a replacement. */
+/** Services are rescheduled forever, so a failure is also final if the allocation never started or is a replacement. */
 function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }: AllocListStub): boolean {
   const hasStarted = Object.values(TaskStates ?? {}).some(({ Events }) =>
     Events?.some(({ Type }) => Type === "Started"),
@@ -126,8 +126,8 @@ function hasFailedPermanently({ FollowupEvalID, RescheduleTracker, TaskStates }:
 }
 
 /**
- * The end of the standard error of each task that has exited with an error, which often is the only explanation. It is
- * read from the first allocation only, because those of a job usually fail for one reason.
+ * Reads the tail of stderr of each task that exited with an error, which is often the only explanation. Only the first
+ * allocation is read, because a job's allocations usually fail for the same reason.
  */
 export async function errorOutput(
   { target, region }: RegionalJob,
@@ -144,7 +144,7 @@ export async function errorOutput(
           await apiAt(directHttp, target.token, OUTPUT_TIMEOUT_MS).stream("GET /v1/client/fs/logs/{id}", options),
         );
       const text = await onAnyServer(target, region, read).catch(() => "");
-      // A task that restarts says the same each time, and the first line may be cut off.
+      // Deduplicate by suffix: a restarting task repeats its output, and the first line may lack its beginning.
       const lines = text.split("\n").flatMap((line) => line.trim() || []);
       const distinct = lines.filter((line, n) => !lines.slice(n + 1).some((later) => later.endsWith(line)));
       return distinct.length === 0 ? [] : `task ${task}: standard error ends with: ${distinct.join(" ")}`;

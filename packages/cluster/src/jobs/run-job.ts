@@ -13,9 +13,11 @@ import type { JobTarget } from "./target.ts";
 
 const TIMEOUT_MS = 120_000;
 const POLL_MS = 200;
-/** Without a deployment, nothing else would notice a task that exits right after each start. */
+/**
+ * How long a job must stay healthy. Without a deployment, nothing else detects a task that exits right after starting.
+ */
 const STABLE_MS = 1_000;
-/** A failed allocation looks final until the servers have decided on its replacement. */
+/** How long a failure must persist. A failed allocation looks final until the servers decide on its replacement. */
 const PATIENCE_MS = 3_000;
 
 /** Options of `cluster.run`. */
@@ -38,13 +40,13 @@ export interface RunJobResult {
   readonly namespace: string;
   /** The regions that it was submitted to. */
   readonly regions: readonly string[];
-  /** What the servers warned of when they accepted it. Empty if nothing. */
+  /** The warnings that the servers returned for the registration. Empty if there are none. */
   readonly warnings: string;
 }
 
 /** A call of `run` that is still waiting. */
 export interface JobWait {
-  /** What it waits for, as of its last look. */
+  /** Why the job is not healthy yet, as of the last poll. */
   status: string;
 }
 
@@ -96,7 +98,7 @@ export async function runJob(
   return { id: job.ID, namespace: namespaceOf(job), regions, warnings: registration.warnings };
 }
 
-/** The scheduler would only say that no node has the driver. */
+/** Rejects a docker job that the cluster cannot run. The scheduler would only report that no node has the driver. */
 function requireDocker({ containers, network }: Host, job: JobSpec): void {
   if (network === undefined || containers?.dockerJobs || !driversOf(job).includes("docker")) return;
   const unless = containers === undefined ? ", or a Cluster without network and latency" : "";
@@ -112,7 +114,7 @@ async function untilHealthy(
 ): Promise<void> {
   const begun = performance.now();
   const stableMs = job.Type?.endsWith("batch") ? 0 : STABLE_MS;
-  /** By region. A task in a crash loop shows no reason while it runs, and a rollback takes the failed ones away. */
+  /** Each region's last reasons, which vanish from the API while a crash-looping task runs, and after a rollback. */
   const lastReasons = new Map<string, readonly string[]>();
   let phase = { state: "", since: begun };
   const wait: JobWait = { status: `job ${job.ID} is not healthy yet` };

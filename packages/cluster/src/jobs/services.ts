@@ -19,14 +19,14 @@ export interface ServiceOptions {
 /** One instance of a service, as its region lists it. */
 export interface ServiceInstance {
   readonly region: string;
-  /** Its node agent, such as `eu/client-1`, which a fault can name. */
+  /** The instance's node agent, such as `eu/client-1`, which can be the target of a fault. */
   readonly node: string;
   /** The allocation's ID. */
   readonly allocation: string;
   readonly tags: readonly string[];
   /** The `host:port` that the service API returns. This machine may have no route to it. */
   readonly address: string;
-  /** Where this machine reaches it over TCP, regardless of network faults. */
+  /** With `port`: where this machine reaches the instance over TCP, regardless of network faults. */
   readonly host: string;
   readonly port: number;
   /** `http://host:port`. */

@@ -23,7 +23,7 @@ export interface JobSpec {
   readonly TaskGroups?: readonly Group[] | null;
 }
 
-/** Whether it runs in one of its regions at a time. */
+/** Whether the job runs in only one of its regions at a time. */
 export function isSingleton({ Meta }: Pick<JobSpec, "Meta">): boolean {
   return Meta?.steppe_singleton === "true";
 }
@@ -32,7 +32,7 @@ export function namespaceOf(job: JobSpec): string {
   return job.Namespace || "default";
 }
 
-/** The scheduler would only say that no node has the driver. */
+/** A more helpful error than the scheduler's, which only reports that no node has the driver. */
 export const NEEDS_DOCKER_JOBS =
   "the docker driver requires a cluster in containers to be started with -docker-jobs (dockerJobs in the library)";
 
@@ -40,7 +40,7 @@ export function driversOf({ TaskGroups }: JobSpec): string[] {
   return (TaskGroups ?? []).flatMap(({ Tasks }) => Tasks ?? []).flatMap(({ Driver }) => Driver ?? []);
 }
 
-/** Where the job runs. One that names no region goes to the cluster's first. */
+/** The regions that the job runs in. Defaults to the first of the cluster's `regions`. */
 export function regionsOf({ Region, Multiregion }: JobSpec, regions: readonly string[]): string[] {
   if (Multiregion?.Regions?.length) return Multiregion.Regions.map(({ Name }) => Name);
   return Region && (Region !== "global" || regions.includes(Region)) ? [Region] : regions.slice(0, 1);

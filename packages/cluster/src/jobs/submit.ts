@@ -1,4 +1,4 @@
-// The writes that put a job on a cluster. `regions` are the job's own.
+// The API writes that submit a job to a cluster. The `regions` parameters are the regions that the job runs in.
 import { OPERATIONS } from "../faults/operations.ts";
 import { until } from "../until.ts";
 import { callServer, readRegion, runningServers } from "./servers.ts";
@@ -15,9 +15,9 @@ export interface Submitter {
 }
 
 export interface Registration {
-  /** The region that received it. */
+  /** The region that received the registration. */
   readonly region: string;
-  /** The job's `JobModifyIndex` there. */
+  /** The job's `JobModifyIndex` in that region. */
   readonly index: number;
   readonly warnings: string;
 }
@@ -28,7 +28,7 @@ export async function validateJob({ target }: Submitter, job: JobSpec, regions: 
   if (ValidationErrors?.length) throw new Error(ValidationErrors.join("\n"));
 }
 
-/** A new cluster has only `default`. */
+/** Creates the job's namespace in each region that lacks it. A new cluster has only `default`. */
 export async function createNamespace(submitter: Submitter, job: JobSpec, regions: readonly string[]): Promise<void> {
   const { target, log, signal } = submitter;
   const Name = namespaceOf(job);
@@ -56,7 +56,7 @@ export async function registerJob(
     return { region: server.region, index: JobModifyIndex, warnings: Warnings };
   };
   if (!isSingleton(job)) return await submit();
-  // A new cluster rejects a singleton until each voter has raised its log version.
+  // Retry: a new cluster rejects a singleton until each region that votes on its lease has raised its log version.
   return await until("it is accepted", submit, { signal, pauseMs: 500 }).catch((error: Error) =>
     Promise.reject(error.cause ?? error),
   );
@@ -66,11 +66,11 @@ function writeOf(job: JobSpec): { namespace: string; body: object; timeoutMs: nu
   return { namespace: namespaceOf(job), body: { Job: job }, timeoutMs: WRITE_TIMEOUT_MS };
 }
 
-/** A server of the first of the regions that has one running. */
+/** Picks a running server from the first region that has one. */
 function serverOf(target: JobTarget, regions: readonly string[]): TargetProcess {
   const [server] = regions.flatMap((region) => runningServers(target, region));
   if (server === undefined) throw new Error(`no server in ${regions.join(" or ")} is running`);
-  // Go through the API proxy so that the ledger records the write, unless an earlier API fault would hit it there.
+  // Go through the API proxy so that the ledger records the write, unless an active API fault could break it.
   const isProxyBroken = target.faults.some(({ operation }) => OPERATIONS[operation.kind].scope === "requests");
   return isProxyBroken ? server : { ...server, directHttp: server.http };
 }

@@ -3,7 +3,7 @@ import type { ClusterProcess } from "../process.ts";
 
 export type TargetProcess = Pick<ClusterProcess, "id" | "region" | "role" | "state" | "http" | "directHttp" | "rpc">;
 
-/** What it takes to run jobs on a cluster, be it in this process or behind a daemon. */
+/** The view of a cluster that is needed to run jobs, whether the cluster is in this process or behind a daemon. */
 export interface JobTarget {
   readonly token: string | undefined;
   readonly parts: readonly TargetProcess[];

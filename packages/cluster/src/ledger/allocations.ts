@@ -1,9 +1,9 @@
-// What happened to allocations, according to the operating system or Docker. Servers learn of it much later.
+// Tracks changes to allocations through the operating system or Docker, because servers learn of them much later.
 import type { LiveTask } from "../process.ts";
 import type { RegionView } from "./views.ts";
 
 export interface ObservedTask extends LiveTask {
-  /** Whether its node's agent runs. */
+  /** Whether the task's node agent is running. */
   readonly hasAgent: boolean;
 }
 
@@ -13,21 +13,21 @@ export interface ObservedTask extends LiveTask {
  */
 export interface AllocationChanges {
   readonly region: string;
-  /** Those with a running task before the action. Undefined if the tasks could not be listed. */
+  /** Allocations with a running task before the action. Undefined if the tasks could not be listed. */
   readonly before: number | undefined;
-  /** The same after the action. */
+  /** Allocations with a running task after the action. Undefined if the tasks could not be listed. */
   readonly after: number | undefined;
-  /** Those that kept running. */
+  /** Allocations that kept running. */
   readonly ranOn: number;
-  /** Those of `ranOn` whose node agent stopped running. */
+  /** Allocations in `ranOn` whose node agent stopped running. */
   readonly unattended: number;
-  /** Those whose tasks stopped. */
+  /** Allocations whose tasks stopped. */
   readonly ended: number;
   readonly restarted: number;
   readonly frozen: number;
-  /** Those that resumed after a freeze. */
+  /** Allocations that resumed after a freeze. */
   readonly thawed: number;
-  /** Those that had no task before the action. */
+  /** Running allocations that had no task before the action. */
   readonly started: number;
 }
 

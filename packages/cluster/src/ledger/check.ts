@@ -1,4 +1,4 @@
-// Reads a region back, and stores the verdicts on its entries.
+// Reads back a region's jobs and variables, and stores a verdict for each of its ledger entries.
 import type { ApiClient, JobListStub } from "@steppe/api-client";
 import type { ClusterProcess } from "../process.ts";
 import { directApi, fromAnyServer, readLog } from "./direct.ts";
@@ -13,7 +13,9 @@ interface Reading extends Contents {
   readonly jobs: readonly JobListStub[];
 }
 
-/** Updates the writes that `region` has queued for others. One that was delivered becomes an ordinary entry. */
+/**
+ * Updates the entries of writes that `region` has queued for other regions. A delivered write becomes a normal entry.
+ */
 export async function checkQueue(region: RegionView, store: Entries): Promise<void> {
   const waiting = store.all().filter(({ queue, count }) => queue?.region === region.name && count > 0);
   if (waiting.length === 0) return;
@@ -26,9 +28,9 @@ export async function checkQueue(region: RegionView, store: Entries): Promise<vo
   for (const { id, queue, log } of waiting) {
     const status = found.statuses.get(queue?.id ?? "");
     if (status === "done") store.update(id, { queue: undefined, log: undefined, verdict: "unchecked" });
-    // A 202 promises an attempt, not success.
+    // The write no longer counts as acknowledged: its 202 promised only an attempt to deliver it.
     else if (status === "refused" || status === "expired") store.update(id, { count: 0 });
-    // It may have been delivered before the queue was erased, so only its target region has the evidence.
+    // The write may have been delivered before the queue was wiped, so only its target region has the evidence.
     else if (status === undefined && wasWiped(log, found.log))
       store.update(id, { queue: undefined, log: undefined, mayBeUndelivered: true });
   }
@@ -40,7 +42,7 @@ export async function checkRegion(
   store: Entries,
   active: ReadonlySet<number>,
 ): Promise<CheckedRegion> {
-  // Taken first: a write that is acknowledged during the read may be missing from it.
+  // List the entries first, because the read may miss a write that is acknowledged while it runs.
   const all = store.of(region.name);
   const idle = all.filter((entry) => isTestVariable(entry) && !active.has(entry.id));
   const queued = all.filter(({ queue }) => queue !== undefined);
@@ -86,7 +88,7 @@ async function measureRollback(store: Entries, entry: Entry, { objects }: Conten
 
 function judgeAndStore(store: Entries, entries: readonly Entry[], contents: Contents): Entry[] {
   const verdicts = judge(entries, contents);
-  // A loss within one log: its files were replaced by older ones.
+  // A write lost under an unchanged log tag means that the log's files were rolled back. Judge it as a separate log.
   const last = entries.findLastIndex(({ log }, n) => verdicts[n] === "lost" && log && log === contents.log);
   if (last >= 0) {
     const renamed = entries.map((entry, n) => (n <= last ? { ...entry, log: beforeRollback(entry.log) } : entry));
@@ -108,7 +110,8 @@ async function deleteTestVariable(
   { server, objects }: Reading,
 ): Promise<void> {
   if (!objects.has(keyOf(entry))) return;
-  // Saved first, or a daemon that dies now would count the deletion as a loss. The next check retries a failed one.
+  // Save before deleting, or a daemon crash would make the deletion look like a loss. The next check retries a failed
+  // deletion.
   store.update(entry.id, { isRetired: true });
   store.save();
   const api = directApi(region, server, 2_000);

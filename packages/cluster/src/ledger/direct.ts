@@ -31,7 +31,7 @@ export function fromAnyServer<T>(
   return Promise.any(viableServers(region).map(attempt)).catch(() => undefined);
 }
 
-/** The servers that the faults in effect leave able to serve. Waiting for any other is pointless. */
+/** The servers that can still serve under the active faults. Waiting for any other server is pointless. */
 export function viableServers(region: RegionView): readonly ClusterProcess[] {
   if (region.nats.length === 0) return region.runningServers;
   const nats = region.nats.filter(({ state }) => state === "running");

@@ -4,22 +4,25 @@ import type { JobListStub } from "@steppe/api-client";
 import type { ApiWrite } from "../api-proxy/api-write.ts";
 import type { Entries } from "./entries.ts";
 
-/** As long as servers remember an Idempotency-Key. A later repetition is taken to be deliberate. */
+/** Matches how long servers remember an Idempotency-Key. A later repetition counts as deliberate. */
 const RETRY_WINDOW_MS = 600_000;
-/** The proxy may see a retry before it notices that the client hung up on the first attempt. */
+/** A tolerance, because the proxy may see a retry before it notices that the client hung up on the first attempt. */
 const HANG_UP_MS = 100;
 
 interface Attempt {
   readonly write: ApiWrite;
-  /** The ID of its entry. Undefined if the server did not respond. */
+  /** The ID of the attempt's ledger entry. Undefined if the server did not respond. */
   readonly id: number | undefined;
 }
 
 export class Dispatches {
   readonly #entries: Entries;
-  /** By fingerprint. Kept in memory only, since a short payload could be guessed from its digest. */
+  /**
+   * The attempts whose response never reached the client, keyed by request fingerprint. Kept in memory only, since a
+   * short payload could be guessed from its digest.
+   */
   readonly #undelivered = new Map<string, Attempt[]>();
-  /** From the entry of an undelivered dispatch to that of its presumed retry. */
+  /** Maps the entry ID of a dispatch whose response was lost to the entry ID of its presumed retry. */
   readonly #retries = new Map<number, number>();
 
   constructor(entries: Entries) {
@@ -37,10 +40,10 @@ export class Dispatches {
     else this.#undelivered.delete(fingerprint);
   }
 
-  /** Returns the earlier attempts that this acknowledged one repeats. */
+  /** Returns the earlier attempts that the acknowledged `write` is a retry of. */
   #match(attempts: readonly Attempt[], write: ApiWrite, id: number): Attempt[] {
     const entries = this.#entries;
-    // This is the real retry, and it was replayed. So the dispatch that was presumed to be the retry was deliberate.
+    // If the server replayed a lost response, `write` is the real retry, and the presumed retry was deliberate.
     const presumed = this.#retries.get(id);
     if (presumed !== undefined) {
       entries.update(presumed, { doubled: undefined });
@@ -65,7 +68,10 @@ export class Dispatches {
 
 type JobStub = Pick<JobListStub, "ID" | "ParentID" | "Namespace" | "CreateIndex" | "JobModifyIndex" | "SubmitTime">;
 
-/** A server may die between a dispatch and its response. That leaves an orphan: a job that no response named. */
+/**
+ * Marks a retried dispatch as doubled if its first attempt left an orphan: a job that no response named, because the
+ * server died before responding.
+ */
 export async function findOrphanedDispatches(
   store: Entries,
   region: string,
@@ -84,11 +90,11 @@ export async function findOrphanedDispatches(
     if (retry === undefined) continue;
     const siblings = jobs.filter(({ ParentID, Namespace }) => ParentID === retry.ParentID && Namespace === namespace);
     for (const job of siblings) {
-      // A server that was paused executes the first attempt after the retry.
+      // The orphan may be newer than the retry, because a paused server executes the first attempt late.
       const laterMs = Math.ceil(job.SubmitTime / 1e6) - unanswered;
       const isInTime = laterMs >= 0 && laterMs < RETRY_WINDOW_MS;
       if (named.has(job.ID) || !isInTime || !isDeepStrictEqual(await inputOf(job), await inputOf(retry))) continue;
-      // Its response may have come during those reads.
+      // Check again: a response that names the job may have arrived during the reads above.
       if (store.of(region).some((entry) => entry.name === job.ID)) continue;
       named.add(job.ID);
       store.update(id, { doubled: describeDouble(job.ID, name) });

@@ -5,9 +5,9 @@ import { hasManifest, reserveEntry } from "../folder/manifest.ts";
 
 export type Verdict = "confirmed" | "lost" | "unchecked";
 
-/** What was written to. */
+/** The job or variable that a write changed. */
 export interface Subject {
-  /** `probe` is how the file names a test variable, which the ledger itself writes to. */
+  /** `probe` is the stored name for a test variable, which the ledger itself writes to. */
   readonly kind: "job" | "variable" | "probe";
   readonly namespace: string;
   readonly name: string;
@@ -19,28 +19,28 @@ export interface Entry extends Subject {
   readonly region: string;
   /** ISO 8601. */
   readonly time: string;
-  /** Acknowledged writes. A deletion whose outcome is unknown has 0, and only explains why its subject is gone. */
+  /** The number of acknowledged writes. 0 for a deletion with an unknown outcome, which only explains an absence. */
   readonly count: number;
-  /** The subject's modify index after the last of them; 0 if the response had none. */
+  /** The subject's modify index after the last write; 0 if the response had none. */
   readonly index: number;
-  /** The log that was last seen to hold it, by the servers' member tag `log`. */
+  /** The log that was last seen to hold the write, identified by the servers' member tag `log`. */
   readonly log?: string | undefined;
-  /** As of the last check that reached the region. */
+  /** The result of the last check that reached the region. */
   readonly verdict?: Verdict;
   readonly deletes?: boolean;
   /** Garbage collection may remove the job. */
   readonly isCollectable?: boolean;
-  /** Of a queued write: the region that queued it, and its ID there. */
+  /** For a queued write: the region that queued it, and its ID there. */
   readonly queue?: { readonly region: string; readonly id: string } | undefined;
-  /** Its queue was erased, so the existence of its job does not prove that it was delivered. */
+  /** The write's queue was wiped, so the existence of its job does not prove that the write was delivered. */
   readonly mayBeUndelivered?: boolean;
-  /** Of a test variable: how many of its newest writes were lost while earlier ones survived. */
+  /** For a test variable: how many of its newest writes were lost while earlier ones survived. */
   readonly rolledBack?: number;
-  /** Of a test variable: the ledger has read it back and deleted it. */
+  /** For a test variable: whether the ledger has read it back and deleted it. */
   readonly isRetired?: boolean;
-  /** The evidence that a write was executed twice. */
+  /** If a write was executed twice: the sentence that reports it. */
   readonly doubled?: string | undefined;
-  /** Of a dispatch: an identical one that was sent at this time got no response from its server (Unix milliseconds). */
+  /** For a dispatch: when an identical earlier request was sent that got no response, in Unix milliseconds. */
   readonly unanswered?: number;
 }
 
@@ -56,7 +56,7 @@ export function keyOf({ kind, namespace, name }: Subject): string {
 
 const FILE = "ledger.jsonl";
 
-/** An append-only file in the cluster's folder. The last line with an ID counts. */
+/** Stores the entries in an append-only file in the cluster's directory. For each ID, the last line wins. */
 export class Entries {
   readonly #folder: string;
   readonly #entries = new Map<number, Entry>();
@@ -74,7 +74,7 @@ export class Entries {
         this.#entries.set(entry.id, entry);
         this.#lastId = Math.max(this.#lastId, entry.id);
       } catch {
-        // Empty, or torn when its writer was killed.
+        // Skip a line that is empty, or was torn when its writer was killed.
       }
     }
   }
@@ -121,7 +121,7 @@ export class Entries {
     }
   }
 
-  /** Stops saving, since another cluster may take over the folder. */
+  /** Stops saving, since another cluster may take over the directory. */
   close(): void {
     this.save();
     this.#isClosed = true;

@@ -8,10 +8,10 @@ export interface Stored {
   readonly modifyIndex: number;
 }
 
-/** What a region holds, read after the writes to be judged were acknowledged. */
+/** A region's jobs and variables, read after all the writes to be judged were acknowledged. */
 export interface Contents {
   readonly log: string;
-  /** By `keyOf`. */
+  /** Keyed by `keyOf(subject)`. */
   readonly objects: ReadonlyMap<string, Stored>;
   /** The index of the last change to any job, and to any variable. */
   readonly jobsIndex: number;
@@ -21,7 +21,7 @@ export interface Contents {
 /** `missing`: the object is gone, and no deletion was seen. */
 type Evidence = "present" | "contradicted" | "inconclusive" | "missing";
 
-/** One verdict for each of a region's entries, which are in order. */
+/** Returns a verdict for each of a region's entries, which must be sorted oldest first. */
 export function judge(entries: readonly Entry[], contents: Contents): Verdict[] {
   const newest = new Map(entries.map((entry) => [keyOf(entry), entry]));
   const deletions = nextDeletions(entries);
@@ -52,7 +52,7 @@ export function judge(entries: readonly Entry[], contents: Contents): Verdict[] 
   });
 }
 
-/** For each entry, the first deletion of its subject from there on. */
+/** Maps each entry to the first deletion of its subject at or after that entry. */
 function nextDeletions(entries: readonly Entry[]): Map<Entry, Entry | undefined> {
   const next = new Map<string, Entry>();
   return new Map(
@@ -80,14 +80,20 @@ function evidenceFor(entry: Entry, newest: Entry, { objects, log }: Contents): E
     : "present";
 }
 
-/** Infers the log of an entry whose region went down before it could be read, from the age of the current log. */
+/**
+ * Fills in `entry.log` if the region went down before its log tag was read. The creation time in the current tag,
+ * `now`, shows whether the write went to an earlier log.
+ */
 export function withLog(entry: Entry, now: string): Entry {
   if (entry.log !== undefined || entry.index === 0) return entry;
   const createdMs = Number(now.split("/")[2]);
   return { ...entry, log: createdMs > Date.parse(entry.time) && !isTestVariable(entry) ? "earlier" : now };
 }
 
-/** Whether an empty log replaced `before`. Such a log has epoch 0; a rebuilt or restored one has a higher epoch. */
+/**
+ * Whether the log `before` was replaced by an empty log, `now`. A new log has epoch 0, unlike a rebuilt or restored
+ * one.
+ */
 export function wasWiped(before: string | undefined, now: string): boolean {
   return before !== undefined && before !== "" && !before.startsWith(now) && now.split("/")[1] === "0";
 }

@@ -16,7 +16,7 @@ export interface CheckOptions {
   readonly since?: string | undefined;
 }
 
-/** The rejection of `assertIntact`. Its message is for people: assert on `summary`. */
+/** The error that `assertIntact` rejects with. Its message is for people: assert on `summary`. */
 export class LedgerError extends Error {
   /** The counts and findings of the check that failed. */
   readonly summary: LedgerSummary;

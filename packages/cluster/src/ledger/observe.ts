@@ -1,5 +1,5 @@
-// Measures what a region's clients notice of an action. Each server has a writer of its own, so that the failure of one
-// server is not mistaken for an outage of the region.
+// Measures how an action affects a region's clients. Each server has its own writer, so that the failure of one server
+// is not mistaken for an outage of the region.
 import { ignoreApiError } from "@steppe/api-client";
 import { gapsBetween, lengthOf, longest } from "@steppe/checkers";
 import { OPERATIONS } from "../faults/operations.ts";
@@ -13,19 +13,19 @@ import type { RegionView } from "./views.ts";
 /** How an action affected a region's writes. */
 export interface Effect {
   readonly region: string;
-  /** It accepted a write after the action. */
+  /** Whether the region accepted a write after the action. */
   readonly isWritable: boolean;
-  /** It accepted a write before the action. */
+  /** Whether the region accepted a write before the action. */
   readonly wasWritable: boolean;
   /** The longest outage since the action began, including one that has not ended. */
   readonly longestPauseMs: number;
   /** The longest time without an acknowledged write, even if it was too short to count as an outage. */
   readonly longestGapMs: number;
-  /** The number of test writes that it acknowledged. */
+  /** The number of test writes that the region acknowledged. */
   readonly acknowledged: number;
-  /** Its leader after the action. */
+  /** The region's leader after the action. */
   readonly leader: string | undefined;
-  /** Its leader before the action. */
+  /** The region's leader before the action. */
   readonly formerLeader: string | undefined;
   /** The error of the last failed write attempt. */
   readonly refusal: string | undefined;
@@ -43,14 +43,16 @@ export interface Effect {
 /** @internal */
 export type ObservedRegion = RegionView & { readonly cluster: { readonly ledger: LedgerView } };
 
-/** @internal What observing needs from `Ledger`. */
+/** @internal The methods of `Ledger` that this file needs. */
 interface LedgerView {
   writeTo(region: RegionView): readonly TestWriter[];
   knownLost(region: string): number;
   check(): Promise<LedgerSummary>;
 }
 
-/** A gap this long is an outage even without a failed write. Shorter ones also occur on a busy machine. */
+/**
+ * A gap this long between acknowledgements is an outage even if no write failed. A busy machine causes shorter gaps.
+ */
 export const STALL_MS = 1_000;
 /** How long a region gets to acknowledge its first writes, before the action. */
 const BASELINE_MS = 5_000;
@@ -87,7 +89,7 @@ export async function runWatches<Inspected>(
     effects = watches.map((it) => it.effect(start, end));
   } finally {
     await Promise.all(watches.map((it) => it.stop()));
-    // The check also deletes the test variables, so it follows a failed action too.
+    // The check also deletes the test variables, so it runs even if the action failed.
     summaries = await Promise.all(ledgers.map((ledger) => ledger.check()));
   }
   const lost = watches.map((it) => it.newlyLost(summaries[ledgers.indexOf(it.region.cluster.ledger)]));
@@ -101,13 +103,13 @@ export class Watch {
   readonly #mayRecover: boolean;
   readonly #lostBefore: number;
   #writers: readonly TestWriter[] = [];
-  /** When no server was able to serve. */
+  /** The sample times at which no server was able to serve. */
   readonly #downTimes: number[] = [];
   #sampler: NodeJS.Timeout | undefined;
   #wasWritable = false;
   #formerLeader: string | undefined;
   #leader: string | undefined;
-  /** Only writes that started after this show that a server serves. */
+  /** Only writes that started after this time prove that a server is serving. */
   #since = 0;
 
   /** `mayRecover`: the action can bring back a region that accepted no writes before it. */
@@ -118,7 +120,7 @@ export class Watch {
     this.#lostBefore = region.cluster.ledger.knownLost(region.name);
   }
 
-  /** The servers that have acknowledged a write. */
+  /** The running servers that have acknowledged a write that started after `#since`. */
   get serving(): readonly ClusterProcess[] {
     const served = this.#writers.filter(({ servedAt }) => servedAt > this.#since);
     return served.map(({ server }) => server).filter(({ state }) => state === "running");
@@ -141,7 +143,7 @@ export class Watch {
     this.#wasWritable = this.serving.length > 0;
   }
 
-  /** After the action: waits until every server that can serve does, under a leader that is one of them. */
+  /** After the action: waits until every viable server acknowledges writes, and all agree on one of them as leader. */
   async awaitRecovery(): Promise<void> {
     this.#since = performance.now();
     this.#leader = await this.#awaitService(this.#wasWritable || this.#mayRecover ? RECOVERY_MS : GRACE_MS, GRACE_MS);
@@ -186,7 +188,7 @@ export class Watch {
     return counts?.wasAsked ? Math.max(0, counts.lost - this.#lostBefore) : undefined;
   }
 
-  /** Resolves with the leader. */
+  /** Waits until the servers acknowledge writes, or the timeout passes. Resolves with the leader's ID, if any. */
   async #awaitService(timeoutMs: number, graceMs: number): Promise<string | undefined> {
     const graceEnd = performance.now() + graceMs;
     let leader: string | undefined;
@@ -204,7 +206,7 @@ export class Watch {
   }
 }
 
-/** The viable servers that no full disk keeps from acknowledging a write. */
+/** The viable servers, except those whose writes a full or failing disk blocks. */
 function writableServers(region: RegionView): readonly ClusterProcess[] {
   const full = region.cluster.faults.flatMap(({ operation, parts }) =>
     OPERATIONS[operation.kind].blocksWrites ? parts : [],
@@ -213,7 +215,10 @@ function writableServers(region: RegionView): readonly ClusterProcess[] {
   return viableServers(region).filter(({ id }) => !full.includes(id));
 }
 
-/** A leader that is cut off is still named until its lease expires, so only one that serves counts. */
+/**
+ * The leader that all `serving` servers report. It must be serving too, because a partitioned leader is still reported
+ * until its lease expires.
+ */
 async function agreedLeader(region: RegionView, serving: readonly ClusterProcess[]): Promise<string | undefined> {
   const readLeader = (server: ClusterProcess) =>
     directApi(region, server).call("GET /v1/status/leader").catch(ignoreApiError);

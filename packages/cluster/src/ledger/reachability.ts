@@ -1,4 +1,4 @@
-// Whether regions reach each other, and their nodes. Only what the faults in effect allow to recover is waited for.
+// Checks that regions reach each other and their nodes. Waits only for the connections that the active faults allow.
 import { ApiError } from "@steppe/api-client";
 import type { ClusterProcess } from "../process.ts";
 import { until } from "../until.ts";
@@ -22,10 +22,10 @@ export interface Reachability {
 }
 
 export const NO_RESPONSE = "no response";
-/** For a region whose servers run without serving: they hold a request for a long time. */
+/** A short timeout for a region whose servers run but cannot serve, because requests to them hang for a long time. */
 const STALLED_TIMEOUT_MS = 2_000;
 
-/** Has every running server forward a read to each other region. */
+/** Sends a read through every running server to each other region, and collects the failures. */
 export async function findUnreachable(watches: readonly Watch[]): Promise<Reachability> {
   const observed = watches.filter(({ isDenied }) => !isDenied);
   const pairs = observed.flatMap((from) => observed.filter((to) => to !== from).map((to) => checkPair(from, to)));

@@ -6,14 +6,14 @@ import { beforeRollback } from "./judge.ts";
 import { readUserWrite } from "./user-writes.ts";
 import type { ClusterView } from "./views.ts";
 
-/** Enters users' writes in the ledger. It only reads from the cluster. */
+/** Records users' writes in the ledger. Never writes to the cluster. */
 export class Recorder {
   readonly #cluster: ClusterView;
   readonly #entries: Entries;
   readonly #dispatches: Dispatches;
-  /** The entries of responses that a server may replay. */
+  /** Maps each response that a server may replay to its entry ID, so that a replay is not counted twice. */
   readonly #replayable = new Map<string, number>();
-  /** By region: a burst of writes shares one request. */
+  /** The pending read of each region's log tag, so that a burst of writes shares one request. */
   readonly #logReads = new Map<string, Promise<string | undefined>>();
 
   constructor(cluster: ClusterView, entries: Entries) {

@@ -14,7 +14,7 @@ export interface FaultReport extends Observations {
   readonly lines: readonly string[];
 }
 
-/** In a region whose own processes and links were left alone, a shorter gap is blamed on the machine. */
+/** Replaces `STALL_MS` in regions that the fault does not target, where shorter gaps are attributed to machine load. */
 const BYSTANDER_STALL_MS = 3_000;
 
 /**
@@ -31,7 +31,7 @@ export async function reportOn(
   const activeFaults = (): readonly Fault[] => regions[0]?.cluster.faults ?? [];
   const faultsBefore = activeFaults();
   const { group, scope } = OPERATIONS[operation.kind];
-  // The end of a drain brings back no process or link.
+  // `undrain` does not count as a recovery here, because it restores no process or link.
   const isRecovery = group === "Recovery" && scope !== "region";
   const watches = regions.map((region) =>
     actsInside(operation, region)

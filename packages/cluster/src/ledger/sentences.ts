@@ -29,7 +29,7 @@ export interface Facts extends Observations {
 type Table<Subject> = Readonly<Record<string, (subject: Subject) => string | false>>;
 
 const NOTABLE_GAP_MS = 300;
-/** A report knows nothing of the user's data, and must not seem to vouch for it. */
+/** Qualifies "writes" in the sentences, because a report must not seem to vouch for the user's own data. */
 const OWN = "to Steppe's own state";
 
 const OPERATION: Table<Facts> = {
@@ -132,7 +132,7 @@ export interface Sentence {
   readonly text: string;
 }
 
-/** Findings that a report prints; its JSON has all. */
+/** The maximum number of findings in a report's text. Its JSON has all of them. */
 const FINDINGS_MAX = 10;
 
 export function sentencesOf(facts: Facts): Sentence[] {
@@ -158,7 +158,7 @@ export function describeLedger(summary: LedgerSummary): string[] {
   return ledgerSentences(summary).map(({ text }) => text);
 }
 
-/** The message of a failed assertion. Tests of users match its first line since 0.1.0, and the others since 0.3.0. */
+/** The message of a failed assertion. Users' tests match its first line since 0.1.0, and the others since 0.3.0. */
 export function describeFailure(summary: LedgerSummary): string {
   const counts = render(LEDGER, [summary]).map(({ text }) => text.replace(` ${OWN}`, ""));
   return [counts.join(" "), ...describeLedger(summary)].join("\n");
@@ -188,7 +188,7 @@ function isHealed({ operation, effects, unreachable, partlyUnreachable }: Facts)
   return healsLinks && isConnected && effects.every(({ isWritable }) => isWritable);
 }
 
-/** One route for all sources that got the same error for a region. */
+/** Merges the routes that have the same destination and error, by joining their `from` names. */
 function joinSources(routes: readonly Unreachable[]): Unreachable[] {
   const joined = new Map<string, Unreachable>();
   for (const route of routes) {

@@ -35,7 +35,7 @@ export interface CheckedRegion {
   readonly entries: readonly Entry[];
 }
 
-/** Objects that one finding names. */
+/** The maximum number of jobs and variables that one finding names. */
 const NAMED_MAX = 5;
 
 export function summarize(regions: readonly CheckedRegion[]): LedgerSummary {

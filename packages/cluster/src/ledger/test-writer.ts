@@ -11,7 +11,7 @@ const ATTEMPT_TIMEOUT_MS = 5_000;
 const STOP_GRACE_MS = 250;
 const SAVE_EVERY = 25;
 
-/** The ledger's test writes through one server, or through its peers while that fails. */
+/** Sends the ledger's test writes to one server, and falls back to the region's other servers while that one fails. */
 export class TestWriter {
   readonly server: ClusterProcess;
   readonly writer: Writer;
@@ -65,18 +65,18 @@ export class TestWriter {
 
 interface StoredVariable {
   readonly ModifyIndex: number;
-  /** `count`: the writes so far, including this one. `write`: this one's own ID. */
+  /** `count` is the number of writes so far, including this one. `write` is this write's unique ID. */
   readonly Items: { readonly count?: string; readonly write?: string } | null;
 }
 
 /**
- * One variable that stands for any number of writes. Each is a compare-and-set on the one before, so a later write
- * cannot cover up a lost one, and a write that is executed twice conflicts with itself.
+ * A variable that records a chain of test writes. Each write is a compare-and-set on the previous one, so a later write
+ * cannot hide a lost one, and a write that is executed twice conflicts with itself.
  */
 export class TestVariable {
-  /** The ID of its entry. */
+  /** The ID of the variable's ledger entry. */
   readonly id: number;
-  /** After a conflict the variable is evidence, and must not be written again. */
+  /** After a conflict, the variable is evidence of a lost or doubled write, and must not be overwritten. */
   hasConflict = false;
   readonly #entries: Entries;
 

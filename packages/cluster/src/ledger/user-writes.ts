@@ -1,30 +1,30 @@
-// Which of the requests that pass the API proxy enter the ledger: those on jobs and variables, which can be read back.
+// Turns requests seen by the API proxy into ledger entries. Only jobs and variables count, since they can be read back.
 import { type ApiWrite, field } from "../api-proxy/api-write.ts";
 import type { NewEntry } from "./entries.ts";
 
 const JOB_PATH =
   /^\/v1\/(?:jobs|job\/(.+?)(?:\/(dispatch(?:\/payload)?|revert|scale|evaluate|periodic\/force|plan|stable|tag))?)$/;
-/** The others leave the job's modify index as it is. */
+/** The suffixes of `JOB_PATH` that the ledger records. The others do not change the job's modify index. */
 const JOB_VERBS = ["", "dispatch", "dispatch/payload", "revert", "scale"];
 
 type Change = Pick<NewEntry, "kind" | "name" | "namespace" | "index" | "deletes" | "isCollectable">;
 
 export interface UserWrite {
-  /** Where it takes effect. */
+  /** The region in which the write takes effect. */
   readonly region: string;
   /** The write itself, if it was acknowledged. */
   readonly entry?: NewEntry;
-  /** Deletions that it may have caused without an acknowledgement. */
+  /** Deletions that the request may have caused without an acknowledgement. */
   readonly possibleDeletions: readonly NewEntry[];
-  /** Equal for repetitions of one request, through whichever server. */
+  /** Identical for all repetitions of a request, whichever server receives them. */
   readonly fingerprint: string;
   readonly isDispatch: boolean;
   readonly isRestore: boolean;
-  /** The server did not say whether it took effect. */
+  /** The write may or may not have taken effect: the server returned a 5xx, or no response. */
   readonly isOutcomeUnknown: boolean;
 }
 
-/** Undefined if its region cannot be determined. */
+/** Returns undefined if the write's region cannot be determined. */
 export function readUserWrite(write: ApiWrite, regions: readonly string[]): UserWrite | undefined {
   const { method, status } = write;
   const [rawPath = ""] = write.url.split("?", 1);
@@ -50,7 +50,7 @@ export function readUserWrite(write: ApiWrite, regions: readonly string[]): User
   };
 }
 
-/** With the precedence of the API: the URL, then the body, then the job in the body. */
+/** Finds the write's region with the API's precedence: the URL, then the body, then the job in the body. */
 function regionOf(
   write: ApiWrite,
   query: URLSearchParams,
@@ -69,7 +69,7 @@ function regionOf(
   return name === "global" ? origin : undefined;
 }
 
-/** The body, unless it is data that cannot name a region. */
+/** The request body, or `{}` for a variable or a raw dispatch payload, whose body cannot select a region. */
 function optionsOf({ url, request }: ApiWrite): unknown {
   return /^\/v1\/var\/|\/dispatch\/payload(\?|$)/.test(url) ? {} : request;
 }
@@ -85,7 +85,7 @@ function jobChange(write: ApiWrite, path: string, query: URLSearchParams): Chang
   const body = optionsOf(write);
   const job = field(body, "Job");
   const isStop = write.method === "DELETE";
-  // The proxy does not read a very large body, which may name another region or namespace.
+  // Skip a registration whose body was too large for the proxy to parse: it may name another region or namespace.
   if (verb === "" && !isStop && job === undefined) return undefined;
   const child = text(write.response, "DispatchedJobID");
   return {

@@ -1,4 +1,4 @@
-// What the ledger needs from the cluster and the regions that own it.
+// The views of a cluster and its regions that the ledger depends on.
 import type { ApiProxy } from "../api-proxy/api-proxy.ts";
 import type { Fault } from "../faults/active-faults.ts";
 import type { Rule } from "../links/rules.ts";

@@ -15,7 +15,9 @@ export interface Written {
 /** What the `write` function of a `Writer` resolves with. A `Sent` will do. */
 export interface WriteResult {
   readonly outcome: Outcome;
-  /** @internal What the history records about it. By default the call is the write's number, and it has no result. */
+  /**
+   * @internal Overrides fields of the history record. By default, `call` is the write's number and `result` is null.
+   */
   readonly operation?: Partial<Pick<Operation, "client" | "region" | "key" | "call" | "result" | "error">>;
 }
 
@@ -29,7 +31,7 @@ export interface WriterOptions extends FailoverOptions {
   readonly perSecond?: number;
 }
 
-/** Writes in flight of a paced writer. A server allows one address 100 connections. */
+/** The limit on concurrent writes with `perSecond`. A server allows 100 connections per client address. */
 const PACED_CONNECTIONS = 32;
 
 /** A load generator. It writes from its construction until it is stopped, and records the outcome of each write. */
