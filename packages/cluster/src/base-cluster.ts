@@ -52,7 +52,7 @@ export interface ContainerSettings extends ComposeOptions {
   readonly dockerJobs?: boolean | undefined;
   readonly diskSizeMb?: number | undefined;
   readonly image?: string | undefined;
-  /** Absolute paths. */
+  /** Absolute paths of the Compose files. */
   readonly compose?: readonly string[] | undefined;
 }
 
@@ -70,17 +70,17 @@ export interface CutOptions {
   readonly oneWay?: boolean | undefined;
 }
 
-/** What an operation has led to. */
+/** The result of an operation. */
 export interface Performed {
-  /** The fault that it created, for `undo`. */
+  /** The fault that the operation created, for `undo`. */
   readonly fault: Fault | undefined;
   /** For `crash`, `power-loss` and `freeze`: the instant at which all targets stopped, in ISO 8601. */
   readonly stoppedAt?: string | undefined;
   /** For `power-loss` and `corrupt`: the files that lost something. */
   readonly damage?: readonly FileDamage[] | undefined;
-  /** For `power-loss`: when tasks and Compose services last wrote to its disks. */
+  /** For `power-loss`: when tasks and Compose services last wrote to the target's disks. */
   readonly lastWrites?: readonly LastWrite[] | undefined;
-  /** For `power-loss`: why it says nothing about the data of the Compose services that it hit. Absent if it does. */
+  /** For `power-loss`: the data of Compose services that the fault could not affect. Absent if there is none. */
   readonly uncovered?: readonly Uncovered[] | undefined;
 }
 
@@ -100,11 +100,11 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   readonly containers: ContainerSettings | undefined;
   /** Undefined for a cluster of processes that was started without `network` or `latency`. */
   readonly network: NetworkSettings | undefined;
-  /** Whether it supports `power-loss`, `slow-disk`, `fill-disk` and `fail-disk`. */
+  /** Whether the cluster supports `power-loss`, `slow-disk`, `fill-disk` and `fail-disk`. */
   readonly lossyDisks: boolean;
   /** The record of acknowledged writes. */
   readonly ledger: Ledger;
-  /** @internal For the error of a test that times out first. */
+  /** @internal The pending calls of `run`. If a test times out, its error says what they were waiting for. */
   readonly jobWaits: Set<JobWait> = new Set();
   /** @internal */
   protected readonly joined?: Joined;
@@ -142,7 +142,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return this.#faults.rules;
   }
 
-  /** The ways round `partition` and `degrade` that were seen at the last operation or `refresh`, in words. */
+  /** Describes the network paths that bypass `partition` and `degrade`, as of the last operation or `refresh`. */
   get leaks(): readonly string[] {
     return this.links.leaks ?? [];
   }
@@ -157,7 +157,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return [];
   }
 
-  /** Lists the containers of those services, including any that are down. */
+  /** Lists the containers of the Compose services, including any that are down. */
   async composeContainers(): Promise<ComposeContainer[]> {
     return [];
   }
@@ -175,7 +175,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
   /** Updates the processes' states after changes from outside, such as `docker stop`, and the `diskHits` of faults. */
   override async refresh(): Promise<void> {
     await super.refresh();
-    // A lost disk server must not keep the operator from restarting the cluster. Its hits stay as they were.
+    // A dead disk server must not keep the operator from restarting the cluster. `diskHits` then stay unchanged.
     if (!this.hasEnded) await this.#faults.context.impairedDisks?.refresh().catch(() => undefined);
   }
 
@@ -274,7 +274,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
         await keepTaskLogs(this.folder, processesTargeted(this.processes, operation, this.composeServices));
       }
       const losesPower = diskChange?.(operation).kind === "power-loss" && "target" in operation && this.lossyDisks;
-      // Only a running container shows what it has mounted.
+      // Check the disks before the crash, because only a running container shows its mounts.
       gaps.push(losesPower && this.checkDisks ? await this.checkDisks(operation.target) : []);
     }
     const { impairedDisks } = this.#faults.context;
@@ -391,7 +391,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await this.#apply({ kind: "heal" });
   }
 
-  /** @internal For a daemon that takes over a running cluster. */
+  /** @internal Reinstates saved faults when a daemon takes over a running cluster. */
   async restoreFaults(faults: readonly Fault[]): Promise<void> {
     await this.#faults.restore(faults);
   }
@@ -408,7 +408,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return socket;
   }
 
-  /** @internal For proxies, which other users of the machine can reach. */
+  /** @internal As `connect`, but only to tasks. Proxies use this, because other users of the machine can reach them. */
   async connectToTask(host: string, port: number): Promise<Duplex> {
     if (!(await this.isTaskAddress(host, port))) throw new Error(NO_TASK);
     return await this.connect(host, port);
@@ -426,7 +426,10 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     await saveLogs(this, folder);
   }
 
-  /** On the cluster's own network, the HTTP APIs count too: chaos runs read services there, and tokens protect them. */
+  /**
+   * Whether `connectToTask` may connect to the address. On the cluster's own network, the agents' HTTP APIs are allowed
+   * too: chaos runs look up services there, and tokens protect them.
+   */
   protected abstract isTaskAddress(host: string, port: number): Promise<boolean>;
 
   /** `target` is a region, a process, or the machine of a Compose service. */
@@ -434,13 +437,13 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
 
   protected abstract lossyDisksOf(target: string): Promise<Disk[]>;
 
-  /** As `impair` of `DiskServer`. */
+  /** Calls `DiskServer.impair` on the cluster's disk server. */
   protected abstract impairDisks(rules: readonly DiskRule[], halting: readonly string[]): Promise<RuleHit[]>;
 
-  /** Rejects if a machine of the target does not run on its lossy disks. Resolves as `uncovered` in `Performed`. */
+  /** Lists the data that a power loss cannot affect. Rejects if a targeted machine does not run on its lossy disks. */
   protected checkDisks?(target: string): Promise<Uncovered[]>;
 
-  /** Why the backend cannot do it to these processes; undefined if it can. */
+  /** Why the backend cannot apply the operation to these processes; undefined if it can. */
   protected limitation?(operation: Operation, targeted: readonly ClusterProcess[]): string | undefined;
 
   protected override createRegion(plan: RegionPlan): Region {
@@ -474,7 +477,7 @@ export abstract class BaseCluster<L extends Links = Links, P extends ClusterProc
     return missingDisks(kind, { ...this.containers, lossyDisks: this.lossyDisks });
   }
 
-  /** The first region holds the tokens. If its data was deleted, the ledger could not even read what was lost. */
+  /** Bootstraps ACLs after a wipe. The first region stores the tokens, and the ledger needs one to find lost writes. */
   async #bootstrapAgain(): Promise<void> {
     const { nats = [], servers = [] } = this.regions[0] ?? {};
     if ([...nats, ...servers].some(({ state }) => state !== "running")) return;

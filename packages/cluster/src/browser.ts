@@ -1,4 +1,4 @@
-// What the web page loads of this package. Nothing here may import Node's modules.
+// The exports that the web UI uses. Nothing here may import Node's modules.
 export { describeContainers, shortName } from "./faults/compose-services.ts";
 export { isUndoneBy, OPERATIONS, type OperationKind } from "./faults/operations.ts";
 export { type Parameter, VALUE_TYPES } from "./faults/parameters.ts";

@@ -1,7 +1,7 @@
-// Durations as job files write them, in the milliseconds that this package counts in.
+// Converts between the duration syntax of job files and milliseconds.
 import { formatDuration as formatNanos, MILLISECOND, parseDuration as parseNanos } from "@steppe/model/time";
 
-/** Milliseconds of `80ms`, `1m30s` or `-2h`; undefined when the text is no duration. */
+/** Parses `80ms`, `1m30s` or `-2h` to milliseconds. Returns undefined for invalid text. */
 export function parseDuration(text: string): number | undefined {
   const nanos = parseNanos(text);
   return nanos === undefined ? undefined : nanos / MILLISECOND;

@@ -1,4 +1,4 @@
-// For this repository's own tests: to run a lone agent, and to look inside a cluster.
+// Exports for this repository's own tests, which run standalone agents and inspect a cluster's internals.
 
 export type { LocalProcess } from "./backends/process/local-process.ts";
 export { LINES_KEPT, type LogLine, parseLine } from "./backends/process/log-reader.ts";

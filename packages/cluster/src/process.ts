@@ -1,4 +1,4 @@
-// What a cluster consists of: servers, workers, node agents and NATS nodes. The web UI loads this file.
+// The processes of a cluster: servers, workers, node agents and NATS nodes. The web UI loads this file.
 
 /** What a process of the cluster does. `client` is a node agent. */
 export type Role = "nats" | "server" | "worker" | "client";
@@ -44,27 +44,27 @@ export interface ClusterProcess {
   readonly directHttp: string;
   /** The `host:port` at which other processes reach it. Stable across restarts. */
   readonly rpc: string;
-  /** Undefined while it is down. */
+  /** Undefined while the process is down. */
   readonly pid: number | undefined;
   /** The path of its log on this machine. */
   readonly logFile: string;
   /** Where a node agent keeps its tasks' files. */
   readonly allocDir?: AllocDir;
-  /** Starts it, unless it is running, and waits until it is up. */
+  /** Starts the process, unless it is running, and waits until it is up. */
   start(): Promise<void>;
-  /** Shuts it down gracefully with SIGTERM, so that it hands over leadership and work. */
+  /** Shuts the process down gracefully with SIGTERM, so that it hands over leadership and work. */
   stop(): Promise<void>;
-  /** Kills it with SIGKILL. */
+  /** Kills the process with SIGKILL. */
   kill(): Promise<void>;
-  /** Suspends it. Its connections stay open, but it does not respond. */
+  /** Suspends the process. Its connections stay open, but it does not respond. */
   pause(): Promise<void>;
-  /** Resumes it after `pause` or `freeze`. */
+  /** Resumes the process after `pause` or `freeze`. */
   resume(): Promise<void>;
-  /** Kills it and its tasks. */
+  /** Kills the process and its tasks. */
   crash(): Promise<void>;
-  /** Suspends it and its tasks. */
+  /** Suspends the process and its tasks. */
   freeze(): Promise<void>;
-  /** Deletes its data. It must not be running. */
+  /** Deletes the data of the process, which must not be running. */
   wipe(): Promise<void>;
   /** Lists its tasks according to the operating system or Docker, regardless of what the servers report. */
   tasks(): Promise<readonly LiveTask[]>;

@@ -4,7 +4,7 @@ import { type HttpResponse, type RequestOptions, request } from "./http/request.
 import type { ClusterProcess } from "./process.ts";
 import type { RegionPlan } from "./topology/topology.ts";
 
-/** The members of a `Region`. */
+/** The class behind the `Region` type. */
 export class ClusterRegion<Owner> {
   readonly name: string;
   readonly processes: ClusterProcess[] = [];
@@ -52,8 +52,8 @@ export class ClusterRegion<Owner> {
   }
 
   /**
-   * `http://host:port` of its first running server. If none is running, that of its first server, which answers there
-   * again after a restart.
+   * `http://host:port` of the region's first running server. If none is running, the address of its first server, which
+   * stays the same after a restart.
    */
   get http(): string {
     return (this.runningServers[0] ?? this.servers[0])?.http ?? "";

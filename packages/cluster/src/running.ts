@@ -1,22 +1,22 @@
-// What the backends find for an outage, which `faults/outage.ts` then stops.
+// The running processes and containers that a backend finds on a machine, for `faults/outage.ts` to stop.
 
 export interface RunningContainer {
-  /** Or its name. */
+  /** The container's ID or name. */
   readonly id: string;
-  /** The flags of `docker` that select another engine than the user's. */
+  /** The `docker` flags that select the container's engine, if that is not the user's default. */
   readonly engine?: readonly string[];
-  /** It must not be killed together with the others. */
+  /** Whether a crash must pause this container at first, even where it kills other containers outright. */
   readonly needsPause?: boolean;
 }
 
-/** What runs on one machine. */
+/** The containers and processes that run on one machine. */
 export interface Running {
   readonly containers?: readonly RunningContainer[];
   /** Outside containers: the PIDs of tasks, and their group IDs as negative numbers. */
   readonly tasks?: readonly number[];
   /** Sends SIGSTOP to the machine's agent or NATS node. */
   stopProcess?(): void;
-  /** Stops the processes that tasks have started since they were found. */
+  /** Suspends the processes that were forked after `tasks` was collected. */
   finishStop?(): Promise<void>;
   /** Sends SIGKILL to the stopped tasks synchronously, and resolves when they have exited. */
   killTasks?(): Promise<void>;

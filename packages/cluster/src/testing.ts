@@ -1,4 +1,4 @@
-// This package's share of `steppe/testing`, which may run on Node 20.
+// This package's exports for `steppe/testing`, which must work on Node 20.
 
 export type { Outcome } from "@steppe/checkers";
 export type * from "./aliases.ts";

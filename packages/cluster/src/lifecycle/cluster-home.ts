@@ -1,4 +1,4 @@
-// A cluster's claim on its directory, and the cleanup that is due however its process ends.
+// A cluster's claim on its directory, and the cleanup that must run no matter how the owning process exits.
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -17,20 +17,20 @@ import { KeptLogs, processLogs } from "../logs/kept-logs.ts";
 import type { ClusterOptions } from "../topology/options.ts";
 import { endProcesses } from "./end-processes.ts";
 
-/** Marks the data that a cluster of the library has kept. Its state is with the caller. */
+/** The marker file of a cluster that was suspended through the library. The caller holds the state for `restore`. */
 const SUSPENDED = ".suspended";
 
 export class ClusterHome {
   readonly folder: string;
   readonly logs: KeptLogs;
-  /** A cluster in the background outlives its process. */
+  /** Whether a daemon runs the cluster. Such a cluster is not erased when this process exits. */
   readonly isDaemonized: boolean;
   readonly #options: ClusterOptions;
   #dismiss: (() => void) | undefined;
 
   constructor(options: ClusterOptions) {
     this.#options = options;
-    // A task's API socket lies deep below it, and the path of a socket may have about 100 bytes.
+    // Keep the name short: tasks' API sockets lie deep below this directory, and their paths allow about 100 bytes.
     this.folder = resolve(options.folder ?? mkdtempSync(join(tmpdir(), "steppe-cluster-")));
     this.logs = new KeptLogs(options.logFolder);
     claimFolder(this.folder, { isNew: options.folder === undefined });
@@ -38,8 +38,8 @@ export class ClusterHome {
   }
 
   /**
-   * Erases the cluster if this process ends first. A watchdog does that afterwards; with `killAllSync`, which must be
-   * synchronous, an exit handler does it at once.
+   * Arranges for the cluster to be erased if this process exits without closing it. A watchdog process does that after
+   * the exit. With `killAllSync`, which must be synchronous, an exit handler does it immediately.
    */
   async guard(killAllSync?: () => void): Promise<void> {
     if (this.isDaemonized) return;
@@ -60,9 +60,9 @@ export class ClusterHome {
     };
   }
 
-  /** Ends the tasks, and removes data and logs. It leaves the event loop to the other clusters of this process. */
+  /** Kills the tasks, and removes data and logs. Asynchronous, so as not to block other clusters in this process. */
   async erase(keepLogs: boolean): Promise<void> {
-    // Only the synchronous form goes on if `umount` fails.
+    // Fall back to `removeTreeSync`, which, unlike `removeTree`, continues if `umount` fails.
     await this.#erase(keepLogs, (path) => removeTree(path).catch(() => removeTreeSync(path)));
     this.#dismiss?.();
   }
@@ -73,7 +73,9 @@ export class ClusterHome {
     return this.#options.folder === undefined ? remove(this.folder) : releaseFolder(this.folder);
   }
 
-  /** Keeps the data. A daemon keeps its claim too, until it has recorded that the cluster is stopped. */
+  /**
+   * Releases the directory, and keeps the data. A daemon keeps its claim until it has recorded the cluster as stopped.
+   */
   leave(): void {
     this.#dismiss?.();
     if (this.isDaemonized) return;
@@ -82,7 +84,7 @@ export class ClusterHome {
   }
 }
 
-/** A new cluster would erase the data that were kept. */
+/** Throws if the directory holds a suspended cluster, whose data a new cluster would erase. */
 export function rejectSuspended(folder: string | undefined): void {
   if (folder === undefined || !readManifest(folder)?.entries.includes(SUSPENDED)) return;
   throw new Error(

@@ -6,33 +6,33 @@ import { readProcessTable, sendSignal } from "../host/process-table.ts";
 import { processLogs } from "../logs/kept-logs.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 
-/** In each process's subdirectory: the identity of its last run. */
+/** The file in each process's subdirectory that identifies the OS process that was last started there. */
 export const PID_FILE = "process.json";
-/** The subdirectory of the process that runs the network. */
+/** The subdirectory of the hub, the process that emulates the cluster's network. */
 export const HUB_ENTRY = ".network/hub";
 const KILL_TIMEOUT_MS = 30_000;
-/** In the environment of every process of a cluster, with the cluster's directory. */
+/** The environment variable that marks every process of a cluster. Its value is the cluster's directory. */
 export const FOLDER_VARIABLE = "STEPPE_CLUSTER_FOLDER";
 
 /**
- * Kills what is left of the cluster in that directory: processes whose daemon is gone, which are found only where there
- * is /proc, and tasks, which outlive their node agent so that it can be upgraded.
+ * Kills the leftovers of the cluster in `folder`: processes whose daemon is gone (finding them needs /proc), and tasks,
+ * which outlive their node agent so that the agent can be upgraded.
  */
 export function endProcesses(folder: string): void {
   const isOfCluster = (variable: string): boolean => variable === `${FOLDER_VARIABLE}=${folder}`;
   const isOfTask = (variable: string): boolean => variable.startsWith(`NOMAD_ALLOC_DIR=${folder}/`);
-  // Agents go first, or they would restart their tasks. Tasks stay alive until their children have been found.
+  // Kill agents first, or they would restart their tasks. Tasks must stay alive until their children are found.
   killWhere((environment) => environment.some(isOfCluster) && !environment.some(isOfTask));
   const manifest = readManifest(folder);
   for (const entry of manifest?.entries ?? []) {
     try {
       new NodeTasks(join(folder, entry, "data")).discardSync();
     } catch (error) {
-      // An engine that is down must not keep the rest of the cluster alive.
+      // An unavailable Docker engine must not prevent the rest of the cleanup.
       process.emitWarning(`could not remove the containers of ${entry}: ${(error as Error).message}`);
     }
   }
-  // Beside a manifest's entries there may be the data of the user's own agent, or of another cluster.
+  // With a manifest, do not match tasks by path: the directory may also hold the user's own agent or another cluster.
   killWhere((environment) => environment.some(manifest === undefined ? isOfTask : isOfCluster));
 }
 
@@ -42,7 +42,7 @@ function killWhere(matches: (environment: readonly string[]) => boolean): void {
 
 /** Kills the last process that was started in each subdirectory, with its tasks. This needs no saved state. */
 export async function killRecordedProcesses(folder: string): Promise<void> {
-  // A container has only a log file here, and no subdirectory.
+  // Skip containers, whose log files lie directly in `folder` rather than in a subdirectory.
   const folders = processLogs(folder)
     .map(({ logFile }) => dirname(logFile))
     .filter((it) => it !== folder);

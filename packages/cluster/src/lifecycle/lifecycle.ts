@@ -19,9 +19,9 @@ import type { ManagedProcess } from "./managed-process.ts";
 import { bootstrapAcl, untilReady } from "./readiness.ts";
 
 const READY_TIMEOUT_MS = 180_000;
-/** Longer, because the whole cluster starts at once. */
+/** Longer than `READY_TIMEOUT_MS`, because the whole cluster starts at once. */
 const START_TIMEOUT_MS = 300_000;
-/** A server that is cut off would wait in vain to hand over. */
+/** A short grace period, because a partitioned server would wait in vain to hand over leadership. */
 const SUSPEND_GRACE_MS = 3_000;
 
 /**
@@ -45,7 +45,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   readonly #inOrder = createMutex();
   readonly #managed: ManagedProcess[] = [];
   #token: string | undefined;
-  /** Remembered, because by a second `close()` the directory may be another cluster's. */
+  /** Makes `close` and `suspend` run only once: by a second call, the directory may belong to another cluster. */
   #ended: Promise<void> | undefined;
 
   protected constructor(options: ClusterOptions, createLinks: (folder: string) => L) {
@@ -56,15 +56,15 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 
   protected abstract createRegion(plan: RegionPlan): R;
-  /** Reserves the addresses and storage of a process, or finds those that it had. Does not start it. */
+  /** Reserves a process's addresses and storage, or finds its existing ones. Does not start the process. */
   protected abstract createProcess(plan: ProcessPlan, region: RegionPlan): Promise<P & ManagedProcess>;
   /** Ends all processes, and deletes whatever the cluster has outside its directory. */
   protected abstract removeAll(keepsLogs: boolean): Promise<void>;
   /** Kills all processes from an exit handler. Without it, the watchdog cleans up after this process has exited. */
   protected killAllSync?(): void;
-  /** Finds out what was changed from outside. */
+  /** Detects external changes to the processes, such as `docker stop`. */
   protected refreshAll?(): Promise<void>;
-  /** Stops what is left once all processes are down, and keeps the data. */
+  /** Stops the backend's own infrastructure once all processes are down, and keeps the data. */
   protected suspendBackend?(): Promise<void>;
 
   /** All regions, in the order in which they were added. */
@@ -138,7 +138,9 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#ended;
   }
 
-  /** @internal Not a parameter of `close`, because test runners pass a callback to a hook that has one. */
+  /**
+   * @internal A separate method: if `close` had a parameter, test runners would pass it a `done` callback as a hook.
+   */
   closeWithoutLogs(): Promise<void> {
     this.#ended ??= this.#inOrder(() => this.#erase(false));
     return this.#ended;
@@ -160,7 +162,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     if (acl) this.token = randomUUID();
     try {
       await this.#home.guard(this.killAllSync?.bind(this));
-      // The watchdog of a test that was killed a moment ago leaves the directory to this one.
+      // Kill the leftovers of a test that just died here. Its watchdog skips a directory that this cluster has claimed.
       await killRecordedProcesses(this.folder);
       const topology = await prepare();
       await together(signal, [(it) => this.startRegions(topology, it), async (it) => await beside?.(it)]);
@@ -188,7 +190,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
       await this.#home.guard(this.killAllSync?.bind(this));
       return this;
     } catch (error) {
-      // The first error is the one that explains the failure.
+      // Ignore an error of the cleanup, so that it does not mask the original error.
       await (adopt ? this.#leave() : this.suspend()).catch(() => undefined);
       throw error;
     }
@@ -211,7 +213,9 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     return this.#managed.filter(({ id }) => ids.includes(id)).map((it) => it.reserve(until));
   }
 
-  /** Call it at each start of the agent, so that it learns of processes that were added since. */
+  /**
+   * Call this at each start of an agent, so that its configuration includes the processes added since the last start.
+   */
   protected clusterConfig(plan: ProcessPlan): AgentConfig {
     const { acl, controls, lossyDisks } = this.options;
     const { schedules } = this.region(plan.region);
@@ -246,7 +250,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
     for (const listener of this.#listeners) listener();
   }
 
-  /** Ends what runs inside this process. */
+  /** Closes the link proxies and the API proxy. */
   protected async closeProxies(): Promise<void> {
     await this.links.close();
     await this.apiProxy.close();
@@ -266,10 +270,11 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   async #start(processes: readonly ManagedProcess[], signal: AbortSignal | undefined): Promise<void> {
     const start = (role: Role): Promise<void>[] => withRoles(processes, role).map((it) => it.start(signal));
     this.progress(`Starting ${[...new Set(processes.map(({ region }) => region))].join(", ")}`, signal);
-    // Servers and workers wait only ten seconds for NATS.
+    // Start NATS first, because servers and workers wait only ten seconds for it.
     await Promise.all(start("nats"));
     const servers = start("server");
-    // A server that has started waits a second for its peers. Node agents load meanwhile, instead of slowing its start.
+    // Start node agents once a server is up. They load while it waits a second for its peers, and do not slow its
+    // start.
     const nodes = (servers.length > 0 ? Promise.race(servers) : Promise.resolve()).then(() =>
       Promise.all(start("client")),
     );
@@ -282,7 +287,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   async #suspend(): Promise<void> {
     const processes = this.#managed;
     try {
-      // A node agent that saw its tasks end would report them as failed.
+      // Power off node agents before their tasks. An agent that saw its tasks exit would report them as failed.
       await onEach(withRoles(processes, "client", "worker"), (it) => it.powerOff());
       await onEach(withRoles(processes, "server"), (it) => it.stop(SUSPEND_GRACE_MS));
       await onEach(withRoles(processes, "nats"), (it) => it.stop());
@@ -311,7 +316,7 @@ export abstract class Lifecycle<L extends Links, P extends ClusterProcess, R ext
   }
 }
 
-/** The first failure cancels the others, and is reported once they have ended. */
+/** Runs the tasks concurrently. The first failure aborts the others, and is thrown once all have ended. */
 async function together(
   signal: AbortSignal | undefined,
   tasks: readonly ((signal: AbortSignal) => Promise<void>)[],

@@ -14,7 +14,7 @@ import type { ProcessPlan } from "../topology/topology.ts";
 import type { Backend, Inspection } from "./backend.ts";
 
 export interface Management {
-  /** The proxy listener in front of its HTTP API. */
+  /** The proxy listener in front of the process's HTTP API. */
   readonly api: ApiListener | undefined;
   readonly onChange: () => void;
   /** For a process that is taken over: its state when it was last seen. */
@@ -25,7 +25,7 @@ export interface Management {
 const START_TIMEOUT_MS = 180_000;
 const STOP_GRACE_MS = 15_000;
 const HALT_TIMEOUT_MS = 5_000;
-/** This process may itself have waited for a processor all that time. */
+/** Attempts to make even past `HALT_TIMEOUT_MS`, because this process may have been starved of CPU for that long. */
 const HALT_ATTEMPTS_MIN = 3;
 const UP: readonly ProcessState[] = ["starting", "running", "paused"];
 
@@ -43,12 +43,12 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   readonly #management: Management;
   readonly #inOrder = createMutex();
   readonly #changes = new EventEmitter();
-  /** Of the process alone: the tasks of an agent that was killed can still be frozen. */
+  /** Separate from `#isFrozen`, because the tasks of a killed agent can still be frozen. */
   #state: ProcessState;
   #isFrozen: boolean;
   #seen: Inspection = { status: "stopped" };
   #directHttp = "";
-  /** Ends the grace periods of all calls of `stop` so far, queued or under way. */
+  /** Aborting this ends the grace period of every queued or running `stop`. */
   #grace = new AbortController();
   #isClosed = false;
 
@@ -65,7 +65,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     this.#management = management;
     this.#state = management.saved?.state ?? "stopped";
     this.#isFrozen = management.saved?.isFrozen ?? false;
-    // A failure shows again in the next operation, which has a caller.
+    // Ignore errors here: the next operation hits the same error, and reports it to its caller.
     backend.onChange = () => void this.refresh().catch(() => undefined);
   }
 
@@ -100,7 +100,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     const { signal } = this.#grace;
     return this.change(async () => {
       this.#enter("stopped");
-      // A suspended process would not handle the signal.
+      // Resume first, because a suspended process would not handle SIGTERM.
       await this.#thaw();
       const exited = this.backend.signal("SIGTERM");
       if (!(await isInTime(exited, graceMs, signal))) await this.backend.signal("SIGKILL");
@@ -121,14 +121,14 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.#halt("crash", () => this.#powerOff());
   }
 
-  /** Finds what runs on its machine, for the caller to stop. Later operations wait for `until`. */
+  /** Finds the process and its tasks, for the caller to stop. Later operations wait until `until` resolves. */
   reserve(until: Promise<void>): Promise<Running> {
     const found = this.#inOrder(() => this.backend.findRunning());
     void this.#inOrder(() => until);
     return found;
   }
 
-  /** As `crash`, but a task that cannot be killed is no error. */
+  /** As `crash`, but does not fail if a task survives. */
   powerOff(): Promise<void> {
     this.#endGrace();
     return this.change(() => this.#powerOff());
@@ -144,7 +144,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
   freeze(): Promise<void> {
     return this.#halt("freeze", async () => {
       this.#isFrozen = true;
-      // The agent goes first, or it would restart its tasks.
+      // Suspend the agent first, or it would restart its tasks.
       if (this.#seen.status !== "paused") await this.backend.signal("SIGSTOP");
       await this.backend.tasks?.freeze();
     });
@@ -170,17 +170,17 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return (await this.backend.tasks?.list()) ?? [];
   }
 
-  /** Updates its state from the backend. */
+  /** Updates the state from the backend. */
   refresh(): Promise<void> {
     return this.change(async () => {});
   }
 
-  /** Leaves it down, and without any fault that would outlast a restart. */
+  /** Takes the process down, and clears any fault that would persist across a restart. */
   reset(): Promise<void> {
     return this.powerOff();
   }
 
-  /** Waits for the operations under way. Afterwards it cannot be started, so that it does not outlive its cluster. */
+  /** Waits for pending operations, and rejects later starts, so that the process cannot outlive its cluster. */
   close(): Promise<void> {
     this.#isClosed = true;
     this.#changes.emit("change");
@@ -188,12 +188,12 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     return this.#inOrder(async () => await this.backend.close?.());
   }
 
-  /** Not a field, so that printing a process or turning it into JSON leaves it out. */
+  /** A getter rather than a field, so that logging or serializing a process omits the backend. */
   protected get backend(): B {
     return this.#backend;
   }
 
-  /** What `Management.saved` and the API proxy need to take it over. */
+  /** The state to save for a later takeover: `Management.saved`, and the API proxy's port. */
   protected get snapshot(): { state: ProcessState; isFrozen: boolean; httpPort: number | undefined } {
     return { state: this.#state, isFrozen: this.#isFrozen, httpPort: this.#management.api?.port };
   }
@@ -239,7 +239,7 @@ export class ManagedProcess<B extends Backend = Backend> implements ClusterProce
     if (seen.http?.port !== this.#seen.http?.port) await this.#management.api?.forwardTo(seen.http);
     if (seen.http !== undefined) this.#directHttp = urlOf(seen.http.host, seen.http.port);
     this.#seen = seen;
-    // It was resumed from outside, as by `docker unpause`.
+    // If a frozen process was resumed externally, as by `docker unpause`, resume its tasks too.
     if (seen.status === "running") await this.#thawTasks();
     this.#enter(UP.includes(seen.status) || UP.includes(this.#state) ? seen.status : this.#state);
   }

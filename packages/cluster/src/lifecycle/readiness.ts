@@ -1,4 +1,4 @@
-// When a cluster is ready for use. These requests bypass the API proxy.
+// Waits until a cluster is ready for use. These requests bypass the API proxy.
 import { tokenHeader } from "@steppe/api-client";
 import { type HttpResponse, request } from "../http/request.ts";
 import type { ClusterProcess } from "../process.ts";
@@ -18,7 +18,7 @@ export async function untilReady(regions: readonly Region[], options: UntilOptio
   await Promise.all(running.flatMap((region) => region.runningServers.map((server) => ofServer(region, server))));
 }
 
-/** Makes the first region's `token` its first management token, unless the region already knows it. */
+/** Bootstraps ACLs in the first region with its `token` as the secret, unless that token is already valid. */
 export async function bootstrapAcl([region]: readonly Region[], options: UntilOptions): Promise<void> {
   if (region === undefined) return;
   const bootstrap = async (): Promise<boolean> => {

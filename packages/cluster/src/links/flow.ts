@@ -5,7 +5,7 @@ import { GOOD, type LinkQuality } from "./rules.ts";
 const QUEUE_MAX = 1024 * 1024;
 /** TCP's shortest retransmission time-out on Linux. */
 const STALL_MS = 200;
-/** A close travels like data: behind what was sent before it, and not across a cut. */
+/** Marks a close, which is queued like data: it arrives after the earlier chunks, and never crosses a cut link. */
 const CLOSE = Buffer.alloc(0);
 
 /** One direction of a connection. */
@@ -50,7 +50,9 @@ export class Flow {
     setTimeout(() => this.#arrive(), this.#freeAtMs + latencyMs - nowMs).unref();
   }
 
-  /** Timers of different lengths that are due together fire in any order, so each delivers the oldest chunk. */
+  /**
+   * Delivers the oldest chunk, whichever timer fired: timers of different lengths that are due together are unordered.
+   */
   #arrive(): void {
     const chunk = this.#inFlight.shift() as Buffer;
     this.#bytesInFlight -= chunk.length;

@@ -9,12 +9,12 @@ export interface Target {
 
 /** The address at which others reach a process. It is known before the process runs, and outlasts its restarts. */
 export class ProxyListener {
-  /** The ID of that process. */
+  /** The ID of the process that the listener forwards to. */
   readonly owner: string;
   readonly port: number;
   /** `host:port`. */
   readonly address: string;
-  /** Set if the protocol names the caller in its first bytes. */
+  /** Reads the connecting process's ID from the socket. Set only if the protocol sends it in the first bytes. */
   readCaller: ((socket: Socket) => Promise<string>) | undefined;
   /** Connections that arrived while the process was starting. */
   readonly #waiting: ((target: Target | undefined) => void)[] = [];

@@ -13,7 +13,7 @@ function slow(from: string, to: string, latencyMs: number): Rule {
   return { from, to, quality: { latencyMs, loss: 0, rate: 50e6 } };
 }
 
-/** A network whose processes send back what they get. This process is `us/server-1`. */
+/** Sets up a link proxy in front of an echo server. The test connects as `us/server-1`. */
 async function echo() {
   const proxy = new LinkProxy("127.0.0.1", () => "us/server-1");
   const server = createServer((socket) => socket.on("error", () => undefined).pipe(socket));
@@ -30,7 +30,10 @@ async function echo() {
     const [near, [far]] = await Promise.all([join(listener), once(server, "connection")]);
     return [near.resume(), far as Socket] as const;
   };
-  /** All sockets share one event loop: what was sent before this longer trip has arrived by its end, or is lost. */
+  /**
+   * Makes a round trip on a new connection. All sockets share one event loop, so earlier data then has arrived or is
+   * lost.
+   */
   const settle = async () => roundTrip(await join(other));
   return { proxy, listener, target, pair, settle };
 }

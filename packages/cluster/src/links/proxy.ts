@@ -21,7 +21,10 @@ export class LinkProxy implements Links {
   #rules: readonly Rule[] = [];
   #isClosed = false;
 
-  /** `host` is an address that all processes reach. `callerAt` finds the process with an IP address, for every chunk. */
+  /**
+   * All processes must be able to reach `host`. `callerAt` maps an IP address to a process ID, and runs for every
+   * chunk.
+   */
   constructor(host: string, callerAt: (address: string) => string | undefined = () => undefined) {
     this.#host = host;
     this.#callerAt = callerAt;
@@ -64,7 +67,7 @@ export class LinkProxy implements Links {
     throw new Error("the cluster is closed");
   }
 
-  /** Connects `client` to the process behind `listener`. `caller` is empty for one outside the cluster. */
+  /** Connects `client` to the process behind `listener`. `caller` returns "" for a client outside the cluster. */
   protected async join(client: Socket, listener: ProxyListener, caller: () => string): Promise<void> {
     const target = await listener.target;
     if (client.destroyed) return;

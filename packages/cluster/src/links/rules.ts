@@ -32,34 +32,34 @@ export interface Rule {
   readonly to: string;
   /** `"cut"` silently drops all traffic. */
   readonly quality: (LinkQuality & Partial<PacketQuality>) | "cut";
-  /** True if it applies to all packets. Otherwise it applies only to Steppe's own connections. */
+  /** True if the rule applies to all packets. Otherwise it applies only to Steppe's own connections. */
   readonly reachesTasks?: boolean;
 }
 
-/** @internal Whatever carries the connections between a cluster's processes. */
+/** @internal The proxy or emulated network that carries the connections between a cluster's processes. */
 export interface Links {
-  /** As in `BaseCluster`. */
+  /** Describes the network paths that bypass `partition` and `degrade`. */
   readonly leaks?: readonly string[];
   /**
-   * Replaces all rules. A connection that lost bytes is reset once no cut covers it. Those of `tested` that apply to all
-   * packets are then tested with real ones, and the result says what still works despite them.
+   * Replaces all rules. A connection that lost bytes is reset once no cut covers it. The rules in `tested` that have
+   * `reachesTasks` are then probed with real packets, and the result describes the traffic that escaped them.
    */
   setRules(rules: readonly Rule[], tested?: readonly Rule[]): undefined | Promise<readonly string[]>;
   /**
    * Calls `kill`, and keeps the peers of these machines from getting a FIN, RST or refusal until each machine starts again.
-   * `kill` must resolve only when the sockets of the processes are closed. It is called even if the rest fails.
+   * `kill` must resolve only when the sockets of the processes are closed. It is called even if silencing fails.
    */
   silence?(machines: readonly string[], kill: () => Promise<unknown>): Promise<void>;
-  /** Whether `killPaused` has an effect. Only the emulator's container sees the processes of the others. */
+  /** Whether `killPaused` works. It needs the network emulator's container, which sees other containers' processes. */
   readonly canKillPaused?: boolean;
-  /** Kills all but the first process of these paused containers, so that none runs again when Docker kills the first. */
+  /** Kills all but PID 1 in these paused containers, so that nothing runs when Docker unpauses them to kill PID 1. */
   killPaused?(containers: readonly string[]): Promise<void>;
   close(): void | Promise<void>;
 }
 
 export const GOOD: LinkQuality = { latencyMs: 0, loss: 0, rate: Number.POSITIVE_INFINITY };
 
-/** The link from one process to another. Any cut wins; among slow rules, the last does. */
+/** The quality of the link from one process to another. Any cut wins; otherwise the last matching rule does. */
 export function qualityOf(rules: readonly Rule[], from: string, to: string): LinkQuality | "cut" {
   const qualities = rules.filter((rule) => concerns(rule, from, to)).map(({ quality }) => quality);
   return qualities.includes("cut") ? "cut" : (qualities.at(-1) ?? GOOD);
@@ -70,7 +70,7 @@ export function concerns(rule: Rule, from: string, to: string): boolean {
   return sends && (rule.to === "*" ? !isIn(rule.from, to) : isIn(rule.to, to));
 }
 
-/** Whether the machine is, or is in, the process or region of that name. */
+/** Whether `id` equals `name` or belongs to it, as `eu/server-1` belongs to `eu`. */
 export function isIn(name: string, id: string): boolean {
   return id === name || id.startsWith(`${name}/`);
 }

@@ -10,12 +10,12 @@ import { saveTaskLogs } from "./task-logs.ts";
 export type ProcessLog = Pick<ClusterProcess, "id" | "logFile">;
 
 const CLUSTERS_KEPT = 20;
-/** A suite with many clusters must not push out the logs of its own first failure. */
+/** Younger logs are never pruned, so that a suite with many clusters keeps the logs of its first failure. */
 const ALWAYS_KEPT_MS = 3_600_000;
 const NAME = /^\d{4}-\d\d-\d\dT[\d-]+Z-[0-9a-f]{6}$/;
 
 export class KeptLogs {
-  /** Exists once logs were saved. Undefined: they are not kept. */
+  /** The directory for the logs, created on the first save. Undefined if logs are not kept. */
   readonly folder: string | undefined;
 
   constructor(parent: string | false = defaultParent()) {
@@ -50,7 +50,7 @@ export class KeptLogs {
     }
   }
 
-  /** Adds the directory to the message of a failed start, and returns the error. */
+  /** Appends the log directory to the error message of a failed start, and returns the error. */
   mention(error: unknown): unknown {
     if (error instanceof Error && this.folder !== undefined && existsSync(this.folder)) {
       Reflect.set(error, "message", `${error.message}\n${notice(this.folder)}`);
@@ -64,7 +64,7 @@ const unannounced = new Set<string>();
 
 function announce(folder: string): void {
   unannounced.add(folder);
-  // The workers of these runners exit with 0 whatever their tests did.
+  // Vitest and Jest workers exit with 0 even if a test failed, so always print the log directory there.
   const isWorker = process.env.VITEST !== undefined || process.env.JEST_WORKER_ID !== undefined;
   if (isWorker || process.exitCode) announceAll();
   else if (!process.listeners("exit").includes(announceOnFailure)) process.on("exit", announceOnFailure);

@@ -5,7 +5,7 @@ import { reserveEntry } from "../folder/manifest.ts";
 import { type ClusterProcess, onEach } from "../process.ts";
 import { saveTaskLogs } from "./task-logs.ts";
 
-/** In the cluster's directory: the output of tasks whose disk was wiped. The dot keeps it apart from regions' names. */
+/** The cluster's subdirectory for the task logs of wiped disks. The dot avoids a clash with a region's name. */
 const WIPED = "wiped.logs";
 
 /** Copies each log into `target`, as `eu/server-1.log`, and the output of a node's tasks under `eu/client-1/`. */
@@ -21,7 +21,7 @@ export async function saveLogs(
   await saveOutput(processes, target);
 }
 
-/** Call before a wipe. A log that cannot be read does not prevent it. */
+/** Saves the task logs before a wipe. An unreadable log only causes a warning. */
 export async function keepTaskLogs(folder: string, processes: readonly ClusterProcess[]): Promise<void> {
   await saveOutput(processes, reserveEntry(folder, WIPED)).catch((error: Error) => process.emitWarning(error));
 }

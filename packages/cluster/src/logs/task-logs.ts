@@ -1,4 +1,4 @@
-// The tasks' stdout and stderr, read from a node's disk. Its API would not do: the node that crashed matters most.
+// Copies tasks' stdout and stderr straight from a node's disk, because a crashed node, which matters most, has no API.
 import { appendFileSync, type Dirent, mkdirSync, writeFileSync } from "node:fs";
 import { copyFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { streamDocker } from "../host/docker.ts";
 import type { AllocDir } from "../process.ts";
 
-/** The names on the way from `alloc_dir` to a log file. */
+/** A pattern for each segment of a log file's path below `alloc_dir`. */
 const LAYOUT: readonly RegExp[] = [/^[\da-f-]{36}$/, /^alloc$/, /^logs$/, /\.std(out|err)\.\d+$/];
 
 /** Copies each log file to `target/ALLOCATION/TASK.stdout.0.log`, by short allocation ID. Links are not followed. */
@@ -22,7 +22,7 @@ async function copyFromDisk(root: string, parents: readonly string[], target: st
   }
 }
 
-/** Filters the engine's archive as it comes, so that the tasks' data and secrets never reach this machine's disk. */
+/** Filters the tar stream of `docker cp`, so that the tasks' data and secrets never reach this machine's disk. */
 async function copyFromContainer(source: string, target: string): Promise<void> {
   const { Parser } = await import("tar");
   const parser = new Parser({
@@ -57,7 +57,7 @@ function prepare(target: string, [allocation = "", , , file]: readonly string[])
   return join(directory, `${file}.log`);
 }
 
-/** A running agent rotates logs and collects allocations meanwhile. */
+/** Ignores ENOENT, because a running agent may rotate logs or garbage-collect allocations during the copy. */
 function unlessGone(error: NodeJS.ErrnoException): Dirent[] {
   if (error.code !== "ENOENT") throw error;
   return [];

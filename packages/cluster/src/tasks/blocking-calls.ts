@@ -1,4 +1,4 @@
-// The calls of `inThread`. Each is safe to repeat.
+// The functions that `inThread` can run. Each must be safe to repeat, because it runs again if the thread fails.
 import { isActive } from "../host/process-table.ts";
 import { clearKernelState } from "./kernel-state.ts";
 import { reclaimFiles } from "./reclaim-files.ts";

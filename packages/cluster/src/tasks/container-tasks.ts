@@ -4,15 +4,18 @@ import { dockerLines, dockerLinesSync } from "../host/docker.ts";
 import type { LiveTask } from "../process.ts";
 import { TaskContainers } from "./task-containers.ts";
 
-/** Its value is the name of the agent's container. */
+/** The label on a docker task that names its node agent's container. */
 export const AGENT_LABEL = "steppe.agent_container";
-/** A supervisor's first argument is the file for its task's exit status. Earlier releases have the ID before `.supervisor`. */
+/**
+ * Matches a task supervisor in `docker top`, by its first argument: the path of the task's exit status file. In earlier
+ * releases, that path has the allocation ID before `.supervisor`.
+ */
 const SUPERVISOR =
   /^(\d+)\s+(\d+)\s.*? steppe-task .*?\/(?:\.supervisor\/([0-9a-f-]{36})|([0-9a-f-]{36})\/\.supervisor)\/(.+?)\.\d+\.exit /;
 
-/** `kill`, `freeze` and `thaw` act on docker tasks only: processes share the fate of the node's container. */
+/** `kill`, `freeze` and `thaw` act on docker tasks only. Other tasks are killed or paused with the node's container. */
 export class ContainerNodeTasks extends TaskContainers {
-  /** The docker tasks that run under a lease. */
+  /** The docker tasks of singleton jobs. */
   readonly singletons: TaskContainers;
   readonly #container: string;
 
@@ -60,13 +63,13 @@ export function dockerJobsArguments(): string[] {
   ];
 }
 
-/** Whether a docker task of the node agents in these containers has that port on the host. */
+/** Whether a docker task publishes `port` on the host. `nodes` names the containers of the node agents to consider. */
 export async function publishesPort(nodes: readonly string[], port: number): Promise<boolean> {
   const agents = await dockerLines("ps", `--filter=publish=${port}`, '--format={{.Label "steppe.agent_container"}}');
   return agents.some((it) => nodes.includes(it));
 }
 
-/** The path on the engine's own machine, which for Docker Desktop and on macOS is a virtual one. */
+/** The Docker socket's path on the engine's host, which is a VM with Docker Desktop and on macOS. */
 export function engineSocket(): string {
   if (process.env.STEPPE_DOCKER_SOCKET) return process.env.STEPPE_DOCKER_SOCKET;
   const host =

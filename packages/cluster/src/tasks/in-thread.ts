@@ -1,5 +1,6 @@
-// A test's clients share the event loop with its cluster. A scan of the process table there would silence the clients just
-// before a fault, and the service would be idle when hit. So blocking calls run in one thread, which all clusters share.
+// Runs blocking calls in one worker thread, which all clusters share. A test's clients share the main event loop with
+// the cluster. Scanning the process table there would stall them just before a fault, which would then hit an idle
+// service.
 import { Worker } from "node:worker_threads";
 import { CALLS, type Calls } from "./blocking-calls.ts";
 import type { Reply, Request } from "./task-thread.ts";
@@ -33,12 +34,13 @@ async function send(name: keyof Calls, args: readonly unknown[]): Promise<Reply 
 
 function startThread(): Worker {
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  // Without the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
+  // Do not inherit the test runner's loaders and flags, from the command line or from NODE_OPTIONS.
   const options = { execArgv: ["--disable-warning=ExperimentalWarning"], env: {} };
   return new Worker(new URL(`./task-thread.${extension}`, import.meta.url), options)
     .on("message", (reply: Reply) => waiting.get(reply.id)?.(reply))
     .on("error", (error) => {
-      // No thread starts once the working directory or the installation is deleted, but tasks must still be killed.
+      // Fall back to the main thread. A worker cannot start once the working directory or the installation is deleted,
+      // but tasks must still be killed.
       hasFailed = true;
       process.emitWarning(`faults will block the event loop, because their thread failed: ${error}`, "SteppeWarning");
       for (const settle of waiting.values()) settle(undefined);

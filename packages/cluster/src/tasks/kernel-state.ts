@@ -1,26 +1,26 @@
-// What a node agent that runs as root sets up in the kernel for an allocation, and a reboot would clear. Everything is
-// found by the allocation's ID. The bridge stays: all agents of the machine share it.
+// Clears, as a reboot would, the networks, cgroups and mounts that a node agent running as root set up for allocations.
+// Everything is found by allocation ID. The bridge stays, because all agents of the machine share it.
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync, readlinkSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { namesIn, readJson } from "../host/files.ts";
 import { orEmpty } from "../host/process-table.ts";
 
-/** As packages/client/src/networks/cni.ts records it. */
+/** A CNI plugin call, as packages/client/src/networks/cni.ts records it. */
 interface PluginCall {
   readonly program: string;
   readonly env: Readonly<Record<string, string>>;
   readonly input: string;
 }
 
-/** Beside the data directory of a node in a hub: a link to its network namespace, as /proc/HUB/fd/N. */
+/** The symlink to a node's network namespace (/proc/HUB/fd/N), if it has its own. Lies beside its data directory. */
 export const NETWORK_NAMESPACE = "network-namespace";
 const ALLOCATION_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const CGROUP_PARENTS = ["", "freezer", "memory", "cpu", "cpuset"].map((tree) => join("/sys/fs/cgroup", tree, "steppe"));
 const TMPFS_MAGIC = 0x01021994;
 const TIMEOUT_MS = 30_000;
 
-/** After the tasks have ended. */
+/** Call only after the tasks have exited. */
 export function clearKernelState(allocDir: string): void {
   if (process.getuid?.() !== 0) return;
   for (const id of namesIn(allocDir).filter((name) => ALLOCATION_ID.test(name))) {
@@ -32,7 +32,7 @@ export function clearKernelState(allocDir: string): void {
   }
 }
 
-/** The start of a command line that runs a program where the node's links, firewall rules and mounts are. */
+/** The command prefix that runs a program in the node's network and mount namespaces. Empty if it has none. */
 function launcherOf(allocDir: string): string[] {
   const network = orEmpty(() => readlinkSync(join(allocDir, "../..", NETWORK_NAMESPACE)));
   if (!orEmpty(() => readlinkSync(network)).startsWith("net:")) return [];
@@ -42,11 +42,11 @@ function launcherOf(allocDir: string): string[] {
 function detachCni(id: string, onNode: readonly string[]): void {
   const record = `/run/steppe/cni/${id}.json`;
   for (const { program, env, input } of readJson<{ undo: PluginCall[] }>(record)?.undo ?? []) {
-    // A container's namespace is named by a PID, which may be another process's by now.
+    // Use only a namespace named after the allocation. A container's is named by a PID, which may have been reused.
     const namespace = env.CNI_NETNS?.endsWith(id) ? env.CNI_NETNS : "";
     const detach = ([first = "", ...args]: readonly string[], CNI_NETNS: string): boolean =>
       spawnSync(first, args, { env: { ...env, CNI_NETNS }, input, timeout: TIMEOUT_MS }).status === 0;
-    // The namespace may have ended with the hub, but the lease of its address is a file.
+    // The namespace may have died with the hub. Then retry without it, to release the IP lease, which is a file.
     if (!detach([...onNode, program], namespace)) detach([program], "");
   }
   rmSync(record, { force: true });
@@ -58,7 +58,7 @@ function removeNamespace(id: string, onNode: readonly string[]): void {
   for (const rule of rules.filter((line) => line.includes(id))) {
     run(...onNode, "iptables", "-w", "-t", "nat", "-D", ...rule.replaceAll('"', "").split(" ").slice(1));
   }
-  // The kernel frees a namespace late, and a restarted node needs the name of the link's other end.
+  // Delete the veth pair now: the kernel frees a namespace lazily, and a restarted node reuses the host end's name.
   run(...onNode, "ip", "-n", `steppe-${id}`, "link", "del", "eth0");
   run("ip", "netns", "del", `steppe-${id}`);
 }
@@ -69,13 +69,13 @@ function removeCgroups(id: string): void {
   }
 }
 
-/** Found by place and type, because there may be no mount table. */
+/** Finds the mounts by path and file system type, because there may be no mount table. */
 function unmountSecrets(root: string): void {
   for (const task of namesIn(root)) {
     const taskDir = join(root, task);
     if (task === "alloc" || !isDirectory(taskDir)) continue;
     for (const path of [join(taskDir, "secrets"), join(taskDir, "private")].filter(isDirectory)) {
-      // A lazy unmount needs /proc, so it is only for a mount that is busy.
+      // A lazy unmount needs /proc, so it is only the fallback for a busy mount.
       if (isTmpfsMount(path)) run("umount", path);
       if (isTmpfsMount(path)) run("umount", "-l", path);
     }
@@ -86,7 +86,7 @@ function isTmpfsMount(path: string): boolean {
   return lstatSync(path).dev !== lstatSync(dirname(path)).dev && statfsSync(path).type === TMPFS_MAGIC;
 }
 
-/** Not a link to one, which a task may have put there. */
+/** False for a symlink to a directory, which a task may have planted. */
 function isDirectory(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }

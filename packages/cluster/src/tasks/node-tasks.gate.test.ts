@@ -9,7 +9,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { readWithTools } from "../host/process-table.ts";
 import { NodeTasks } from "./node-tasks.ts";
 
-/** A group leader that has made its records in a new data directory, and has then run `then`. */
+/**
+ * Spawns a process group leader that writes supervisor records in a new data directory, and runs the command `then`.
+ */
 async function leader(then = ":", records = "alloc/.supervisor/a1") {
   const dataDir = mkdtempSync(join(tmpdir(), "steppe tasks "));
   const cwd = join(dataDir, records);
@@ -64,7 +66,7 @@ test("tasks are listed, frozen and killed without /proc, and their secrets are u
     await tasks.freeze();
     console.log(JSON.stringify(await tasks.list()));
     await tasks.kill();`;
-  // rmdir fails on a mount point.
+  // The final rmdir proves the unmount, because it fails on a mount point.
   const script = 'mkdir -p "$0" && mount -t tmpfs none "$0" && mount -t tmpfs none /proc && "$@" && rmdir "$0"';
   const hidden = ["--mount", "sh", "-c", script, join(dataDir, "alloc", randomUUID(), "web/secrets")];
 

@@ -1,4 +1,4 @@
-// Everything that a node agent on this machine runs, found from its data directory alone: the agent may be dead.
+// Controls the tasks of a node agent on this machine, using only its data directory, because the agent may be dead.
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,21 +12,26 @@ import { reclaimFiles } from "./reclaim-files.ts";
 import { TaskContainers } from "./task-containers.ts";
 import { killProcesses } from "./task-processes.ts";
 
-/** What the docker driver records before it creates its first container. */
+/** The record that the docker driver writes before it creates its first container. */
 interface EngineRecord {
   readonly label: string;
   /** The flags of `docker` that select the engine. */
   readonly flags: readonly string[];
 }
 
-/** On a real machine, a singleton's task may or may not run before its watchdog kills it. A test needs the worse case. */
+/**
+ * How long thawed tasks run before a singleton's watchdog is thawed too. On a real machine, a task may or may not run
+ * before the watchdog kills it, and a test needs the worse case.
+ */
 const HEAD_START_MS = 500;
 
-/** Kill or pause the agent before its tasks, or it starts new ones. */
+/** Callers must kill or pause the agent before its tasks, or the agent starts new tasks. */
 export class NodeTasks {
   readonly #dataDir: string;
   readonly #allocDir: string;
-  /** Exists during a freeze. Without a process table nothing else shows that a process is stopped. */
+  /**
+   * Lists the suspended processes during a freeze. Without a process table, nothing else shows that they are suspended.
+   */
   readonly #frozenFile: string;
 
   constructor(dataDir: string) {
@@ -35,14 +40,14 @@ export class NodeTasks {
     this.#frozenFile = join(this.#dataDir, "tasks-frozen");
   }
 
-  /** Without the tasks of `mock_driver`, which exist only inside the agent. */
+  /** Omits the tasks of `mock_driver`, which exist only inside the agent. */
   async list(): Promise<LiveTask[]> {
     const containers = (await this.#containers()?.list()) ?? [];
     const frozen = readJson<{ targets: number[] }>(this.#frozenFile)?.targets ?? [];
     return [...(await inThread("listTasks", this.#allocDir, frozen)), ...containers];
   }
 
-  /** The tasks' processes that the system shows as running, in words. */
+  /** Describes each task process that the operating system reports as running. */
   survivors(): Promise<string[]> {
     return inThread("describeActive", this.#allocDir);
   }
@@ -63,7 +68,7 @@ export class NodeTasks {
     };
   }
 
-  /** As a power loss: processes, containers, networks and mounts are gone, and files stay. */
+  /** Removes the tasks' processes, containers, networks and mounts, as a power loss would. Files stay. */
   async kill(): Promise<void> {
     await inThread("killProcesses", this.#allocDir);
     this.#forgetFreeze();

@@ -12,23 +12,26 @@ export interface ProcessGroup {
   readonly allocation: string;
   /** Undefined for a log writer, and for a singleton's watchdog. */
   readonly task: string | undefined;
-  /** It ends the tasks of a singleton whose lease has run out. */
+  /** Whether the group is a watchdog, which kills a singleton's tasks when its lease expires. */
   readonly isWatchdog: boolean;
 }
 
-/** Beside a data directory with a lossy disk: a link to that mount, whose FIFOs are not those of the real directory. */
+/**
+ * The symlink, beside a data directory, to its lossy disk's mount. A FIFO opened through the mount does not look open
+ * in the real directory.
+ */
 export const MOUNTED_DATA = "mounted";
 
 const SUPERVISOR = ".supervisor";
 const RECORD = /^(?:(.+)\.\d+\.exit\.)?(\d+)\.fifo$/s;
 const WRITER_DIR = /\.(writer|spool)$/;
 
-/** Only groups whose leader is alive, so that no ID can be a reused one. */
+/** Lists only the groups whose leader is alive, so that no group ID can be a reused PID. */
 export function liveGroups(realDir: string): ProcessGroup[] {
   const mounted = join(realDir, "../..", MOUNTED_DATA, "alloc");
   const allocDir = existsSync(mounted) ? mounted : realDir;
   const current = namesIn(join(allocDir, SUPERVISOR));
-  // Earlier releases kept the records where a container can forge them, so those count only for their own allocations.
+  // Containers can forge records where earlier releases kept them, so use those only if an allocation has no others.
   const former = namesIn(allocDir).filter((name) => !current.includes(name));
   return [
     ...current.flatMap((allocation) => groupsIn(join(allocDir, SUPERVISOR, allocation), allocation)),
@@ -41,7 +44,7 @@ function groupsIn(dir: string, allocation: string): ProcessGroup[] {
     if (WRITER_DIR.test(name)) return groupsIn(join(dir, name), allocation);
     const [, task, id] = RECORD.exec(name) ?? [];
     const isWatchdog = task === undefined && !WRITER_DIR.test(dir);
-    // To kill(2), groups 0 and 1 mean the caller's own and everybody.
+    // Exclude IDs 0 and 1, for which kill(2) would signal the caller's own group, or every process.
     return Number(id) > 1 && isHeldOpen(join(dir, name)) ? [{ id: Number(id), allocation, task, isWatchdog }] : [];
   });
 }

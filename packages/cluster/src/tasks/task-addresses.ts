@@ -1,4 +1,4 @@
-// Whether an address belongs to the tasks of node agents on this machine. No agent is asked: all may be dead.
+// Checks whether an address belongs to a task on this machine, without querying the node agents, which may be dead.
 import { existsSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ interface AllocationRecord {
   readonly tasks: Readonly<Record<string, { state: { State: string }; handle?: { address?: string } }>>;
 }
 
-/** A port that a live allocation was given or that a task listens on, or any port of a task's container. */
+/** True for a port that is assigned to a live allocation or that a task listens on, and for a task container's IP. */
 export async function isTaskAddress(dataDirs: readonly string[], host: string, port: number): Promise<boolean> {
   const isLocal = isOfThisMachine(host);
   for (const { assigned, tasks } of (await Promise.all(dataDirs.map(readAllocations))).flat()) {
@@ -30,7 +30,7 @@ export function isOfThisMachine(host: string): boolean {
 async function readAllocations(dataDir: string): Promise<AllocationRecord[]> {
   const path = join(dataDir, "client/allocations.db");
   if (!existsSync(path)) return [];
-  // The library also runs on a Node without this module.
+  // Imported lazily, because the library also runs on Node versions without `node:sqlite`.
   const { DatabaseSync } = await import("node:sqlite");
   const db = new DatabaseSync(path, { readOnly: true });
   try {

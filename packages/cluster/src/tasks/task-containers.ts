@@ -5,7 +5,7 @@ import type { RunningContainer } from "../running.ts";
 import { until } from "../until.ts";
 
 const FORMAT = '{{.ID}} {{.State}} {{.Names}} {{.Label "com.hashicorp.nomad.alloc_id"}}';
-/** The name of a container that only holds a group's network. */
+/** The name prefix of a pause container, which only holds a task group's network namespace. */
 const PAUSE_PREFIX = "nomad_init_";
 const REMOVE = ["rm", "--force", "--volumes"];
 const SYNC_ATTEMPTS = 20;
@@ -14,7 +14,9 @@ export class TaskContainers {
   readonly #engine: readonly string[];
   readonly #list: readonly string[];
 
-  /** `labels`: each `name=value`. `engine`: the flags of `docker` that select another engine than the user's. */
+  /**
+   * Each label is `name=value`. `engine` has the `docker` flags that select an engine other than the user's default.
+   */
   constructor(labels: readonly string[], engine: readonly string[] = []) {
     this.#engine = engine;
     this.#list = [...engine, "ps", "--all", ...labels.map((it) => `--filter=label=${it}`)];
@@ -34,7 +36,7 @@ export class TaskContainers {
     return ids.map((id) => ({ id, engine: this.#engine }));
   }
 
-  /** Removes them: the agent then starts its tasks afresh, and does not count a failure against them. */
+  /** Removes the containers, so that the agent starts their tasks afresh, and does not count them as failed. */
   async kill(): Promise<void> {
     await this.#apply(REMOVE);
   }
@@ -60,7 +62,9 @@ export class TaskContainers {
     }
   }
 
-  /** Repeats until none matches: the engine may still be carrying out the agent's last requests. */
+  /**
+   * Repeats the command until no container matches, because Docker may still be executing the agent's last requests.
+   */
   async #apply(command: readonly string[], ...filter: readonly string[]): Promise<void> {
     const find = (): Promise<string[]> => dockerLines(...this.#list, "--quiet", ...filter);
     let ids = await find();

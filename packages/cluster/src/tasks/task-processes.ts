@@ -1,4 +1,4 @@
-// Signals for every process of a node's tasks. These functions block: all but exit handlers call them through `inThread`.
+// Finds and signals the processes of a node's tasks. These functions block: use `inThread`, except in exit handlers.
 import { existsSync, realpathSync } from "node:fs";
 import { readProcessStat } from "@steppe/runtime/process-stat";
 import {
@@ -12,16 +12,18 @@ import {
 import type { LiveTask } from "../process.ts";
 import { liveGroups } from "./process-groups.ts";
 
-/** Reached only by a process that hangs in the kernel. It runs no more code of its own. */
+/**
+ * Only a killed process that hangs in the kernel takes this long. Giving up is safe, since it runs no more user code.
+ */
 const EXIT_TIMEOUT_MS = 5_000;
-/** Without a process table a zombie looks alive, and nobody may ever reap it. */
+/** A short timeout for systems without a process table, where a zombie looks alive and may never be reaped. */
 const UNSEEN_EXIT_TIMEOUT_MS = 500;
 const STOP_TIMEOUT_MS = 1_000;
 
-/** Returns what it stopped: PIDs, and group IDs as negative numbers. */
+/** Sends SIGSTOP to all task processes. Returns their PIDs, and their group IDs as negative numbers. */
 export function freezeProcesses(allocDir: string, stoppedAlready: readonly number[] = []): number[] {
   const stopped = new Set(stoppedAlready);
-  // A process may fork between being found and being stopped.
+  // Repeat until nothing new is found, because a process may fork between being found and being stopped.
   for (let before = -1; before !== stopped.size; ) {
     before = stopped.size;
     for (const target of findTargets(allocDir)) if (sendSignal(target, "SIGSTOP")) stopped.add(target);
@@ -29,7 +31,9 @@ export function freezeProcesses(allocDir: string, stoppedAlready: readonly numbe
   return [...stopped];
 }
 
-/** As `freezeProcesses`, and waits for the effect: the other threads of a process run until one has taken the signal. */
+/**
+ * As `freezeProcesses`, but waits until all have stopped: a process keeps running until a thread handles the signal.
+ */
 export function finishFreeze(allocDir: string, signalled: readonly number[]): number[] {
   const targets = freezeProcesses(
     allocDir,
@@ -39,7 +43,7 @@ export function finishFreeze(allocDir: string, signalled: readonly number[]): nu
   return targets;
 }
 
-/** Returns false, and does nothing, if the node has no singleton's watchdog. */
+/** Resumes all groups except singleton watchdogs. Returns false, and does nothing, if the node has no watchdog. */
 export function thawBeforeWatchdogs(allocDir: string): boolean {
   const groups = liveGroups(allocDir);
   if (!groups.some(({ isWatchdog }) => isWatchdog)) return false;
@@ -51,7 +55,7 @@ export function thawProcesses(allocDir: string): void {
   for (const target of findTargets(allocDir)) sendSignal(target, "SIGCONT");
 }
 
-/** All are stopped first, so that none sees another die: as in a power loss, no exit status is recorded. */
+/** Suspends all processes first, so that none sees another die. As in a power loss, no exit status is recorded. */
 export function killProcesses(allocDir: string): void {
   const targets = freezeProcesses(allocDir);
   for (const target of targets) sendSignal(target, "SIGKILL");
@@ -85,7 +89,7 @@ export function listTasks(allocDir: string, frozen: readonly number[]): LiveTask
   });
 }
 
-/** The tasks' processes that the system shows as neither stopped nor ended, in words. */
+/** Describes each task process that is neither suspended nor dead. */
 export function describeActive(allocDir: string): string[] {
   const groups = liveGroups(allocDir);
   const pids = findTargets(allocDir, ({ isActive }) => isActive).filter((target) => target > 0);
@@ -95,13 +99,13 @@ export function describeActive(allocDir: string): string[] {
   });
 }
 
-/** Returns group IDs as negative numbers, and then PIDs. */
+/** Finds the tasks' processes, as targets for kill(2): group IDs as negative numbers, followed by PIDs. */
 export function findTargets(allocDir: string, only: (entry: ProcessEntry) => boolean = () => true): number[] {
   if (!existsSync(allocDir)) return [];
   const realDir = realpathSync(allocDir);
   const table = readProcessTable();
   const groups = liveGroups(allocDir).map(({ id }) => id);
-  // A daemon leaves its group and its parent, and may clear its environment or close its files, but seldom both.
+  // A daemonized process leaves its group and parent, but seldom both clears its environment and closes the mark file.
   const isOfTask = ({ group, mark, environment }: ProcessEntry): boolean =>
     groups.includes(group) ||
     (mark.startsWith(`${realDir}/`) && /\/\.supervisor\/.*\.mark( \(deleted\))?$/.test(mark)) ||

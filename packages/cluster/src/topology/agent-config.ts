@@ -1,4 +1,4 @@
-// The agent configuration that makes processes one cluster. Each backend adds its own addresses and paths.
+// The agent configuration that joins the processes into one cluster. Each backend adds its own addresses and paths.
 import type { ClusterProcess, Role } from "../process.ts";
 import type { AgentConfig } from "./options.ts";
 import type { ProcessPlan } from "./topology.ts";
@@ -14,7 +14,7 @@ export interface Peers {
   readonly lossyDisks?: boolean | undefined;
 }
 
-/** A variable and no option, since an agent of an earlier release would reject that. */
+/** Marks an agent as part of a local cluster. Not a configuration option, which earlier releases would reject. */
 export const LOCAL_CLUSTER_ENV = { STEPPE_LOCAL_CLUSTER: "1" } as const;
 
 export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): AgentConfig {
@@ -25,11 +25,11 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
   return mergeConfigs(
     { name: id.replace("/", "-"), region },
     role !== "client" && nats.length > 0 && { nats: { servers: nats, replicas: nats.length } },
-    // The API proxy makes all clients look like one address.
+    // Disable the per-client connection limit, because all clients arrive from the API proxy's address.
     role !== "worker" && { limits: { http_max_conns_per_client: 0 } },
     role !== "worker" && controls !== undefined && { ui: { controls } },
     role === "server" && { server: { join: addresses("server"), ...(schedules && { num_schedulers: 1 }) } },
-    // NATS loses the end of the log in a power loss. With this, the servers rebuild the log without an operator.
+    // NATS loses the log's tail in a power loss. `bootstrap_expect` lets the servers rebuild it without an operator.
     role === "server" && lossyDisks && { server: { bootstrap_expect: addresses("server", region).length } },
     role === "client" && { client: { servers: addresses("server", region) } },
     token !== undefined && { acl: { enabled: true } },
@@ -42,7 +42,7 @@ export function clusterConfig({ id, region, role }: ProcessPlan, peers: Peers): 
   );
 }
 
-/** Otherwise any user of the machine could bootstrap first. */
+/** Restricts the ACL bootstrap to this token. Otherwise any user of the machine could bootstrap first. */
 export function bootstrapConfig(token: string | undefined): AgentConfig {
   return token === undefined ? {} : { acl: { bootstrap_secret: token } };
 }

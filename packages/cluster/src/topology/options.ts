@@ -1,4 +1,4 @@
-// The options that both kinds of cluster take.
+// The options that `Cluster` and `ContainerCluster` share.
 
 import { networkInterfaces } from "node:os";
 import { didYouMean } from "@steppe/model/did-you-mean";
@@ -117,12 +117,12 @@ export function checkOptions(options: ClusterOptions, extraKeys: readonly string
   return [...unknownKeys(options, [...KEYS, ...extraKeys], "the cluster"), ...warnings];
 }
 
-/** A standing latency implies a network. */
+/** Whether the cluster needs its own network, which the `latency` option implies. */
 export function wantsNetwork({ network, latency }: Pick<ClusterOptions, "network" | "latency">): boolean {
   return Boolean(network) || latency !== undefined;
 }
 
-/** As `checkNetworkInterface`, for `network` and `latency`. */
+/** Throws if `network` or `latency` is invalid, or if `networkInterface` conflicts with another option. */
 export function checkNetwork(options: ClusterOptions): void {
   const { network, latency, lossyDisks, networkInterface, regions = DEFAULT_REGIONS } = options;
   if (typeof (network ?? false) !== "boolean") throw new Error("network must be true or false");
@@ -138,7 +138,9 @@ export function checkNetwork(options: ClusterOptions): void {
   }
 }
 
-/** The same for regions that join those named in `existing`. */
+/**
+ * Throws if a region is invalid, or its name is repeated or in `existing`. Returns a warning for each unknown option.
+ */
 export function checkRegions(regions: readonly (string | RegionOptions)[], existing: readonly string[] = []): string[] {
   const names = new Set(existing);
   return regions.flatMap((it) => {
@@ -154,7 +156,7 @@ export function checkRegions(regions: readonly (string | RegionOptions)[], exist
   });
 }
 
-/** Throws unless it names an interface of this machine that has an IPv4 address, or is such an address. */
+/** Throws unless `wanted` is an IPv4 address of this machine, or names an interface that has one. */
 export function checkNetworkInterface(wanted: string): void {
   const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.filter(({ family }) => family === "IPv4").map(({ address }) => ({ name, address })),

@@ -1,31 +1,31 @@
-// Which processes a cluster has. This is the only planner: both backends and the chaos runner use it.
+// Plans which processes a cluster has. This is the only planner: both backends and the chaos runner use it.
 import type { Role } from "../process.ts";
 import { type ClusterOptions, DEFAULT_REGIONS, type RegionOptions } from "./options.ts";
 
 export interface ProcessPlan {
-  /** `eu/server-1`. */
+  /** Such as `eu/server-1`. */
   readonly id: string;
   readonly region: string;
   readonly role: Role;
-  /** The port that the user chose for its HTTP API; 0 for any free one. */
+  /** The HTTP API port that the user chose; 0 for any free port. */
   readonly httpPort: number;
 }
 
 export interface RegionPlan<P extends ProcessPlan = ProcessPlan> {
   readonly name: string;
-  /** Its servers run the schedulers, because it has no workers. */
+  /** Whether the region's servers run the schedulers, because it has no workers. */
   readonly schedules: boolean;
   readonly processes: readonly P[];
 }
 
 export interface Topology {
   readonly regions: readonly RegionPlan[];
-  /** How it differs from what was requested. */
+  /** How the topology differs from the requested one. */
   readonly warnings: readonly string[];
 }
 
 export interface Platform {
-  /** Containers have the defaults of `deploy/compose.yaml`. */
+  /** Whether the cluster runs in containers, where the default counts follow `deploy/compose.yaml`. */
   readonly docker?: boolean | undefined;
   /** Why there is no nats-server; undefined if there is one. */
   readonly withoutNats?: string | undefined;
@@ -41,7 +41,7 @@ export function planTopology(options: Request, platform: Platform = {}): Topolog
   return { regions, warnings: requested.flatMap((region) => warningFor(region, platform) ?? []) };
 }
 
-/** Each with the cluster's counts where it has none of its own. */
+/** Returns each region's options, with the cluster-wide counts as defaults. */
 export function requestedRegions({ regions = DEFAULT_REGIONS, ...shared }: Request): RegionOptions[] {
   return regions.map((it) => {
     const region: RegionOptions = typeof it === "string" ? { name: it } : it;
@@ -59,7 +59,7 @@ function planRegion(options: RegionOptions, { docker, withoutNats }: Platform): 
   const { name, servers = 2, natsNodes = 1, httpPort = 0 } = options;
   const usual = docker && servers === 3 && natsNodes === 3 ? 2 : 1;
   const { workers = docker ? usual : 0, clients = usual } = options;
-  // Only one process can open an embedded log, so it has to schedule too.
+  // Only one process can open an embedded log, so a region without NATS has one server and no workers.
   const counts: Record<Role, number> =
     withoutNats === undefined && natsNodes > 0
       ? { nats: natsNodes, server: servers, worker: workers, client: clients }
