@@ -46,7 +46,7 @@ test.for<[string, Step[]]>([
 test.for([
   { order: "before", later: [RENAME, ...OTHER_SYNC], isKept: true },
   { order: "after", later: [...OTHER_SYNC, RENAME], isKept: false },
-])("lossy disk: the damage says whether ext4 keeps a rename $order another file's sync", ({ later, isKept }) => {
+])("lossy disk: a power loss reports whether ext4 keeps a rename $order another sync", ({ later, isKept }) => {
   using ext4 = new Ext4();
   using lossy = new UnmountedDisk();
   const steps = [...SYNCED_FILE, ...later];

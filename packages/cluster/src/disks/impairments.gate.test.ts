@@ -61,7 +61,7 @@ const runsIn = (file: string) =>
 test.for([
   ["an append", 12_288, "a4096 _8192 c100"],
   ["a write to one of its blocks", 4_096, "a4096 c100 b3996 _4096"],
-] as const)("the data of a failed sync is read until the power fails, although %s is synced", async ([, at, left]) => {
+] as const)("a power loss drops the cached data of a failed sync, although %s is synced", async ([, at, left]) => {
   const outcome = await onBoth(async (disk) => {
     const file = join(disk.emptyDirectory(), "log");
     write(file, 0, 4_096, "a");
@@ -100,7 +100,7 @@ test("a full disk fails only the calls that need a new block", async () => {
   expect(outcome).toMatchObject({ writes: [50, 50, 96, "ENOSPC"], others: ["ENOSPC", 10, "ENOSPC"], later: 1 });
 });
 
-test("a failed overwrite and append leave the old data of their block, and a rule fails only its files and count", async () => {
+test("a failed sync leaves the old blocks on disk, and a rule respects its files and count", async () => {
   const disk = await lossyDisk();
   const [wal = "", other = ""] = ["a.wal", "other"].map((it) => join(disk.emptyDirectory(), it));
   write(wal, 0, 5_000, "a");

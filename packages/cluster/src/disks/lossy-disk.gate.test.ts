@@ -69,7 +69,7 @@ test("lossy disk: without a sync, a power loss undoes every change", () => {
   }
 });
 
-test("lossy disk: what was synced and then left alone survives, whatever the seed lets survive of the rest", () => {
+test("lossy disk: files that are unchanged since their sync survive a power loss, with any seed", () => {
   let checked = 0;
   for (const seed of SEEDS) {
     const [machine, random] = [new Machine(), seeded(seed, "test")];
@@ -97,7 +97,7 @@ test("lossy disk: what was synced and then left alone survives, whatever the see
   expect(checked).toBeGreaterThan(3 * SEEDS.length);
 });
 
-test("lossy disk: by its seed, a write is lost, kept, or torn at sectors, and the same seed does the same", () => {
+test("lossy disk: the seed determines whether an unsynced write is lost, kept, or torn at sector boundaries", () => {
   const outcomeOf = (seed: number) => {
     const machine = new Machine();
     fs.writeFileSync(join(machine.root, "a"), "o".repeat(2_048));
@@ -115,7 +115,7 @@ test("lossy disk: by its seed, a write is lost, kept, or torn at sectors, and th
 });
 
 test.for([["a"], ["a", "b"]])(
-  "lossy disk: hard links are links again, with their time, after removing %j",
+  "lossy disk: a power loss restores hard links and their mtime after the removal of %j",
   (removed) => {
     const machine = new Machine();
     fs.writeFileSync(join(machine.root, "a"), "data");

@@ -7,7 +7,7 @@ test.each([
   [{ kind: "cut", target: "eu", from: "us", oneWay: true }],
   [{ kind: "slow", target: "eu", from: "us", latencyMs: 80, loss: 0.05 }],
   [{ kind: "heal" }],
-])("operation %j, is read as it is", (operation) => {
+])("the valid operation %j is returned unchanged", (operation) => {
   expect(readOperation(operation)).toEqual(operation);
 });
 
@@ -20,7 +20,7 @@ test.each([
   [{ kind: "slow", target: "eu", from: "us", loss: 5 }, "loss must be a number from 0 to 1"],
   [{ kind: "degrade", target: "eu", from: "us" }, "degrade requires a latency, jitter, loss or rate"],
   [{ kind: "partition", target: "eu/client-1", from: "eu/client-1" }, "partition requires two different ends"],
-])("operation %j, is refused with the field that is wrong", (operation, message) => {
+])("the invalid operation %j is rejected with the reason", (operation, message) => {
   expect(() => readOperation(operation)).toThrow(message);
 });
 
@@ -73,6 +73,6 @@ test.each([
   ["slow us eu -loss 120%", '-loss must be a percentage such as 5%, got "120%"'],
   ["clock eu -offset 90", "-offset must be a duration such as 90s"],
   ["cut eu -from", "-from must be a region or part"],
-])("%j is refused with what is wrong", (line, message) => {
+])("the command line %j is rejected with the reason", (line, message) => {
   expect(() => parseOperation(line)).toThrow(message);
 });

@@ -18,27 +18,33 @@ const PURGE: Partial<Entry> = { index: 20, deletes: true };
 const RETIRED: Partial<Entry> = { kind: "probe", isRetired: true };
 
 test.each<[string, Partial<Entry>[], log: string, jobs: Record<string, [number, number]>, verdicts: string]>([
-  ["overwritten", [{}, { index: 20 }], SAME, { a: [10, 20] }, "confirmed confirmed"],
-  ["rolled back", [{}, { index: 20 }], REBUILT, { a: [10, 10] }, "confirmed lost"],
-  ["wiped after it was confirmed", [{ verdict: "confirmed" }], EMPTY, {}, "lost"],
-  ["wiped before its log was read", [{ log: undefined }], EMPTY, {}, "lost"],
-  ["wiped, and written again at the same index", [{}, { log: EMPTY }], EMPTY, { a: [10, 10] }, "lost confirmed"],
-  ["wiped, and restored from a backup", [{ verdict: "lost" }], REBUILT, { a: [10, 10] }, "confirmed"],
-  ["wiped, then deleted", [{}, { ...PURGE, log: EMPTY }], EMPTY, {}, "lost confirmed"],
-  ["purged and wiped, with a new namesake", [{}, PURGE], EMPTY, { a: [5, 5] }, "confirmed confirmed"],
-  ["queued in a region that was wiped", [{ index: 0, mayBeUndelivered: true }], SAME, { a: [5, 5] }, "unchecked"],
-  ["purged, then wiped", [{}, PURGE], EMPTY, {}, "confirmed confirmed"],
-  ["purged, and back again", [{}, PURGE], REBUILT, { a: [10, 10] }, "confirmed lost"],
-  ["purged, written again, and wiped", [PURGE, { index: 30 }], EMPTY, {}, "confirmed lost"],
-  ["collected", [{ isCollectable: true }], SAME, {}, "confirmed"],
-  ["collected or rolled back", [{ isCollectable: true }], REBUILT, {}, "unchecked"],
-  ["gone without a deletion that was seen", [{}], SAME, {}, "unchecked"],
-  ["newer than its table", [{ index: 200 }], SAME, {}, "lost"],
+  ["an overwritten job", [{}, { index: 20 }], SAME, { a: [10, 20] }, "confirmed confirmed"],
+  ["a rolled-back job", [{}, { index: 20 }], REBUILT, { a: [10, 10] }, "confirmed lost"],
+  ["a job wiped after it was confirmed", [{ verdict: "confirmed" }], EMPTY, {}, "lost"],
+  ["a job wiped before its log tag was read", [{ log: undefined }], EMPTY, {}, "lost"],
+  ["a job wiped and rewritten at the same index", [{}, { log: EMPTY }], EMPTY, { a: [10, 10] }, "lost confirmed"],
+  ["a job wiped and restored from a backup", [{ verdict: "lost" }], REBUILT, { a: [10, 10] }, "confirmed"],
+  ["a job wiped, then purged", [{}, { ...PURGE, log: EMPTY }], EMPTY, {}, "lost confirmed"],
+  ["a job purged, wiped and recreated", [{}, PURGE], EMPTY, { a: [5, 5] }, "confirmed confirmed"],
+  ["a job whose queue was wiped", [{ index: 0, mayBeUndelivered: true }], SAME, { a: [5, 5] }, "unchecked"],
+  ["a job purged, then wiped", [{}, PURGE], EMPTY, {}, "confirmed confirmed"],
+  ["a purged job that reappears", [{}, PURGE], REBUILT, { a: [10, 10] }, "confirmed lost"],
+  ["a job purged, rewritten and wiped", [PURGE, { index: 30 }], EMPTY, {}, "confirmed lost"],
+  ["a garbage-collected job", [{ isCollectable: true }], SAME, {}, "confirmed"],
+  ["a job either garbage-collected or rolled back", [{ isCollectable: true }], REBUILT, {}, "unchecked"],
+  ["a job that is gone without a recorded deletion", [{}], SAME, {}, "unchecked"],
+  ["a job whose index is ahead of its table", [{ index: 200 }], SAME, {}, "lost"],
   ["a test variable that is gone", [{ kind: "probe" }], SAME, {}, "lost"],
   ["a deleted test variable after a wipe", [RETIRED], EMPTY, {}, "lost"],
   ["a deleted test variable after a rebuild", [RETIRED], REBUILT, {}, "unchecked"],
-  ["the same before a write that survived", [RETIRED, { index: 20 }], REBUILT, { a: [20, 20] }, "confirmed confirmed"],
-])("%s", (_, writes, log, jobs, verdicts) => {
+  [
+    "a deleted test variable and a later job that survived a rebuild",
+    [RETIRED, { index: 20 }],
+    REBUILT,
+    { a: [20, 20] },
+    "confirmed confirmed",
+  ],
+])("the ledger judges the writes to %s", (_, writes, log, jobs, verdicts) => {
   const entries = writes.map((write, n) => ({ ...WRITE, id: n + 1, ...write }));
   const objects = new Map(
     Object.entries(jobs).map(([name, [createIndex, modifyIndex]]) => [

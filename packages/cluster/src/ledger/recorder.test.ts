@@ -60,7 +60,7 @@ test.each<[Write, string[]]>([
   [{ url: "/v1/var/%zz", status: 400 }, []],
   [{ url: "/v1/job/web?purge=true", method: "DELETE", status: undefined }, ["0 us default web"]],
   [{ url: "/v1/job/web?purge=1&global=true", method: "DELETE" }, ["0 eu default web", "1 us default web"]],
-])("%j enters as %j", (write, expected) => {
+])("the request %j is recorded as %j", (write, expected) => {
   expect(
     record(write)
       .all()
@@ -69,15 +69,20 @@ test.each<[Write, string[]]>([
 });
 
 test.each<[string, Write[], acknowledged: number, doubled: number]>([
-  ["two deliberate ones", [dispatch("a"), dispatch("b")], 2, 0],
-  ["a retry, then a deliberate one", [lost("a"), dispatch("b"), dispatch("c")], 3, 1],
-  ["two retries", [lost("a"), lost("b"), dispatch("c", { part: "us/server-2" })], 3, 2],
-  ["a retry with a new key", [lost("a", { idempotencyKey: "1" }), dispatch("b", { idempotencyKey: "2" })], 2, 1],
-  ["a replay, then a deliberate one", [lost("a"), lost("a"), dispatch("a"), dispatch("b")], 2, 0],
-  ["a deliberate one before the replay", [lost("a"), dispatch("b"), dispatch("a")], 2, 0],
-  ["another payload", [lost("a"), dispatch("b", { bodyDigest: "other" })], 2, 0],
-  ["one that began before the loss", [lost("a"), dispatch("b", { start: 1 })], 2, 0],
-  ["one an hour later", [lost("a"), dispatch("b", { start: 3_600_000 })], 2, 0],
+  ["two deliberate dispatches count as no duplicate", [dispatch("a"), dispatch("b")], 2, 0],
+  ["a retry is a duplicate, and the next dispatch is not", [lost("a"), dispatch("b"), dispatch("c")], 3, 1],
+  ["two retries are two duplicates", [lost("a"), lost("b"), dispatch("c", { part: "us/server-2" })], 3, 2],
+  [
+    "a retry with a new key is a duplicate",
+    [lost("a", { idempotencyKey: "1" }), dispatch("b", { idempotencyKey: "2" })],
+    2,
+    1,
+  ],
+  ["a dispatch after a replay is no duplicate", [lost("a"), lost("a"), dispatch("a"), dispatch("b")], 2, 0],
+  ["a dispatch before the replay is no duplicate", [lost("a"), dispatch("b"), dispatch("a")], 2, 0],
+  ["a different payload is no duplicate", [lost("a"), dispatch("b", { bodyDigest: "other" })], 2, 0],
+  ["a dispatch sent before the response was lost is no duplicate", [lost("a"), dispatch("b", { start: 1 })], 2, 0],
+  ["a dispatch an hour later is no duplicate", [lost("a"), dispatch("b", { start: 3_600_000 })], 2, 0],
 ])("dispatches: %s", (_, writes, acknowledged, doubled) => {
   expect(countWrites(record(...writes).all())).toMatchObject({ acknowledged, doubled });
 });
@@ -85,7 +90,7 @@ test.each<[string, Write[], acknowledged: number, doubled: number]>([
 test.each([
   [["a", "b"], 1],
   [["b"], 0],
-])("a retry after its server died, with the jobs %j", async (ids, doubled) => {
+])("after a server dies and a dispatch is retried, the jobs %j count as %i doubled", async (ids, doubled) => {
   const entries = record(lost("", { status: undefined }), dispatch("b"));
   const job = { ParentID: "mail", Namespace: "default", CreateIndex: 7, JobModifyIndex: 7, SubmitTime: 3e6 };
   const jobs = ids.map((ID) => ({ ...job, ID }));
@@ -93,7 +98,7 @@ test.each([
   expect(countWrites(entries.all()).doubled).toBe(doubled);
 });
 
-test("the file outlives a torn line", () => {
+test("the ledger file stays usable after a torn line", () => {
   record({});
   appendFileSync(join(folder, "ledger.jsonl"), '\n{"id":');
   record({});

@@ -184,17 +184,17 @@ const CASES: Readonly<Record<string, Cases>> = {
 const said = (name: string, facts: Case): string[] =>
   sentencesOf({ ...QUIET, ...facts }).flatMap((it) => (it.name === name ? [it.text] : []));
 
-test("tasks and containers come before Steppe's own state", () => {
+test("a report describes tasks and containers before Steppe's own state", () => {
   const sentences = sentencesOf({ ...QUIET, ...same, ...confirmed, restoredContainers: ["db"] });
   const names = ["healed", "allRanOn", "containersRestored", "uninterrupted", "nothingLost"];
   expect(sentences.map(({ name }) => name)).toEqual(names);
 });
 
-test("every sentence has its cases", () => {
+test("every sentence has test cases", () => {
   expect(Object.keys(CASES)).toEqual(SENTENCES);
 });
 
-test.each(Object.entries(CASES))("%s is said only when it is true", (name, [text, isTrue, ...others]) => {
+test.each(Object.entries(CASES))("the sentence %s is printed only when true", (name, [text, isTrue, ...others]) => {
   expect(said(name, isTrue)).toEqual([text]);
   for (const facts of others) expect(said(name, facts)).toEqual([]);
 });
@@ -210,7 +210,7 @@ test.each<[string[], Case]>([
   expect(said("finding", facts)).toEqual(texts);
 });
 
-test("a failed assertion has the sentences of 0.2.0 and of 0.3.0, which the tests of users match", () => {
+test("a failed assertion keeps the wording of 0.2.0 and 0.3.0, which users' tests match", () => {
   const counts = { acknowledged: 6, confirmed: 0, lost: 1, doubled: 2, unchecked: 3 };
   expect(describeFailure({ ...counts, regions: [], findings: [] }).split("\n")).toEqual([
     "Lost: 1 of 6 acknowledged writes. Doubled: 2 of 6 acknowledged writes. Unchecked: 3 of 6 acknowledged writes; 0 confirmed.",

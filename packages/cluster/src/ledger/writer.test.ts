@@ -22,7 +22,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("a write fails over with its key, and the next stays with the server that responded", async () => {
+test("a write fails over with the same Idempotency-Key, and the next write stays on the new server", async () => {
   const keys: unknown[] = [];
   const responding = (status: number) =>
     serve(({ headers }, response) => {
@@ -49,12 +49,12 @@ test("a writer's history is in the format of the checkers", async () => {
 test.each([
   [{}, "failed"],
   [{ "Steppe-Outcome": "unknown" }, "unknown"],
-])("a 503 with %j is %s", async (headers, outcome) => {
+])("a 503 with the headers %j has the outcome %s", async (headers, outcome) => {
   const servers = [await serve((_, response) => response.writeHead(503, headers).end())];
   expect(await write(new FailoverClient({ servers, retryForMs: 0, timeoutMs }))).toMatchObject({ outcome });
 });
 
-test("a paced writer holds few connections to a server that hangs, and stops", async () => {
+test("a fixed-rate writer sends at most 32 requests to a hung server, and can still stop", async () => {
   let requests = 0;
   const writer = new Writer({ servers: [await serve(() => requests++)], write, perSecond: 10_000, timeoutMs });
   await eventually(() => expect(requests).toBe(32));
@@ -65,7 +65,7 @@ test("a paced writer holds few connections to a server that hangs, and stops", a
 test.each([
   ["replays its response", 200, 0],
   ["executes it again", 409, 1],
-])("a test write is retried, and the server %s", async (_, status, doubled) => {
+])("a retried test write whose server %s (status %i) counts as %i doubled", async (_, status, doubled) => {
   let stored: object | undefined;
   const server = await serve(async (request, response) => {
     if (stored)

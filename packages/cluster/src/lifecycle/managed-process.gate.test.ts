@@ -39,7 +39,7 @@ test("a kill interrupts a start, which rejects", async () => {
   expect([it.state, it.pid, await started]).toEqual(["killed", undefined, expect.stringContaining("loading")]);
 });
 
-test("a stop that is ignored ends with its grace period, or earlier with a kill", async () => {
+test("a process that ignores SIGTERM is killed after the grace period, or earlier by a kill", async () => {
   const it = managed(IGNORES_SIGTERM);
   await it.start();
   await it.stop(10);
@@ -82,7 +82,7 @@ test("a process that exits by itself has failed, and a failed start shows its lo
   await expect(managed("echo no such file; exit 7").start()).rejects.toThrow(/code 7.*no such file/s);
 });
 
-test("nothing starts after a close", async () => {
+test("a closed process cannot be started", async () => {
   const it = managed(READY);
   await it.close();
   await expect(it.start()).rejects.toThrow("is closed");

@@ -55,7 +55,7 @@ test.each([
   ["alone", [CUT]],
   ["before a slow rule", [CUT, slow("us", "eu", 0)]],
   ["after a slow rule", [slow("us", "eu", 0), CUT]],
-])("cut %s: nothing arrives, and healing resets the connections that lost bytes", async (_, rules) => {
+])("a cut %s drops all data, and healing resets the connections that lost bytes", async (_, rules) => {
   const { proxy, listener, pair, settle } = await echo();
   const [[old], [idle]] = [await pair(), await pair()];
   proxy.setRules(rules);
@@ -70,7 +70,7 @@ test.each([
   await roundTrip(await join(listener));
 });
 
-test("one of two cuts removed: no reset crosses the other, and no bytes follow the lost ones", async () => {
+test("a connection that lost bytes stays silent, and is reset only once both directions are healed", async () => {
   const { proxy, pair, settle } = await echo();
   const [near, far] = await pair();
   proxy.setRules([CUT, CUT_BACK]);
@@ -84,7 +84,7 @@ test("one of two cuts removed: no reset crosses the other, and no bytes follow t
   await Promise.all([once(near, "close"), once(far, "close")]);
 });
 
-test("one-way cut: the other direction goes on", async () => {
+test("a one-way cut leaves the other direction working", async () => {
   const { proxy, pair, settle } = await echo();
   const [near, far] = await pair();
   proxy.setRules([CUT]);
@@ -94,7 +94,7 @@ test("one-way cut: the other direction goes on", async () => {
   expect(String(await once(near, "data"))).toBe("heard");
 });
 
-test("cut: neither a close nor a refusal crosses it", async () => {
+test("neither a close nor a connection refusal crosses a cut", async () => {
   const { proxy, listener, pair, settle } = await echo();
   const [[caller, calledPart], [waitingCaller, part]] = [await pair(), await pair()];
   proxy.setRules([CUT, CUT_BACK]);
@@ -108,7 +108,7 @@ test("cut: neither a close nor a refusal crosses it", async () => {
   await Promise.all(unaware.map((socket) => once(socket, "close")));
 });
 
-test("cut of other parts: this link goes on", async () => {
+test("a link is unaffected by cuts between other processes", async () => {
   const { proxy, listener } = await echo();
   proxy.setRules([
     { from: "ap", to: "eu", quality: "cut" },
@@ -118,13 +118,13 @@ test("cut of other parts: this link goes on", async () => {
   await roundTrip(await join(listener));
 });
 
-test("slow link: each way takes its time", async () => {
+test("a slow link adds its latency in each direction", async () => {
   const { proxy, listener } = await echo();
   proxy.setRules([slow("us", "eu", 41), slow("eu", "us", 41)]);
   expect(await roundTrip(await join(listener))).toBeGreaterThanOrEqual(79);
 });
 
-test("slow link: a close waits for the bytes before it", async () => {
+test("a slow link delivers a close after the bytes that were sent before it", async () => {
   const { proxy, pair } = await echo();
   const [near, far] = await pair();
   proxy.setRules([slow("eu", "us", 20)]);
@@ -132,7 +132,7 @@ test("slow link: a close waits for the bytes before it", async () => {
   expect(await text(near)).toBe("last words");
 });
 
-test("slow link: bytes stay in order, also when it gets faster under way", async () => {
+test("a slow link keeps bytes in order, even if its latency drops during the transfer", async () => {
   const { proxy, listener } = await echo();
   proxy.setRules([slow("*", "eu", 200)]);
   const socket = await join(listener);
@@ -146,7 +146,7 @@ test("slow link: bytes stay in order, also when it gets faster under way", async
   expect(Buffer.concat(back).equals(sent)).toBe(true);
 });
 
-test("part that is being started: who connects waits for it; one that has ended refuses", async () => {
+test("a connection waits for a process that is starting, and is closed if the process is down", async () => {
   const { listener, target, settle } = await echo();
   listener.forwardTo(undefined);
   await once(await join(listener), "close");
@@ -157,7 +157,7 @@ test("part that is being started: who connects waits for it; one that has ended 
   await roundTrip(waiting);
 });
 
-test("listener on a port that is taken: refused", async () => {
+test("opening a listener on a port that is in use fails", async () => {
   const { proxy, listener } = await echo();
   await expect(proxy.open("eu/server-2", listener.port)).rejects.toThrow(`port ${listener.port} is in use`);
 });

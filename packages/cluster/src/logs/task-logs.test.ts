@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { saveTaskLogs } from "./task-logs.ts";
 
-test("of a node's disk only the tasks' output is copied, and a wiped disk is no error", async () => {
+test("only task logs are copied from a node's disk, and a wiped disk causes no error", async () => {
   const root = mkdtempSync(join(tmpdir(), "steppe-task-logs-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const allocation = join(root, "alloc/3f2b8c1e-7a4d-4e9b-8c55-0d1e2f3a4b5c");

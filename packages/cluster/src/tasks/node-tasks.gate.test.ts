@@ -26,7 +26,7 @@ async function leader(then = ":", records = "alloc/.supervisor/a1") {
   return { dataDir, child };
 }
 
-test("a process that only has a recorded PID is left alone, and so is another node's task", async () => {
+test("a kill spares a process that merely reuses a recorded PID, and another node's task", async () => {
   const [stranger, neighbour] = await Promise.all([leader("exec 8<&- 9>&-"), leader()]);
   const tasks = new NodeTasks(stranger.dataDir);
   expect(await tasks.list()).toEqual([]);
@@ -39,7 +39,7 @@ test("a process that only has a recorded PID is left alone, and so is another no
   }
 });
 
-test("records in an allocation's own directory count only if an earlier release runs it", async () => {
+test("supervisor records in the legacy location are ignored once the current location exists", async () => {
   const { dataDir } = await leader(":", "alloc/a1/.supervisor");
   expect(await new NodeTasks(dataDir).list()).toMatchObject([{ allocation: "a1", task: "web.v2" }]);
   mkdirSync(join(dataDir, "alloc/.supervisor/a1"), { recursive: true });
@@ -90,7 +90,7 @@ test("a process whose working directory was deleted still kills tasks", async ()
   expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
 });
 
-test("ps and lsof show a process's parent, group and mark", async () => {
+test("ps and lsof report a process's parent, group and open mark file", async () => {
   const { dataDir, child } = await leader();
   expect(readWithTools().find(({ pid }) => pid === child.pid)).toMatchObject({
     parent: process.pid,

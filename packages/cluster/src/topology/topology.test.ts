@@ -27,11 +27,11 @@ test.each<[ClusterOptions, Platform, RegExp]>([
   [{ servers: 3, natsNodes: 3 }, MISSING, /servers \(3\) and NATS nodes \(3\)/],
   [{ workers: 2, natsNodes: 0 }, {}, /workers \(2\) is ignored\.$/],
   [{ servers: 3, natsNodes: 0 }, { docker: true }, /servers \(3\) is ignored\.$/],
-])("%j on %j cannot be had, and is warned about", (options, platform, warning) => {
+])("%j on %j warns that the region has no NATS", (options, platform, warning) => {
   expect(plan(options, platform).warnings).toEqual([expect.stringMatching(warning)]);
 });
 
-test("the HTTP port of every server is checked", () => {
+test("servers get HTTP ports 10 apart, and a duplicate or out-of-range port is rejected", () => {
   const ports = (...first: number[]) =>
     plan({ regions: first.map((httpPort, n) => ({ name: `r${n}`, httpPort })) })
       .regions.flatMap(({ processes }) => processes.map(({ httpPort }) => httpPort))
@@ -41,7 +41,7 @@ test("the HTTP port of every server is checked", () => {
   expect(() => ports(65_530)).toThrow("r0/server-2 would get HTTP port 65540");
 });
 
-test("unknown options are warned about", () => {
+test("unknown options cause warnings", () => {
   const options = { server: 3, image: "x", regions: [{ name: "us", client: 1 }] };
   expect(checkOptions(options, ["image"])).toEqual([
     expect.stringContaining('"server" of the cluster'),
