@@ -1,14 +1,14 @@
 /**
- * Blocking queries on jobs, judged where they are answered: one that waits for a job is answered as soon as its server
- * has applied and kept a change of that job after the client's index. Judged from the state, not from what the state
- * says it changed.
+ * Checks blocking queries for jobs on the server that handles them. A query must return as soon as its server has
+ * applied and persisted a change of the job after the client's index. The check finds changes in the state itself, and
+ * does not trust the changes that `apply` reports.
  */
 import type { JobGetRequest, JobGetResponse } from "@steppe/proto";
 import { jobKey, type StateView } from "@steppe/state";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Life } from "../kernel/life.ts";
 
-/** What `GrpcNet` tells of calls, on the side of the server. */
+/** The hooks that `GrpcNet` calls on the server's side of each unary call. */
 export interface CallWatch {
   arrived(server: Life, path: string, request: object): object;
   answered(call: object, answer: object | undefined): void;
@@ -18,12 +18,12 @@ interface Waiting {
   readonly server: Life;
   readonly key: string;
   readonly minIndex: number;
-  /** The change that it waits for, once that is applied and kept there. */
+  /** The job change that should wake the query. Set once the server has applied and persisted that change. */
   due: { readonly index: number; readonly atMs: number } | undefined;
 }
 
 const PATH = "/steppe.v1.Jobs/Get";
-/** For a process that is slow, and for a clock that is. */
+/** How late a query may wake. Allows for a slow process and a slow clock. */
 const PROMPT_MS = 100;
 
 export class BlockingJudge implements CallWatch {
@@ -31,7 +31,7 @@ export class BlockingJudge implements CallWatch {
   readonly #fail: (text: string) => void;
   readonly #views: WeakMap<Life, StateView> = new WeakMap();
   readonly #open: Set<Waiting> = new Set();
-  /** Answers judged. */
+  /** The number of responses checked. */
   judged = 0;
 
   constructor(kernel: Kernel, fail: (text: string) => void) {
@@ -39,7 +39,7 @@ export class BlockingJudge implements CallWatch {
     this.#fail = fail;
   }
 
-  /** That server's replica has applied and kept an entry. */
+  /** Called when the server's replica has applied and persisted an entry. */
   kept(server: Life, view: StateView): void {
     this.#views.set(server, view);
     for (const waiting of this.#open) if (waiting.server === server) this.#look(waiting, view);
@@ -48,9 +48,9 @@ export class BlockingJudge implements CallWatch {
   arrived(server: Life, path: string, request: object): object {
     const { Query, JobID } = request as JobGetRequest;
     const isBlocking = path === PATH && Query !== undefined && Query.MinQueryIndex > 0 && Query.AllowStale;
-    // One for another region waits there, and is judged there.
+    // A query for another region is forwarded, and is checked on the server where it waits.
     if (!isBlocking || !(Query.Region === "" || server.name.startsWith(`${Query.Region}-`))) return {};
-    // A server that does not know the token yet asks the log before it admits the query, however slow the log is.
+    // Exempt: a server that does not know the token yet first catches up with the log, however slow the log is.
     const view = this.#views.get(server);
     if (!view?.acl.tokenOfSecret.has(Query.AuthToken)) return {};
     const key = jobKey(Query.Namespace || "default", JobID);
@@ -71,7 +71,7 @@ export class BlockingJudge implements CallWatch {
     }
   }
 
-  /** At the end of a run, those that still wait. */
+  /** Checks the queries that are still waiting at the end of a run. */
   judgeOpen(): void {
     for (const waiting of this.#open) this.#judge(waiting);
   }
@@ -83,6 +83,7 @@ export class BlockingJudge implements CallWatch {
 
   #judge({ server, key, minIndex, due }: Waiting): void {
     if (due === undefined || !server.isAlive) return;
+    // A paused or slowed server cannot respond promptly, so the delay counts from the end of that fault.
     const lateMs = this.#kernel.nowMs - Math.max(due.atMs, Math.min(server.lateUntilMs, this.#kernel.nowMs));
     if (lateMs <= PROMPT_MS) return;
     const wait = `a query for ${key} after index ${minIndex}`;

@@ -1,4 +1,4 @@
-/** What must hold once all faults are over and things had time to settle. */
+/** The checks that run once all faults have ended and the regions have had time to settle. */
 
 import { checkExactlyOnce, checkLinearizable, jobRegister } from "@steppe/checkers";
 import { LOG_VERSION } from "@steppe/state";
@@ -6,7 +6,7 @@ import { PERIOD_S } from "../workload/jobs.ts";
 import type { Workload } from "../workload/workload.ts";
 import type { Region, World } from "../world/world.ts";
 
-/** What is not as it should be yet; one line each. */
+/** Returns one line for each piece of work that is still unfinished. */
 export function unsettled(world: World): string[] {
   return world.regions.flatMap((region) => {
     const down = region.machines.filter(({ life }) => life === undefined).map(({ name }) => `${name} is down`);
@@ -22,10 +22,10 @@ export function unsettled(world: World): string[] {
   });
 }
 
-/** What of a region is not there for its clients yet. */
+/** Returns the reasons why the region is not yet fully available to its clients. */
 export function unserved({ name, logs, servers }: Region): string[] {
   const idle = servers.filter(({ serves }) => !serves).map((server) => `${server.name} does not serve`);
-  // What was lost may have been sent again, all of it; then there is nothing to rebuild.
+  // If all lost records were appended again, the log needs no rebuild.
   const { newest } = logs;
   const isWhole = servers.every(
     ({ held }) => held?.epoch === newest?.identity.epoch && held?.index === newest?.lastIndex,
@@ -52,14 +52,14 @@ function openEvaluations({ name, witness }: Region): string[] {
     .map(({ ID, JobID, TriggeredBy }) => `${name}: evaluation ${ID} of ${JobID} (${TriggeredBy}) is still pending`);
 }
 
-/** The nodes have room for all of them. */
+/** Lists the jobs that have not reached their desired state. The nodes have capacity for all jobs. */
 function unfinishedJobs({ name, witness }: Region): string[] {
   return [...witness.state.jobs.byKey.values()].flatMap(({ job, allocations }) => {
     const here = `${name}: job ${job.ID} version ${job.Version}`;
     const live = [...allocations].filter(({ terminal }) => !terminal);
     if (job.Stop) return live.length === 0 ? [] : [`${here} is stopped and has ${live.length} live allocations`];
     if (job.Periodic !== undefined) return [];
-    // There is always a child that has just begun.
+    // A periodic job always has a child that has only just started, so children get 15 s to finish.
     if (job.ParentID !== "" && witness.state.time - job.SubmitTime < 15e9) return [];
     if (job.Type === "batch") return job.Status === "dead" ? [] : [`${here} is ${job.Status}, not dead`];
     return job.TaskGroups.flatMap((group) => {
@@ -76,7 +76,7 @@ function unfinishedJobs({ name, witness }: Region): string[] {
   });
 }
 
-/** Judges the whole run; failures go to the world. `calmMs`: since when nothing went wrong any more. */
+/** Checks the whole run, and records failures in `world`. `calmMs` is the start of the fault-free period. */
 export function judge(world: World, workload: Workload, calmMs: number): void {
   for (const { witness, logs } of world.regions) witness.show(logs.newest?.tip);
   for (const text of unsettled(world)) world.fail("settled", text);
@@ -88,8 +88,9 @@ export function judge(world: World, workload: Workload, calmMs: number): void {
   for (const { text } of checkLinearizable(workload.history, jobRegister)) world.fail("linearizable", text);
 }
 
-/** Each tick since a leader has settled was launched; that none was twice is seen as it happens. */
+/** Every periodic tick since the leadership settled must have been launched. `Witness` checks for duplicates. */
 function judgeTicks(world: World, { name, witness }: Region, calmMs: number): void {
+  // The newest ticks get 3 s to launch, by the server clock that is furthest behind.
   const toMs =
     Math.min(...world.regions.flatMap(({ servers }) => servers.map(({ life }) => life?.clock.wallNs() ?? 0))) / 1e6 -
     3000;
@@ -100,8 +101,9 @@ function judgeTicks(world: World, { name, witness }: Region, calmMs: number): vo
       witness.launches.filter((launch) => launch.job === job.ID).map(({ tickNs }) => tickNs / 1e6),
     );
     const last = Math.max(0, ...launched);
-    // A clock that ran ahead may have launched ticks that are yet to come; then there is nothing to say.
+    // The region gets 15 s after the faults to settle on a leader.
     const fromMs = Math.max(toMs - elapsedMs + 15_000, job.SubmitTime / 1e6);
+    // A leader whose clock ran ahead may have launched future ticks, so the job cannot be checked.
     if (last > toMs + 2 * PERIOD_S * 1000) continue;
     for (let tick = Math.ceil(fromMs / 1000 / PERIOD_S) * PERIOD_S * 1000; tick <= toMs; tick += PERIOD_S * 1000) {
       if (!launched.has(tick)) world.fail("periodic", `${name}: tick ${tick / 1000} of ${job.ID} was not launched`);

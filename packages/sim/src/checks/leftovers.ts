@@ -1,10 +1,10 @@
-// What a state still holds when its jobs and nodes are gone. Every collection that can be reached from the state counts
-// unless it is listed here, so a new table or index is checked by default.
+// Finds data that remains in a state after all its jobs and nodes are gone. Every collection reachable from the state
+// must be empty unless it is listed here, so a new table or index is checked by default.
 import type { State } from "@steppe/state";
 
-/** By path in the state. */
+/** The collections that may keep their contents, by their path in the state. */
 const NOT_OF_JOBS_OR_NODES = new Set([
-  // Only an operator removes these.
+  // Objects that only an operator deletes.
   "acl",
   "autopilotConfiguration",
   "namespaces",
@@ -13,22 +13,22 @@ const NOT_OF_JOBS_OR_NODES = new Set([
   "rootKeys",
   "schedulerConfiguration",
   "variables",
-  // These remember recent entries and requests, for a limited time or number.
+  // Recent entries and requests, limited by age or number.
   "digests",
   "longOutcomes",
   "outcomes",
   "queuedWrites",
-  // Of the last three rebuilds of the log.
+  // Records of the last three log rebuilds.
   "rebuildSources",
   // One number for each table.
   "indexes",
-  // One value for each slot, which a later node uses again.
+  // One value for each node slot. Later nodes reuse the slots.
   "nodes.cores",
   "nodes.ids",
   "nodes.revisions",
 ]);
 
-/** What a region keeps for each ID of a multiregion job, so that no old registration or lease comes back. */
+/** Tables that keep a tombstone for each multiregion job, so that no old registration or lease comes back. */
 const TOMBSTONES = new Set(["registrations", "singletons", "votes"]);
 
 const USE = ["usedCpu", "usedMemory", "usedDisk", "portsHeld"] as const;
@@ -38,7 +38,7 @@ export function leftovers(state: State): string[] {
   return [...tables.flatMap(([name, table]) => filled(name, table)), ...beyondTombstones(state)];
 }
 
-/** For while the nodes are still there: purging a node resets its counters. */
+/** Must be called while the nodes still exist, because purging a node resets its usage counters. */
 export function resourcesInUse({ nodes }: State): string[] {
   return [...nodes.slotOf].flatMap(([id, slot]) =>
     USE.filter((column) => nodes[column][slot] !== 0).map((it) => `node ${id} has ${it} ${nodes[it][slot]}`),

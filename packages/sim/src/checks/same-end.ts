@@ -1,12 +1,13 @@
-// After any failed, held, rejected or unplaceable update, a further fault ends as it would have without that update. The
-// run is played a second time without the update, so this check needs no model of the plan, and no operator repairs anything.
+// After any failed, held, rejected or unplaceable update, a further fault must end as it would have without that
+// update. The run is repeated without the update, so this check needs no model of the failover plan, and no operator
+// repairs anything.
 import type { Plan, RunResult } from "../run.ts";
 import type { Failure } from "../world/world.ts";
 
-/** What users have of the job, as text: just before the faults are healed, and once the regions have come to rest. */
+/** Two summaries of the job's instances: just before the faults are healed, and once the regions have settled. */
 export type Ends = readonly [during: string, after: string];
 
-/** Marks the commands that make and decide the update. */
+/** Marks the commands that submit or fail the update. The control run omits them. */
 export interface OfUpdate {
   readonly isOfUpdate?: true;
 }
@@ -15,7 +16,7 @@ export function hasUpdate({ commands }: { readonly commands: readonly OfUpdate[]
   return commands.some(({ isOfUpdate }) => isOfUpdate);
 }
 
-/** Undefined if the plan has no such update. */
+/** Returns the plan of the control run, or undefined if no command is marked `isOfUpdate`. */
 export function withoutUpdate(plan: Plan): Plan | undefined {
   for (const kind of ["failover", "singleton"] as const) {
     const { commands = [], ...scenario } = plan[kind] ?? {};

@@ -1,6 +1,6 @@
-// What is true of one task group in each region at one moment. Links, processes and tasks are read from the simulator, what was asked from
-// the model, and allocations and covers from the region's log. Nothing comes from the reports, votes and verdicts that
-// the product decides by.
+// The ground truth about one task group in each region at one moment. Links, processes and tasks come from the
+// simulator, the requested state from the model, and allocations and covers from the region's log. Nothing comes from
+// the reports, votes and health verdicts on which Steppe bases its decisions.
 import { isKnownVersion, parseRegionVersions } from "@steppe/model";
 import type { Deployment, Job } from "@steppe/proto";
 import { type AllocationView, jobKey } from "@steppe/state";
@@ -17,23 +17,23 @@ export interface Instance {
   readonly id: string;
   readonly revision: number;
   readonly isCanary: boolean;
-  /** It replaces one that has failed. */
+  /** The instance replaces a failed instance. */
   readonly isRescheduled: boolean;
-  /** Its servers mean it to run. */
+  /** The allocation is not terminal: the servers intend it to run. */
   readonly isPlaced: boolean;
-  /** Its servers have ended it, and not because they lost its node. */
+  /** The servers have stopped the instance, for a reason other than a lost node. */
   readonly isStopped: boolean;
-  /** It has failed, and was not replaced yet. */
+  /** The instance has failed, and has no replacement yet. */
   readonly hasFailed: boolean;
-  /** Its deployment waits for the progress deadline, also if it has recovered since. */
+  /** The instance was marked unhealthy. Even if it recovers, its deployment waits for the progress deadline. */
   readonly missedDeadline: boolean;
-  /** Its deployment has marked it healthy. */
+  /** A deployment has marked the instance healthy. */
   readonly hasPassed: boolean;
   readonly runs: boolean;
-  /** Its restart policy makes it wait, which can outlast the flaw by the policy's whole interval. */
+  /** The task is in a restart delay, which can outlast the flaw by the restart policy's whole interval. */
   readonly awaitsRestart: boolean;
   readonly isHealthy: boolean;
-  /** It is so, or its servers cannot know yet that it no longer is. */
+  /** The instance is healthy, or the servers cannot know yet that it has become unhealthy. */
   readonly seemsHealthy: boolean;
   readonly seemsPassing: boolean;
 }
@@ -41,63 +41,69 @@ export interface Instance {
 export interface Facts {
   readonly name: string;
   readonly asked: Asked;
-  /** The count that is asked of it. */
+  /** The count that the operator has requested for this region. */
   readonly own: number;
-  /** What is asked of each region, as far as this one can know. */
+  /** Each region's requested count, as far as this region can know it. */
   readonly known: ReadonlyMap<string, Known>;
-  /** The sum of those counts, which no rollback takes below what the operator has asked for. */
+  /** The sum of the `known` counts. A rollback never lowers it below the lowest total that the operator requested. */
   readonly total: number;
-  /** How many instances of the revision that it would start fit on its live nodes. */
+  /** How many instances fit on the region's live nodes, given the revision that the region would start. */
   readonly room: number;
-  /** It has a leader, and all its processes are alive. */
+  /** The region has a leader, and all its processes are alive. */
   readonly isIntact: boolean;
-  /** An instance that it places becomes healthy: it has a good revision to start, no flaw, and no dead node gets any. */
+  /** A new instance would become healthy: the revision and the region have no flaw, and no dead node is `ready`. */
   readonly isAble: boolean;
   readonly hasSeveralClocks: boolean;
   readonly isDraining: boolean;
-  /** An operator has declared it lost just now, or a region's log still says so. A response can undo that between two samples. */
+  /**
+   * An operator has removed the region or has just failed it, or some region's log still marks it failed. The logs
+   * alone are not enough, because a response can clear the mark between two samples.
+   */
   readonly isFailed: boolean;
   readonly isRemoved: boolean;
-  /** The regions that its leader has as removed. A region that is cut off learns neither of a removal nor of a return. */
+  /** The regions that this region's leader considers removed. A partitioned region misses removals and returns. */
   readonly removed: readonly string[];
-  /** The regions that its own log calls failed. */
+  /** The regions that are marked failed in this region's log. */
   readonly failed: readonly string[];
-  /** The regions that it can exchange messages with, itself included. A region needs a leader and the token for that. */
+  /** The regions in two-way contact with this region, itself included. Both ends need a leader and the ACL token. */
   readonly reaches: readonly string[];
-  /** Those, and the ones that they reach. */
+  /** The regions in `reaches`, plus the regions that they reach. */
   readonly hears: readonly string[];
-  /** Like `reaches` and `hears`, but a follower is enough. Such contact permits a decision, and does not oblige to one. */
+  /** Like `reaches` and `hears`, but a follower is enough. Such contact permits a decision without requiring it. */
   readonly mayReach: readonly string[];
   readonly mayHear: readonly string[];
   readonly job: Job | undefined;
-  /** The index of its last stopped version, or of its creation. A stop or a purge, and a start, can fall between two samples. */
+  /**
+   * The index of the job's last stopped version, or of its creation. Reveals a stop or purge even if the job is started
+   * again before the next sample.
+   */
   readonly lastStop: number | undefined;
-  /** The revisions that it has marked as stable or proved. */
+  /** The revisions that the region has marked as stable or proved. */
   readonly trusts: readonly number[];
-  /** One of those is of an earlier version, which no global stop has ended. */
+  /** The region has an earlier version to fall back on: either proved, or stable and newer than the last stop. */
   readonly hasFallback: boolean;
-  /** The newest. */
+  /** The job's newest deployment. */
   readonly deployment: Deployment | undefined;
-  /** Also if a scaling has made another deployment since, which waits. */
+  /** Stays true if scaling has since created another deployment that is still pending. */
   readonly hasFailedDeployment: boolean;
   readonly failedDeployments: number;
-  /** Its deployment is pending, or its canaries are not promoted. */
+  /** The region's deployment is pending, or its canaries are not promoted. */
   readonly awaitsTurn: boolean;
-  /** A local command has cancelled its deployment of the newest registration. */
+  /** A local command has cancelled the region's deployment of the newest registration. */
   readonly hasLeftRollout: boolean;
   readonly instances: readonly Instance[];
   /** `canaries` and `placed` together. */
   readonly live: readonly Instance[];
   readonly canaries: readonly Instance[];
-  /** Without canaries, as is `healthy`. */
+  /** The live instances other than canaries. `healthy` excludes canaries too. */
   readonly placed: readonly Instance[];
   readonly healthy: number;
-  /** The regions whose count it has decided to run elsewhere. */
+  /** The regions whose instances, by this region's decision, must run elsewhere. */
   readonly covers: readonly string[];
 }
 
 const KEY = jobKey("default", JOB_ID);
-/** The longest that the servers wait for a heartbeat. */
+/** The longest that the servers wait for a heartbeat. The checks allow this much extra time to notice a dead node. */
 export const SILENCE_MS = 6000;
 
 export function factsOf(
@@ -247,12 +253,12 @@ export function ofRevision(instances: readonly Instance[], revision: number): In
   return instances.filter((it) => it.revision === revision);
 }
 
-/** Whether another sample's list has the instance. */
+/** Compares by ID, so that `instances` can come from another sample. */
 export function isAmong({ id }: Instance, instances: readonly Instance[]): boolean {
   return instances.some((it) => it.id === id);
 }
 
-/** The regions with a later registration that drops this one. Such a registration is never delivered to it. */
+/** The regions that have a later registration without the given region. A dropped region never receives it. */
 export function droppersOf({ name, asked }: Facts, all: readonly Facts[]): Facts[] {
   return all.filter((it) => it.asked.write > asked.write && !(name in it.asked.spec.counts));
 }

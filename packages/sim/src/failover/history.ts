@@ -1,14 +1,14 @@
-// The samples of the facts so far, which the checks ask about.
+// The samples of `Facts` taken so far, and the queries that the checks run on them.
 import type { Facts } from "./facts.ts";
 import type { Model } from "./model.ts";
 import { BEGIN_MS, type Scenario } from "./plan.ts";
 
 export const SAMPLE_MS = 100;
-/** A change may go unnoticed for so long: a call's timeout, and a round of the leader. */
+/** How long a region may take to notice a change: one call timeout, and one round of the leader's loop. */
 export const NOTICE_MS = 5000;
-/** Enough to elect a leader, mark dead nodes down, and pass on what a region has no room for. */
+/** Enough time to elect a leader, mark dead nodes down, and reassign a share that a region has no capacity for. */
 export const RECOVER_MS = 15_000;
-/** For sampling, and messages in flight. */
+/** The tolerance for the sampling interval and for messages in flight. */
 export const SLACK_MS = 500;
 
 type Holds = (region: Facts) => boolean;
@@ -16,7 +16,7 @@ type Holds = (region: Facts) => boolean;
 export class History {
   readonly scenario: Scenario;
   readonly model: Model;
-  /** For how long nothing has changed that the regions must react to, and no rollout has made progress. */
+  /** The time since the last change that the regions must react to, or since a rollout last made progress. */
   stableForMs = 0;
   readonly #samples: (readonly Facts[])[] = [];
   #conditions = "";
@@ -34,7 +34,7 @@ export class History {
     return this.#samples.at(-1) ?? [];
   }
 
-  /** Each region in the last sample but one, and in the last. */
+  /** Each region's facts in the previous sample and in the newest sample. */
   get steps(): (readonly [before: Facts, now: Facts])[] {
     return this.now.map((region, n) => [this.#samples.at(-2)?.[n] ?? region, region]);
   }
@@ -58,20 +58,23 @@ export class History {
     this.#conditions = conditions;
   }
 
-  /** A region's samples of the last so long, oldest first. By default, since just before the first fault. */
+  /** A region's samples of the last `forMs`, oldest first. By default, since just before the first fault. */
   of(name: string, forMs: number = this.#samples.length * SAMPLE_MS - BEGIN_MS + NOTICE_MS): Facts[] {
     const n = this.now.findIndex((it) => it.name === name);
     return this.#samples.slice(-1 - Math.ceil(forMs / SAMPLE_MS)).map((all) => all[n] as Facts);
   }
 
-  /** The same, but time counts only while the region has a leader and all its processes. */
+  /** Like `of`, but time counts only while the region has a leader and all its processes. */
   whileIntact(name: string, forMs: number): Facts[] {
     const all = this.of(name);
     const intact = all.flatMap(({ isIntact }, n) => (isIntact ? n : []));
     return all.slice(intact.at(-1 - Math.ceil(forMs / SAMPLE_MS)) ?? 0);
   }
 
-  /** Whether it has held for so long, as far as anybody need have noticed: a short break, or its end, does not count. */
+  /**
+   * Whether `holds` has been true of the region for `forMs`. Gaps of up to `NOTICE_MS` are ignored, even at the end,
+   * because no other region need have noticed them.
+   */
   hasLasted(name: string, forMs: number, holds: Holds): boolean {
     let brokenMs = 0;
     for (const [n, region] of this.of(name).reverse().entries()) {
@@ -82,7 +85,10 @@ export class History {
     return false;
   }
 
-  /** A majority cannot reach it, or it has no node. A `judge` counts the regions that it knows, and those that it knows to be failed reach nobody. */
+  /**
+   * Whether a majority cannot reach the region, or the region has no capacity. With `judge`, the voters are the regions
+   * that `judge` knows, and a voter that `judge` knows to be failed counts as reaching no region.
+   */
   isLost({ reaches, room }: Facts, judge?: Facts): boolean {
     const voters = this.now.filter(({ name, isRemoved }) => !(judge?.removed.includes(name) ?? isRemoved));
     const told = this.now.filter(({ name }) => judge?.mayReach.includes(name));
@@ -91,7 +97,7 @@ export class History {
     return against.length > voters.length / 2 || room === 0;
   }
 
-  /** Every majority of regions that all reach each other. One that an operator has failed is on the side of the others. */
+  /** Every majority of regions that all reach each other. A region that a member has marked failed adds a vote. */
   majorities(): Facts[][] {
     const found: Facts[][] = [[]];
     for (const region of this.now) {
@@ -104,7 +110,7 @@ export class History {
   }
 }
 
-/** How many of its instances are of another revision than is asked for. */
+/** Counts the region's instances that are not of the requested revision. */
 export function outdated({ placed, asked }: Facts): number {
   return placed.filter(({ revision }) => revision !== asked.spec.revision).length;
 }

@@ -1,5 +1,6 @@
-// What one region can know of another's count. It knows the count of a region that it hears. Of any other, it knows
-// only a range, and owes the least.
+// Models one region's knowledge of another region's count. The count of a region that it hears is known exactly. Any
+// other count is known only as a range, and the checks require only the minimum. The range spans the actual count, the
+// counts during the last `NOTICE_MS` of contact, and the counts that a revert may have restored.
 import { NOTICE_MS, SAMPLE_MS } from "./history.ts";
 import type { Group } from "./job.ts";
 import type { Asked, Model } from "./model.ts";
@@ -7,19 +8,19 @@ import type { Asked, Model } from "./model.ts";
 export interface Known {
   readonly least: number;
   readonly most: number;
-  /** Of the last `NOTICE_MS` of contact. The last report that arrived may have told any of them. */
+  /** The other region's states in the last `NOTICE_MS` of contact. Its last report may have carried any of them. */
   readonly sightings: readonly Sighting[];
 }
 
 interface Sighting {
   readonly heard: Asked;
-  /** With the writes since then. */
+  /** `heard`, updated by the global writes since then. */
   readonly asked: Asked;
-  /** For how long the regions have been in contact since. */
+  /** How long the two regions have been in contact since this sighting. */
   readonly ageMs: number;
 }
 
-/** What a region of which `here` is asked knows of the other region, one sample after `before`. */
+/** Advances a region's knowledge of the region `name` by one sample. `here` is the observer's requested state. */
 export function learn(
   model: Model,
   here: Asked,
@@ -30,7 +31,7 @@ export function learn(
   const actual = { heard: model.askedOf(name), asked: model.askedOf(name), ageMs: 0 };
   const deliver = (it: Sighting) => ({ ...it, asked: afterDelivery(model, here, it.asked, name) });
   const sightings = (isHeard ? sight(before?.sightings ?? [], actual) : (before?.sightings ?? [])).map(deliver);
-  // A region without a leader is not heard, but its servers may still tell its actual count.
+  // A region without a leader counts as unheard, but its followers may still report its actual count.
   const counts = (isHeard ? sightings.slice(-1) : [...sightings, deliver(actual)]).flatMap(({ heard, asked }) => {
     const choices = [asked];
     if (asked.isCountOpen)
@@ -50,7 +51,10 @@ function sight(before: readonly Sighting[], actual: Sighting): Sighting[] {
   return [...recent.map((it) => ({ ...it, ageMs: it.ageMs + SAMPLE_MS })), actual];
 }
 
-/** In place of a reverted write, a region that has no version gets the one that was reverted to. */
+/**
+ * Predicts the other region's state once it has received this region's newest write. If that write was reverted, a
+ * region without any version receives the version that the revert restored.
+ */
 function afterDelivery(model: Model, here: Asked, there: Asked, name: string): Asked {
   if (here.revertedFrom === undefined || model.isGlobalStop(here.write)) return model.after(here.write, there, name);
   return lacksVersion(there) && there.write < here.write ? { write: there.write, spec: here.spec } : there;

@@ -1,4 +1,4 @@
-// A failover run: the job starts, faults and commands come and go, and every region must end with what is asked of it.
+// Plays a failover run: starts the job, applies faults and commands, and checks that every region ends as requested.
 
 import { hasUpdate } from "../checks/same-end.ts";
 import type { Faults } from "../faults/faults.ts";
@@ -17,7 +17,7 @@ import { Model } from "./model.ts";
 import { Operator } from "./operator.ts";
 import { BEGIN_MS, mayHaveSideGroup, type Scenario } from "./plan.ts";
 
-/** Each yields what is wrong with the newest sample. */
+/** Each check yields the violations in the newest sample. */
 const CHECKS = {
   "regional job": regionalJob,
   version,
@@ -35,9 +35,9 @@ const CHECKS = {
 };
 const SIDE_CHECKS = { restart, stop, total };
 
-/** After healing. Stale votes could still start a failover during the least time. */
+/** The minimum time to keep checking after the faults end, because stale votes could still start a failover. */
 const CALM_LEAST_MS = 10_000;
-/** With `fail_local`, five regions can wait out a progress deadline each. */
+/** The time limit for settling. With `fail_local`, five regions can each wait out a progress deadline. */
 const CALM_MOST_MS = 360_000;
 const TEND_MS = 2000;
 
@@ -85,6 +85,7 @@ export async function playFailover(world: World, faults: Faults, scenario: Scena
       operator.give({ kind: "promote", region: name, atMs: kernel.nowMs });
     await watchUntil(kernel.nowMs + TEND_MS);
   }
+  // An `AFTER_UPDATE` episode leaves its canaries unpromoted, and is judged by the `same end` check instead.
   if (!isCompared) expectSettled("after healing");
   return { operations: model.commands, copiesBehindAtMs: [], ends: [during, groups.map(endOf).join("; ")] };
 }

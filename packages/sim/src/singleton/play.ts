@@ -1,4 +1,5 @@
-// A singleton run: the job starts, faults and commands come and go, and in the end exactly one region must run it.
+// Plays a singleton run: starts the job, applies faults and commands, and checks that exactly one region ends up
+// running the job.
 import type { Job, SingletonStatus } from "@steppe/proto";
 import type { JobView } from "@steppe/state";
 import { hasUpdate } from "../checks/same-end.ts";
@@ -16,9 +17,12 @@ import { BEGIN_MS, FIRST_RUN_MS, type Scenario } from "./plan.ts";
 const SAFETY = { "one holder": oneHolder, epoch: risingEpochs, "one launch": oneLaunch };
 
 const STEP_MS = 500;
-/** After healing and the last command. A region that was going to take the lease back would have done so. */
+/** How long the final holder must keep the lease. A region that was going to take it back would have done so. */
 const STEADY_MS = 6000;
-/** A lease of the longer TTL may have to be waited out, then a holder that cannot place the job, and a progress deadline. */
+/**
+ * The time limit for settling. The regions may have to wait out a lease of the longer TTL, then a holder that cannot
+ * place the job, and then a progress deadline.
+ */
 const CALM_MOST_MS = 165_000;
 const REMEDIES_MAX = 2;
 
@@ -40,6 +44,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     if (!hasFailed()) await kernel.runUntil(untilMs, hasFailed);
   };
 
+  // A fault during the first registration may give the first lease to another region.
   if (scenario.beginMs >= BEGIN_MS) {
     await runUntil(BEGIN_MS - 1);
     expect("first holder", firstHolder(world, scenario));
@@ -62,6 +67,7 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
     expect("stable", stableVersions(world));
     const epoch = operator.pending > 0 ? 0 : (steadyRun(world, scenario)?.epoch ?? 0);
     if (epoch !== steady.epoch) steady = { epoch, sinceMs: kernel.nowMs };
+    // Random commands can leave a job that cannot run. Unless an outcome is expected, the operator may repair the job.
     const isIdle = operator.pending === 0 && kernel.nowMs > Math.max(calmMs, operator.doneMs) + STEADY_MS / 2;
     const remedy = isIdle && scenario.expects === undefined ? remedyOf(world, operator, viewer.status) : undefined;
     if (remedy !== undefined && remedies < REMEDIES_MAX) {
@@ -72,13 +78,15 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   const running = runs.filter(isRunning).map(describeRun).join(", ") || "nothing";
   expect(
     "settled",
+    // An `AFTER_UPDATE` episode is judged by the `same end` check instead.
     isSettled() || hasUpdate(scenario)
       ? []
       : [`after healing, ${running} runs, and the status is ${describeStatus(viewer.status)}`],
   );
   if (scenario.expects !== undefined) expect(scenario.expects, asExpected(world, scenario));
+  // A data loss can erase the record of launches, and a stopped job launches nothing.
   if (scenario.runsMs !== undefined && !scenario.losesData && !operator.hasStopped) {
-    // A launch may be queued behind earlier launches that use up the capacity.
+    // A launch that waits for capacity behind earlier launches has until `CALM_MOST_MS` after the faults.
     const settledMs = kernel.nowMs;
     const open = () => [...unaccounted(world, viewer.missed, settledMs)];
     const areAllQueued = () => open().length > 0 && open().every(({ isQueued }) => isQueued);
@@ -91,15 +99,19 @@ export async function playSingleton(world: World, faults: Faults, scenario: Scen
   return { operations: runs.length, copiesBehindAtMs: [], ends: [during, endOf(world)] };
 }
 
+/** The operator's repair before `settled` is checked, if one is needed. `mend` registers a good version. */
 function remedyOf(world: World, operator: Operator, status: SingletonStatus | undefined): CommandName | undefined {
   if (hasNothingToRun(world, operator)) return "mend";
-  // The operator's own change of voters has failed halfway, and the status says what to do.
+  // The operator's change of voters has failed halfway, and the status advises a global stop.
   return operator.hasFailedToChangeVoters && status?.Reason.includes("stop the job with -global")
     ? "stop -global"
     : undefined;
 }
 
-/** The operator has stopped or paused the job somewhere, no region has it, or one has no version that can run. */
+/**
+ * Whether the job was stopped or scaled to 0 somewhere, is left in no region, or has a bad version in a region that has
+ * no proved version to fall back on.
+ */
 function hasNothingToRun({ regions }: World, { spec, hasStopped }: Operator): boolean {
   const entries = regions
     .filter(({ name }) => spec.regions.includes(name))

@@ -1,31 +1,36 @@
-// Counts move only for a reason, and only where a majority can see it.
+// Checks that instances move between regions only for a valid reason, and only with a majority.
 import { type Facts, isAmong } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import type { Asked } from "../model.ts";
 
-/** One bad link or a short cut moves nothing. */
+/** A region is covered only on an operator's order, or after it has been down for the failover time. */
 export function* takeover(history: History, groups: readonly History[]): Iterable<string> {
   const { afterMs, movesUnhealthy } = history.scenario;
+  // An instance that missed its healthy deadline counts as unhealthy during its deployment, even if it has recovered. A
+  // region that lacks a leader or a process may look short to the others.
   const isShort = (it: Facts) => it.healthy < it.own || !it.isIntact || it.placed.some((one) => one.missedDeadline);
   for (const [before, region] of history.steps) {
     const { name, covers, placed } = region;
     const isDown = (it: Facts) => history.isLost(it, region) || (movesUnhealthy && isShort(it));
     for (const other of covers.filter((it) => !before.covers.includes(it))) {
       const isOrdered = history.hasLasted(other, 0, isOrderedOut);
-      // Another region's vote is timed by its servers' wall clocks, and looks older by as much as those differ.
+      // A third region's vote is timed by its servers' wall clocks. If those differ, the vote looks older than it is,
+      // and the takeover may come early.
       const isEarlyByClocks =
         history.now.some((it) => it.hasSeveralClocks && it.name !== name && it.name !== other) &&
         history.hasLasted(other, 0, isDown) &&
         history.hasLasted(other, afterMs, ({ reaches }) => !reaches.includes(name));
-      // A cover is for the whole job, so one short group is enough.
+      // A cover applies to the whole job, so one task group that lacks healthy instances justifies it.
       if (!isOrdered && !isEarlyByClocks && !groups.some((it) => it.hasLasted(other, afterMs, isDown)))
         yield `${name} covers ${other}, which has not been lost for ${afterMs} ms`;
     }
-    // An instance that is kept for the total, after a failback or a move of counts, is replaced like any other.
+    // An extra instance may outlast a failback or a move of counts, to keep the job's total. Replacing such an instance
+    // is not a takeover, so the region may return to a count that it recently had without a cover.
     if (placed.length <= Math.max(before.placed.length, keptOf(before, region))) continue;
     const earlier = history.whileIntact(name, RECOVER_MS).slice(0, -1);
     const kept = earlier.filter((it) => it.covers.length === 0).map((it) => it.placed.length);
     const lately = history.of(name, NOTICE_MS);
+    // Canaries and a recent cover explain extra instances. So does a count that was higher a moment ago.
     const hasReason = lately.some((it) => it.covers.length > 0 || it.canaries.length > 0);
     if (!hasReason && placed.length > Math.max(...kept, ...lately.map(({ own }) => own)))
       yield `${name} starts extra instances, and covers no region`;
@@ -40,17 +45,21 @@ function keptOf(before: Facts, { placed }: Facts): number {
   return placed.filter((it) => it.isRescheduled || isAmong(it, before.placed)).length;
 }
 
-/** A region that flaps, is unhealthy, is behind or runs a reverted revision gets nothing back. */
+/** The job never fails back to a region that flaps, is unhealthy, lacks a registration or runs a reverted revision. */
 export function* failback(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
+    // Stopping the job ends its covers, which is not a failback.
     if (wasStopped(before, region)) continue;
     const { name, covers, asked } = region;
+    // If the setting has just changed, the region may have used either value.
     const failbackMs = Math.min(asked.spec.failbackMs, before.asked.spec.failbackMs);
     const isWell = (it: Facts) => {
+      // Any healthy revision counts, because a failed or held update must not delay a failback.
       const good = it.placed.filter(({ seemsHealthy }) => seemsHealthy);
+      // `mayHear`: during an election, a follower reports for its region, so the region stays reachable.
       return it.mayHear.includes(name) && good.length >= it.own;
     };
-    // The operator may have asked for the revision again, by a later registration or by a revert to it.
+    // A reverted revision is allowed if the operator has requested it again, by a later registration or a revert.
     const runsReverted = ({ isStopped, write, revertedFrom, spec }: Asked) =>
       !isStopped && write <= asked.write && revertedFrom === undefined && spec.revision === before.asked.revertedFrom;
     for (const other of before.covers.filter((it) => it !== name && !covers.includes(it))) {
@@ -61,8 +70,10 @@ export function* failback(history: History): Iterable<string> {
       if (isPurged || !(other in asked.spec.counts)) continue;
       if (!history.hasLasted(other, failbackMs, isWell))
         yield `${name} fails back to ${other}, which has not been healthy for ${failbackMs} ms`;
+      // Only an operator's revert prevents a failback. A rollback by `auto_revert` does not.
       else if (!before.asked.isRolledBack && lately.every(runsReverted))
         yield `${name} fails back to ${other}, which runs the revision that ${name} has reverted`;
+      // A reverted registration is not delivered any more, so the other region need not have it.
       else if (before.asked.revertedFrom === undefined && lately.every(({ write }) => write < before.asked.write))
         yield `${name} fails back to ${other}, which has an older registration`;
     }
@@ -73,18 +84,22 @@ export function wasStopped(before: Facts, { asked, lastStop }: Facts): boolean {
   return asked.isStopped || before.asked.isStopped || lastStop !== before.lastStop;
 }
 
-/** Without a majority a region changes nothing. It may end its own drain, and so return to its own count. */
+/** A region without a majority neither takes over nor stops instances. It may return to its own count after a drain. */
 export function* alone(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, own, placed } = region;
-    // An instance that fails is still wanted, and its replacement is no new one.
+    // Failed instances are counted, so that neither a crash nor its replacement looks like a change of the count.
     const [had = 0, has = 0] = [before, region].map(
       (it) => it.placed.length + it.instances.filter((one) => one.hasFailed).length,
     );
     const hasChanged = (has < had && placed.length < before.placed.length) || placed.length > Math.max(own, had);
+    // `mayReach`: during an election, a follower reports for its region, so that region counts towards the majority.
     if (!hasChanged || history.of(name, NOTICE_MS).some((it) => it.mayReach.length >= history.majority)) continue;
+    // Lost processes, failing tasks and updates change the instances without a failover decision. They exempt the
+    // region until `RECOVER_MS` after they end.
     const isBusy = (it: Facts) =>
       !it.isIntact || !it.isAble || it.job?.Version !== region.job?.Version || outdated(it) > 0;
+    // A region that the operator has failed counts towards the majority, although it is unreachable.
     if (history.of(name, RECOVER_MS).some(isBusy) || history.now.some(({ isFailed }) => isFailed)) continue;
     yield `${name} went from ${before.placed.length} to ${placed.length} instances without a majority`;
   }

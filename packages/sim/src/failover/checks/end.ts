@@ -1,21 +1,26 @@
-// How a run has to end. Nobody repairs a bad update first.
+// The state in which a failover run must end. The operator does not repair a bad update first.
 import { type Facts, sum } from "../facts.ts";
 import { type History, outdated } from "../history.ts";
 
-/** Every region runs its own count, healthy. Where an update was given up, an earlier revision may do that. */
+/**
+ * The `own count` check: every region runs its own count, healthy. After an abandoned update, an earlier revision may
+ * provide that count.
+ */
 export function isAsAsked(history: History, isSide: boolean): boolean {
   const { now } = history;
   if (now.some((it) => awaitsWrite(it, history)) || newestWrite(now) === 0) return false;
   const isGivenUp = now.some((it) => hasGivenUp(it) || it.asked.write < newestWrite(now));
   const isHalted = (it: Facts) => isGivenUp && ["pending", "blocked", "failed"].includes(it.deployment?.Status ?? "");
   const hasNoGoodRevision = (it: Facts) => lacksGoodRevision(it, isHalted(it));
-  // Such a region stays covered, and so does one whose revision an operator has reverted elsewhere. A removed group runs on.
+  // Extra instances are allowed in three cases. A region without a good revision stays covered. So does a region whose
+  // revision the operator has reverted elsewhere. And a removed group keeps running while its rollout is halted.
   const mayExceed = now.some(
     (it) => hasNoGoodRevision(it) || wasRevertedByHand(it, history) || (isSide && isHalted(it)),
   );
   const isExact = (it: Facts) => it.covers.length === 0 && it.placed.length === it.own;
   return now.every(
     (it) =>
+      // Exempt: the region has no revision that could become healthy.
       hasNoGoodRevision(it) ||
       (it.healthy >= it.own && (mayExceed || isExact(it)) && (isHalted(it) || outdated(it) === 0)),
   );
@@ -26,7 +31,7 @@ export function lacksGoodRevision({ hasFallback, asked }: Facts, isHalted: boole
   return !hasFallback && (asked.spec.flaw !== "" || isHalted);
 }
 
-/** Such a turn lasts until the progress deadline. */
+/** Whether the region is deploying a flawed revision. Its turn then lasts until the progress deadline. */
 export function isTryingFlaw({ asked, deployment }: Facts): boolean {
   return asked.spec.flaw !== "" && deployment?.Status === "running";
 }
@@ -39,7 +44,7 @@ export function awaitsPromotion({ canaries }: Facts): boolean {
   return canaries.some(({ isHealthy }) => isHealthy);
 }
 
-/** While a region is cut off, more than the total may run. */
+/** Describes the healthy count, capped at the job's total, because more may run while a region is partitioned. */
 export function shortfallOf(history: History): string {
   const total = sum(history.now, ({ name }) => history.of(name)[0]?.own ?? 0);
   return `${Math.min(provedIn(history.now), total)} of ${total} healthy on a proved revision`;
@@ -50,7 +55,10 @@ export function endOf({ now }: History): string {
   return `${placed} placed, ${provedIn(now)} healthy on a proved revision, ${covers} covers`;
 }
 
-/** An instance that has passed its deployment's health check runs on, even if the deployment then fails. */
+/**
+ * Counts the healthy instances of proved revisions. Includes the instances that passed their deployment's health check,
+ * because they keep running even if the deployment then fails.
+ */
 function provedIn(all: readonly Facts[]): number {
   const proved = all.flatMap(({ trusts }) => trusts);
   return all
@@ -64,9 +72,13 @@ function wasRevertedByHand({ name, asked: { write } }: Facts, history: History):
     .some(({ asked }) => asked.write === write && asked.revertedFrom !== undefined && !asked.isRolledBack);
 }
 
-/** A region that has reverted the newest write passes on only the version before, and only to a region that has none. */
+/**
+ * Whether the region has yet to receive the newest global write. A sender that has reverted that write delivers only
+ * the version before it, and only to a region without any version.
+ */
 function awaitsWrite({ name, asked }: Facts, { now: all, model }: History): boolean {
   const newest = newestWrite(all);
+  // A global stop has nothing to stop in a region that does not know the job.
   if (asked.write === 0 && model.isGlobalStop(newest)) return false;
   const senders = all.filter((it) => it.asked.write === newest && !it.asked.isStopped && name in it.asked.spec.counts);
   const lacksVersion = asked.write === 0 || asked.isStoppedGlobally;

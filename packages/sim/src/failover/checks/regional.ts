@@ -1,10 +1,11 @@
-// A region runs what was asked of it, and nothing but a new revision restarts an instance.
+// Checks that each region has the job that the operator requested, and that only a new revision restarts instances.
 import { type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, RECOVER_MS } from "../history.ts";
 import { dbOf, revisionOf } from "../job.ts";
 
-/** Each region's job has its own count and meta. */
+/** Each region's job has the count, revision and meta that the operator requested for that region. */
 export function* regionalJob({ now, model }: History): Iterable<string> {
+  // Skipped while a command is in flight, because the model may not have applied it yet.
   for (const { name, job, asked, own } of model.open === undefined ? now : []) {
     if (job === undefined) continue;
     const has = job.Stop ? "stopped" : `${job.TaskGroups[0]?.Count} of revision ${revisionOf(job)}, db ${job.Meta.db}`;
@@ -13,23 +14,27 @@ export function* regionalJob({ now, model }: History): Iterable<string> {
   }
 }
 
-/** Only commands and rollbacks make job versions. */
+/** Only commands and rollbacks create job versions. */
 export function* version({ now, model, scenario }: History): Iterable<string> {
+  // Rollbacks of all regions count: a rollback anywhere restores moved counts everywhere, with a new job version.
   const rollbacks = scenario.autoReverts ? sum(now, ({ failedDeployments }) => failedDeployments) : 0;
   for (const { name, job } of now) {
     if ((job?.Version ?? 0) >= model.commands + rollbacks) yield `${name} made a job version`;
   }
 }
 
-/** An up-to-date instance stops only to lower the count. */
+/** A healthy, up-to-date instance is stopped only to lower the count, even when a failover setting changes. */
 export function* restart(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
-    // A deployment that fails takes back the instances that it has not yet seen to be healthy.
+    // Only instances that were healthy `NOTICE_MS` ago count, because a failing deployment replaces the instances that
+    // it has not yet seen to be healthy.
     const known = history.of(name, NOTICE_MS)[0]?.placed.filter(({ isHealthy }) => isHealthy) ?? [];
     const healthy = ofRevision(before.placed, asked.spec.revision).filter((it) => it.isHealthy && isAmong(it, known));
     const gone = healthy.filter((it) => !isAmong(it, placed));
     if (gone.length <= Math.max(0, before.placed.length - placed.length)) continue;
+    // Failing tasks and a change of revision justify replacements.
     const isSteady = (it: Facts) => it.isAble && it.asked.spec.revision === asked.spec.revision;
+    // A lost process can make nodes miss heartbeats, so the region is exempt until `RECOVER_MS` after all are back.
     if (history.of(name, RECOVER_MS).every((it) => it.isIntact) && history.of(name, NOTICE_MS).every(isSteady))
       yield `${name} replaced a healthy allocation`;
   }

@@ -1,4 +1,4 @@
-// A revision goes further only once it has proved itself.
+// Checks that a revision spreads to further regions only once it is proved.
 import { type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS } from "../history.ts";
 import { takesTurns } from "../job.ts";
@@ -9,7 +9,7 @@ export function* spread(history: History): Iterable<string> {
   for (const [before, region] of history.steps) {
     const { name, asked } = region;
     const { revision } = asked.spec;
-    // A local revert takes no turn.
+    // Only updates are checked. A local revert, to any version, does not wait for a turn.
     if (revision === 1 || asked.revertedFrom !== undefined || !has(region, revision)) continue;
     const others = history.now.filter((it) => it !== region && it.name in asked.spec.counts);
     const starts = !has(before, revision) && !takesOverWithoutChoice(region);
@@ -18,23 +18,28 @@ export function* spread(history: History): Iterable<string> {
     const rival = others.find((it) =>
       starts ? holdsTurn(history, it, region) && !retakesTurn(history, region, it) : sharesTurn(history, region, it),
     );
+    // Turns apply only with `max_parallel = 1`, and any region may start a proved revision, as in a takeover.
     if (rival && takesTurns(history.scenario) && !isProved(history, revision))
       yield `${name} tries revision ${revision}, which ${rival.name} has not proved`;
   }
 }
 
+/** Whether another region has reverted the revision, and this region should therefore not have started it. */
 function isReverted(history: History, { name, asked, deployment }: Facts, others: readonly Facts[]): boolean {
   const { revision } = asked.spec;
   const lately = history.of(name, NOTICE_MS);
+  // A revert counts once there was time to notice it, unless `fail_local` confines the failure to its region.
   const reverters = others.filter(
     (it) =>
       !failsAlone(history, it) && history.of(it.name, NOTICE_MS).every((was) => was.asked.revertedFrom === revision),
   );
-  // A rollback follows a failure in its own region, which says nothing against a proved revision. Neither does a
-  // revert take a proved revision from a region that has had its turn.
+  // A proved revision may still start in two cases: after a rollback, which shows only a failure in that one region,
+  // and in a region that has had its turn, as for a takeover.
   const hasHadTurn = ["blocked", "unblocking", "successful"].includes(deployment?.Status ?? "");
   const vetoers = reverters.filter((it) => !((it.asked.isRolledBack || hasHadTurn) && isProved(history, revision)));
+  // Without deployments there is no rollout to hold.
   const isHeld = history.scenario.rollout !== "at once" && vetoers.some((it) => hasHeard(history, name, it.name));
+  // A registration that no other region runs any more must not be delivered.
   const isWithdrawn = reverters.length > 0 && others.every((it) => it.asked.spec.revision !== revision);
   const isDelivered = originOf(history, asked) !== name && lately.some((it) => it.asked.write < asked.write);
   return isHeld || (isWithdrawn && isDelivered);
@@ -47,30 +52,34 @@ function holdsTurn(history: History, other: Facts, { name, asked, hears }: Facts
   const turn = all.slice(all.findLastIndex((it) => it.asked.write === 0) + 1).filter((it) => has(it, revision));
   const [start] = turn;
   if (start === undefined || takesOverWithoutChoice(start)) return false;
-  // The region that took the registration cannot wait for ever for those that it does not hear. Neither can the others
-  // wait for an origin that began when it had lost the majority already.
+  // The origin, which accepted the registration, cannot wait for ever for regions that it does not hear. Nor can the
+  // others wait for an origin that had already lost the majority when it began its turn.
   const origin = originOf(history, asked);
   if (origin === name && !hasHeard(history, name, other.name)) return false;
   if (origin === other.name && !hears.includes(origin) && history.isLost(start)) return false;
+  // With `fail_local`, a failed turn lets the next region begin.
   if (turn.some((it) => it.asked.write === asked.write && failsAlone(history, it))) return false;
   if (!history.isLost(other) && ofRevision(other.live, revision).length > 0) return true;
-  // A new registration of the revision begins the turns again, without a region that is lost.
+  // A new registration of the same revision restarts the turns, and skips a lost region.
   return start.asked.write >= asked.write && !turn.some(hasPassedTurnOn);
 }
 
-/** A standby does so once its extra instances are no longer needed. */
+/** A standby passes its turn on once its extra instances are no longer needed. */
 function hasPassedTurnOn({ own, deployment }: Facts): boolean {
   return own === 0 && deployment?.Status === "blocked";
 }
 
-/** A standby's new turn comes ahead of the regions named after it. */
+/** Whether a new registration has given a standby another turn, ahead of `from`, which the job lists after it. */
 function retakesTurn(history: History, { name, asked }: Facts, from: Facts): boolean {
   const order = Object.keys(asked.spec.counts);
   const hadPassed = history.of(name, NOTICE_MS).some((it) => it.asked.write < asked.write && hasPassedTurnOn(it));
   return hadPassed && order.indexOf(from.name) > order.indexOf(name);
 }
 
-/** Both have run a deployment of the same registration for long enough to notice, and in contact from its start. */
+/**
+ * Whether both regions have been deploying the same registration for `NOTICE_MS`, although they have been in contact
+ * since it was submitted.
+ */
 function sharesTurn(history: History, region: Facts, other: Facts): boolean {
   const isInTurn = ({ deployment, asked }: Facts) =>
     deployment?.Status === "running" && asked.write === region.asked.write && asked.revertedFrom === undefined;
@@ -85,7 +94,7 @@ function takesOverWithoutChoice({ hasFallback, covers }: Facts): boolean {
   return !hasFallback && covers.length > 0;
 }
 
-/** Only a revision that has been healthy is stable, or is started in place of another. */
+/** A revision is marked stable or proved only if it has been healthy in some region. */
 export function* stable(history: History): Iterable<string> {
   for (const [before, { name, trusts }] of history.steps) {
     for (const revision of trusts.filter((it) => !before.trusts.includes(it)))
@@ -93,7 +102,7 @@ export function* stable(history: History): Iterable<string> {
   }
 }
 
-/** A revision that is healthy nowhere does not multiply: only a lost or draining region's count is taken over with it. */
+/** A revision that is healthy nowhere takes over only the counts of lost or draining regions. */
 export function* multiply(history: History): Iterable<string> {
   for (const [before, { name, placed, asked }] of history.steps) {
     const { revision, flaw } = asked.spec;
@@ -104,7 +113,8 @@ export function* multiply(history: History): Iterable<string> {
       history.now.filter((it) => it.name === name || history.of(it.name).some(isDown)),
       (it) => Math.max(...history.of(it.name).map(({ own }) => own)),
     );
-    // Extra instances of another revision are updated like any others, even within the sample in which they were placed.
+    // Extra instances of another revision may be updated to this one, even between their placement and the next sample.
+    // So the region may have as many instances as it ever had of other revisions.
     const had = history.of(name).map(({ instances }, n, all) => {
       const seen = instances.filter((it) => it.isPlaced || !isAmong(it, all[n - 1]?.instances ?? []));
       return seen.length - ofRevision(seen, revision).length;
@@ -114,6 +124,7 @@ export function* multiply(history: History): Iterable<string> {
   }
 }
 
+/** Whether the region's deployment has failed under `fail_local`, which holds up no other region. */
 export function failsAlone({ scenario }: History, { hasFailedDeployment, asked }: Facts): boolean {
   return scenario.onFailure === "fail_local" && (asked.isRolledBack ?? hasFailedDeployment);
 }

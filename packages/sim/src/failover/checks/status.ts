@@ -1,4 +1,4 @@
-// What users are told never claims more than runs. A client keeps asking, in one region after another.
+// Checks that the API never reports more than really runs. A client keeps polling randomly chosen regions.
 import { type JobRegions, type RegionStatus, ServiceGetRequest, type ServiceRegistration } from "@steppe/proto";
 import { Client } from "../../workload/client.ts";
 import type { World } from "../../world/world.ts";
@@ -7,10 +7,13 @@ import type { History } from "../history.ts";
 import { JOB_ID } from "../job.ts";
 
 const EVERY_MS = 1500;
-/** A response may wait for a region that has just gone, and is then that old. */
+/** A response may wait for a region that has just been lost, so the checks accept data up to this old. */
 const TIMEOUT_MS = 3000;
 
-/** Returns a function to call after each sample. A response is judged only then, because it can be newer than the last one. */
+/**
+ * Starts polling, and returns a function that checks the responses so far. Call the function after each sample, because
+ * a response can be newer than the previous sample.
+ */
 export function watchStatus(world: World, groups: readonly History[], fromMs: number): () => void {
   const unjudged: (() => void)[] = [];
   const clients = world.regions.map((region) => ({ region, client: new Client(world, `${region.name}-viewer`) }));
@@ -29,7 +32,7 @@ export function watchStatus(world: World, groups: readonly History[], fromMs: nu
     const job = await client.call("jobs", "regions", { Query, JobID: JOB_ID }, once);
     if (job.kind === "ok" && job.value.Job !== undefined) judge("status", ofJob, job.value.Job);
     const regions = await client.call("operator", "regions", { Query, Name: "" }, once);
-    // A drain leaves a job without failover alone.
+    // A drain does not move a job without failover, so a drained region may still run it.
     if (regions.kind === "ok" && !groups[0]?.scenario.lacksFailover) judge("status", ofRegions, regions.value.Regions);
     const found = await client.call(
       "services",
@@ -50,6 +53,8 @@ export function watchStatus(world: World, groups: readonly History[], fromMs: nu
 }
 
 function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): Iterable<string> {
+  // `seemsHealthy` allows for failures that the servers cannot know of yet. If wall clocks differ, it also lets a task
+  // count as healthy early, for 5 s after its node has connected (see `TaskNode`).
   const mostIn = (history: History, name: string) =>
     Math.max(...history.of(name, TIMEOUT_MS).map(({ live }) => live.filter((it) => it.seemsHealthy).length));
   const mostOf = (name: string) => sum(groups, (history) => mostIn(history, name));
@@ -58,6 +63,7 @@ function* ofJob(groups: readonly History[], { Status, Regions }: JobRegions): It
       yield `says that ${Region} has ${Healthy} healthy instances, and it has ${mostOf(Region)}`;
   for (const history of Status === "healthy" ? groups : []) {
     const healthy = sum(history.now, ({ name }) => mostIn(history, name));
+    // Regions can disagree about the total, so the lowest counts. A rollback never lowers `total`.
     const total = Math.min(...history.now.flatMap(({ name }) => history.of(name, TIMEOUT_MS).map((it) => it.total)));
     if (healthy < total) yield `calls the job healthy at ${healthy} of ${total}`;
   }
@@ -70,10 +76,11 @@ function* ofRegions(groups: readonly History[], regions: readonly RegionStatus[]
       yield `calls ${Name} drained, which it is not`;
 }
 
-/** A region whose servers have all just started lists every instance, until its nodes have had time for a heartbeat. */
+/** The `traffic` check: `nearest` lists no dead or failing instance. */
 function* ofLookup(groups: readonly History[], found: readonly ServiceRegistration[]): Iterable<string> {
   const samples = groups.flatMap((history) => history.now.map(({ name }) => ({ history, name })));
   const listable = samples.flatMap(({ history, name }) => {
+    // After all its servers have restarted, a region lists every instance until its nodes' heartbeats are overdue.
     const hasJustStarted = history.of(name, SILENCE_MS + TIMEOUT_MS).some(({ reaches }) => reaches.length === 0);
     return history
       .of(name, TIMEOUT_MS)

@@ -1,4 +1,4 @@
-// The job keeps its total of healthy instances while there is a way to.
+// Checks that the job keeps its total of healthy instances whenever that is possible.
 import { droppersOf, type Facts, isAmong, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS } from "../history.ts";
 import { wasStopped } from "./covers.ts";
@@ -11,6 +11,7 @@ export function* stop(history: History): Iterable<string> {
     const healthy = before.placed.filter(({ isHealthy }) => isHealthy);
     const stopped = instances.filter((it) => it.isStopped && isAmong(it, healthy));
     const replaced = placed.filter((it) => !isAmong(it, before.instances)).length;
+    // One-for-one replacements are left to the `restart` check, and an operator may stop the job.
     if (placed.length >= before.placed.length || wasStopped(before, region)) continue;
     const lately = history.of(name, NOTICE_MS);
     const promoted = placed.filter((it) => lately.some(({ canaries }) => isAmong(it, canaries)));
@@ -22,50 +23,58 @@ export function* stop(history: History): Iterable<string> {
       const moved = sum(others, ([other, { least }]) => Math.max(0, least - (was.known.get(other)?.most ?? 0)));
       return moved === 0 ? was.own > own : was.own - own - moved >= stopped.length - replaced;
     };
+    // The operator may lower a count, as opposed to moving it to another region. A rollback may not lower the total.
     if (history.model.rollbackTotal === 0 && lately.some(isLoweredSince)) continue;
     // A rolling update may have one instance down.
     const isUpdating = outdated(region) > 0 && ofRevision(placed, asked.spec.revision).some((it) => !it.isHealthy);
     const left = (replaced || +isUpdating) + sum(history.now, (it) => reliedOn(history, it, it === region));
+    // The lowest recent total counts. A region that the job has dropped never receives that registration, so it is
+    // judged by the job's new total, as the other regions know it.
     const total = Math.min(...[...lately, ...droppersOf(region, history.now)].map((it) => it.total));
     if (left < total) yield `${name} stopped healthy instances, which leaves ${left} of ${total}`;
   }
 }
 
-/** The instances that may be taken for healthy. One that another region has stopped is not, unless for an update. */
+/** Counts the instances of a region that the stopping region (`isHere`, if the same) may assume to be healthy. */
 function reliedOn(history: History, { name, instances, asked }: Facts, isHere: boolean): number {
   const lately = history.of(name, NOTICE_MS).flatMap((it) => it.placed.filter(({ seemsHealthy }) => seemsHealthy));
   const ids = new Set(lately.map(({ id }) => id));
+  // Another region updates its instances, or stops the job, without coordination, so those instances still count.
   const isExcused = (revision: number) => !isHere && (asked.isStopped || revision !== asked.spec.revision);
   for (const { id, isStopped, revision } of instances) if (isStopped && !isExcused(revision)) ids.delete(id);
   return ids.size;
 }
 
-/** While a member of a majority has room to spare, that majority and the regions that it reaches run the job's total. */
+/** While a member of a majority has spare capacity, that majority and the regions it reaches run the job's total. */
 export function* total(history: History): Iterable<string> {
   const { now, scenario, stableForMs } = history;
   const { afterMs, minHealthyMs, movesUnhealthy, lacksFailover } = scenario;
-  // Each region that cannot start its share keeps it for the failover time.
+  // Each region that cannot start its share extends the wait by the failover time and `min_healthy_time`, because only
+  // then does the share pass to another region.
   const turns = 1 + now.filter((it) => !it.isAble && !history.isLost(it)).length;
   if (lacksFailover || stableForMs < turns * (afterMs + minHealthyMs) + RECOVER_MS) return;
-  // What an update adds waits for its turn, unless a region is covered and a proved revision can stand in. A bad revision
-  // keeps the instances that it is tried on until its progress deadline.
   const isCovering = now.some(({ covers }) => covers.length > 0);
   const isUndecided = (it: Facts) =>
+    // The region has no good revision to run its count with.
     lacksGoodRevision(it, it.awaitsTurn || it.hasFailedDeployment) ||
+    // Instances that an update adds wait for their region's turn. During a cover, they start with a proved revision.
     (it.awaitsTurn && !isCovering) ||
+    // A bad revision occupies the instances that it is tried on until its progress deadline.
     (isTryingFlaw(it) && it.reaches.length > 0);
   if (now.some(isUndecided)) return;
   for (const members of history.majorities()) {
+    // A region that the job has dropped takes nothing over.
     const takers = members.filter(({ name }) => members.every(({ asked }) => name in asked.spec.counts));
     const reached = now.filter(({ name }) => members.some(({ reaches }) => reaches.includes(name)));
     const healthy = sum(reached, (it) => it.healthy);
-    // A region that responds and has a node keeps what it cannot run, unless the job opts in and is healthy somewhere.
+    // The shortfall of a reachable region with a node moves only if the job opts in and is healthy somewhere.
     const keeps = (it: Facts) =>
       reached.includes(it) && it.room > 0 && !it.isDraining && !(movesUnhealthy && healthy > 0);
     const hasSpare = (it: Facts) => it.isAble && it.room > it.healthy;
     const owed = sum(now, (it) =>
       Math.min(
         keeps(it) && !hasSpare(it) ? it.healthy : Infinity,
+        // The count of an unheard region is known only as a range, so only the minimum is required.
         ...members.map(({ known }) => known.get(it.name)?.least ?? 0),
       ),
     );

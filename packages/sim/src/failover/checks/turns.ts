@@ -1,30 +1,33 @@
-// Regions take their turns: none waits without a reason, and no two roll back at once.
+// Checks the turns of a rollout: no region waits without a reason, and no two regions roll back at once.
 import { droppersOf, type Facts, ofRevision, sum } from "../facts.ts";
 import { type History, NOTICE_MS, outdated, RECOVER_MS, SAMPLE_MS } from "../history.ts";
 import { takesTurns } from "../job.ts";
 import { hasGivenUp, isTryingFlaw } from "./end.ts";
 import { failsAlone, has } from "./spread.ts";
 
-/** A rollout waits so long for a region that it does not hear. */
+/** How long a rollout waits for an unresponsive region before skipping it. */
 const SKIP_MS = 15_000;
 
-/** Every member of a majority gets its turn, whatever is lost or cut off. */
+/** Every member of a majority gets its turn, despite lost regions and broken links. */
 export function* rollout(history: History): Iterable<string> {
   const { now, scenario, model, stableForMs } = history;
   for (const { name, deployment } of now)
     if (deployment?.Status === "failed" && deployment.StatusDescription.includes("refused the job"))
       yield `${name} gives up a job that every region accepts`;
+  // A region with failing tasks or without spare capacity may be unable to finish its turn, so the others may wait.
   const isAtFault = (it: Facts) => it.room > 0 && (!it.isAble || it.healthy < it.placed.length || it.room <= it.own);
   // A turn waits for its canary's promotion, or for the progress deadline.
   const isStalled = (it: Facts) =>
     isTryingFlaw(it) || (isInTurn(it) && it.live.some((one) => one.isCanary || one.missedDeadline));
-  // A region in its turn waits for no other. One before its turn does not wait for a failure under `fail_local`.
+  // Whether `other` justifies the region's wait. A region in its turn waits for no other region, and a pending region
+  // does not wait for a region that has failed under `fail_local`.
   const waitsFor = (region: Facts, other: Facts) => {
     const status = other === region ? undefined : region.deployment?.Status;
     if (status === "running" || other.asked.write < region.asked.write) return false;
     return isStalled(other) || (hasGivenUp(other) && !(status === "pending" && failsAlone(history, other)));
   };
-  // Regions that all hear each other, have the same registration and are between turns have nothing to wait out.
+  // If all regions hear each other, have the same registration and are between turns, no timeout has to expire. The
+  // next turn must then start sooner.
   const isBetweenTurns = now.every(
     (it) =>
       isInContact(it, history) &&
@@ -32,16 +35,19 @@ export function* rollout(history: History): Iterable<string> {
       !history.of(it.name, NOTICE_MS).some(isInTurn),
   );
   const patienceMs = isBetweenTurns ? 2 * NOTICE_MS : Math.max(SKIP_MS, scenario.afterMs) + RECOVER_MS;
-  // A turn lasts until every group has been updated, and the history is that of one group.
+  // Progress in any group counts: a turn lasts until all groups are updated, but `history` covers only one group.
   const hasProgressed = (it: Facts) => history.of(it.name, patienceMs).some((was) => updatedIn(was) < updatedIn(it));
   if (stableForMs < patienceMs || now.some(isAtFault) || now.some(hasProgressed)) return;
   for (const region of new Set(history.majorities().flat())) {
     const { name, asked, room, hears } = region;
+    // A region without capacity cannot deploy.
     if (room === 0 || outdated(region) === 0) continue;
+    // A region that the job has dropped gets no turn.
     if (droppersOf(region, now).length > 0 || now.some((it) => waitsFor(region, it))) continue;
-    // The revision may have been registered again since.
+    // Finds the revision's first registration, because the same revision may have been registered again.
     const first = history.of(name).find((it) => it.asked.spec.revision === asked.spec.revision) ?? region;
     const ageMs = model.ageOf(first.asked.write) + NOTICE_MS;
+    // A region that may have been lost or drained during its turn holds the rollout, unless the revision is proved.
     const isLostInTurn = (it: Facts) =>
       hears.includes(it.name)
         ? (it.room === 0 || it.isDraining) && has(it, asked.spec.revision)
@@ -58,6 +64,7 @@ export function* rollback(history: History): Iterable<string> {
     isInTurn(it) &&
     it.healthy < it.placed.length &&
     ofRevision(it.instances, it.asked.revertedFrom ?? 0).some((one) => one.isStopped && one.hasPassed && !one.isCanary);
+  // After a fault or a cover, regions may skip each other or change their order, so only undisturbed runs are checked.
   const isCalm = () =>
     history.now.every(({ name }) => history.of(name).every((it) => isInContact(it, history) && it.covers.length === 0));
   const replacing = history.now.filter(isReplacing);
@@ -77,7 +84,7 @@ function isInContact({ isIntact, hears }: Facts, { now }: History): boolean {
   return isIntact && hears.length === now.length;
 }
 
-/** A region has run nothing else, and all of it healthy, for long enough that the others must know. */
+/** Whether some region has run only this revision, all healthy, for long enough that the others must know. */
 function hasRunWell(history: History, revision: number): boolean {
   const runsWell = ({ placed, hears }: Facts) =>
     hears.length >= history.majority &&

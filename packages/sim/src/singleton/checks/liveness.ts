@@ -1,4 +1,4 @@
-// A singleton that runs nothing is safe. These checks say when it must run, and where.
+// The liveness checks: when and where a singleton must run. Running nothing would satisfy the safety checks.
 import { MILLISECOND } from "@steppe/model";
 import type { MissedLaunch } from "@steppe/proto";
 import { START_NS } from "../../kernel/life.ts";
@@ -9,10 +9,15 @@ import { NODE_DRAIN_MS } from "../operator.ts";
 import type { Scenario } from "../plan.ts";
 
 /**
- * "stays": no task is disturbed. "fails over": the next region starts after the TTL, and within 5 s more. "moves": it
- * does so once the holder has given up. "tries again and moves": the holder first has one TTL for another node of its own.
- * "hands over": it does so as soon as the tasks have stopped. "gives up": the
- * same, after one TTL. "waits": no other region starts.
+ * The required outcome of an episode. `successionMs` has the exact time limits.
+ *
+ * - "stays": no task is stopped.
+ * - "fails over": the next region starts after the TTL, and within 5 s more.
+ * - "moves": the next region starts once the holder has given up.
+ * - "tries again and moves": like "moves", but the holder first has one TTL to try another of its nodes.
+ * - "hands over": the next region starts as soon as the old tasks have stopped.
+ * - "gives up": like "hands over", but after one TTL.
+ * - "waits": no other region starts.
  */
 export type Expectation =
   | "stays"
@@ -25,7 +30,7 @@ export type Expectation =
 
 const FAILOVER_MS = 5000;
 const HANDOVER_MS = 3000;
-/** A vote can be older than the loss by one renewal, and by the messages of that renewal. */
+/** A vote's TTL can start shortly before the holder is lost, so a failover may seem this much too early. */
 const IN_FLIGHT_MS = 200;
 
 export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<string> {
@@ -34,7 +39,7 @@ export function* firstHolder({ runs }: World, { spec }: Scenario): Iterable<stri
   else if (first.region !== spec.regions[0]) yield `${describeRun(first)} is not in the job's first region`;
 }
 
-/** At the end of a run with one episode. */
+/** Checks the scenario's `Expectation`, at the end of a run with a single episode. */
 export function* asExpected(world: World, scenario: Scenario): Iterable<string> {
   const { expects, spec, beginMs } = scenario;
   const stranger = world.runs.find(({ region }) => region !== spec.regions[0]);
@@ -55,12 +60,12 @@ export function* asExpected(world: World, scenario: Scenario): Iterable<string> 
     yield `${describeRun(last)} started after ${tookMs} ms, not after ${Math.round(leastMs)} to ${Math.round(mostMs)} ms`;
 }
 
-/** The bounds hold on the servers' clocks, which may be fast or slow. */
+/** The earliest and latest start of the successor after the episode begins, allowing for fast and slow clocks. */
 function successionMs({ options, runs }: World, scenario: Scenario): [number, number] {
   const { expects, spec, beginMs, runsMs, killTimeoutMs } = scenario;
   const { drift, skewMs } = options;
   const slowTtlMs = spec.ttlMs / (1 - drift);
-  // The next time may have to come first, by a clock that is behind the last holder's.
+  // A periodic job also waits for its next scheduled launch, by a clock that may be behind the last holder's.
   const untilLaunchMs = runsMs === undefined ? 0 : PERIOD_MS + 2 * (skewMs + drift * (beginMs + 3 * spec.ttlMs));
   if (expects === "fails over")
     return [spec.ttlMs * (1 - drift) - IN_FLIGHT_MS, slowTtlMs + FAILOVER_MS + untilLaunchMs];
@@ -71,19 +76,21 @@ function successionMs({ options, runs }: World, scenario: Scenario): [number, nu
     beginMs,
     ...runs.filter(({ region }) => region === spec.regions[0]).map(({ endMs }) => endMs),
   );
+  // A node drain may let the tasks run until its deadline.
   const drainMs = scenario.commands.some(({ kind }) => kind === "drain node") ? NODE_DRAIN_MS + skewMs : 0;
   return [0, Math.min(stoppedMs - beginMs, (drainMs + killTimeoutMs) / (1 - drift)) + HANDOVER_MS + untilLaunchMs];
 }
 
-/** The newest task, if its region runs what its job asks for, and nothing is being stopped. */
+/** Returns the newest task if its region runs the job as specified and no task is being stopped. */
 export function steadyRun({ runs, regions, kernel }: World, { runsMs }: Scenario): TaskRun | undefined {
   const last = runs.at(-1);
   const state = regions.find(({ name }) => name === last?.region)?.witness.state;
   const job = state?.jobs.get("default", JOB_ID)?.job;
   const running = runs.filter(isRunning);
   if (last === undefined || job === undefined || running.some(({ isStopping }) => isStopping)) return undefined;
+  // A periodic job may run nothing between launches, so a recent launch is enough.
   if (runsMs !== undefined) return kernel.nowMs - last.startMs < 1.5 * PERIOD_MS ? last : undefined;
-  // A region whose update has failed or is held runs the last proved version, and need not run a group that the update adds.
+  // After a failed or held update, the region runs the last proved version, which lacks the added group `large`.
   const { Status, Holds = [] } = state?.deployments.latest("default", JOB_ID)?.deployment ?? {};
   const isHalted = Status === "failed" || Holds.length > 0 || (Status === "blocked" && regions.some(hasFailed));
   const isRight = (it: TaskRun) => !crashes(it.job) && (isHalted || revisionOf(it.job) === revisionOf(job));
@@ -103,7 +110,7 @@ export function endOf({ runs }: World): string {
   return `good tasks run in [${good.map(({ region }) => region)}]`;
 }
 
-/** Only a version that has been healthy is stable. */
+/** A version that crashes or fits no node is never marked stable or proved. */
 export function* stableVersions({ regions }: World): Iterable<string> {
   for (const { name, witness } of regions) {
     const trusted = witness.state.jobs
@@ -113,14 +120,17 @@ export function* stableVersions({ regions }: World): Iterable<string> {
   }
 }
 
-/** Up to the last launch before `untilMs`, every time ran to its end, still runs, had a count of 0, or was reported as missed. */
+/**
+ * Yields the scheduled times, up to the last launch before `untilMs`, that are unaccounted for. A time is accounted for
+ * if its launch completed, still runs, had a count of 0, or was reported as missed.
+ */
 export function* unaccounted(
   { runs, options, regions }: World,
   missed: readonly MissedLaunch[],
   untilMs: number,
 ): Iterable<{ readonly text: string; readonly isQueued: boolean }> {
   const times = runs.filter(({ startMs }) => startMs <= untilMs).map(({ job }) => launchMs(job));
-  // A region whose clock is behind also launches times at which, by the submitter's clock, there was no job yet.
+  // Times before the submission, by the fastest clock, are not required: only a region with a late clock launches them.
   const submittedMs = (runs[0]?.startMs ?? 0) * (1 + options.drift) + options.skewMs;
   for (let ms = Math.min(...times); ms < Math.max(...times); ms += PERIOD_MS) {
     if (ms < submittedMs) continue;

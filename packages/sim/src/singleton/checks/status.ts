@@ -1,4 +1,4 @@
-// What users are told about the lease is true at some moment of their request. A client keeps asking, in any region.
+// Checks that the reported lease status was true at some moment of the request. A client keeps polling random regions.
 import type { MissedLaunch, SingletonStatus } from "@steppe/proto";
 import { Client } from "../../workload/client.ts";
 import { describeRun } from "../../world/lease-node.ts";
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 4000;
 export class Viewer {
   /** The newest response. */
   status: SingletonStatus | undefined;
-  /** Of all responses: a region keeps only the newest. */
+  /** Accumulated over all responses, because a region keeps only its newest missed launches. */
   readonly missed: MissedLaunch[] = [];
   readonly #world: World;
   #isClosed = false;
