@@ -1,7 +1,7 @@
 /**
- * A machine's disk, as `Files` promises it and no better: what was not synced may be gone, in pieces or other bytes
- * after the machine lost power; changes of a folder that were not synced are each there or not. It can be full,
- * read-only, slow, or lost as a whole.
+ * A simulated disk that gives only the guarantees of `Files`. After a power loss, unsynced data may be missing,
+ * truncated or garbage, and each unsynced directory change may or may not survive. The disk can also be full,
+ * read-only, slow or replaced.
  */
 import { type AppendFile, FileError, type FileErrorCode, type Files } from "@steppe/model";
 import type { Kernel } from "../kernel/kernel.ts";
@@ -10,9 +10,9 @@ import type { SeededRandom } from "../kernel/random.ts";
 
 interface Content {
   bytes: Uint8Array;
-  /** The first so many survive a loss of power. */
+  /** The number of leading bytes that survive a power loss. */
   durable: number;
-  /** An `append` or `sync` of it failed: nobody may append to it any more. */
+  /** An `append` or `sync` of the file has failed, so further appends fail too. */
   isBroken: boolean;
 }
 
@@ -21,24 +21,24 @@ type Entries = Map<string, Content>;
 interface Folder {
   readonly durable: Entries;
   readonly entries: Entries;
-  /** Changes since the last sync, in their order. */
+  /** The directory's changes since its last sync, oldest first. */
   pending: ((entries: Entries) => void)[];
 }
 
-/** How long calls take, milliseconds: from, to. */
+/** The minimum and maximum duration of a disk operation. */
 const CALL_MS = [0.02, 0.2] as const;
 const SYNC_MS = [0.3, 4] as const;
 
 export class SimDisk {
   readonly #random: SeededRandom;
   readonly #folders: Map<string, Folder> = new Map();
-  /** Writing fails with this. */
+  /** While set, writes fail with this error code. */
   failsWith: FileErrorCode | undefined;
-  /** Each sync takes so much longer, at most. */
+  /** The maximum extra delay of each sync. */
   slowMs = 0;
   readonly #kernel: Kernel;
   #busyUntilMs = 0;
-  /** Times that power was lost: what was asked for before is never done. */
+  /** The number of power losses. An operation that is pending during a power loss is never performed. */
   #outages = 0;
 
   constructor(random: SeededRandom, kernel: Kernel) {
@@ -46,12 +46,12 @@ export class SimDisk {
     this.#kernel = kernel;
   }
 
-  /** All that was asked of it is done by then. */
+  /** The time by which all pending operations have finished. */
   get busyUntilMs(): number {
     return this.#busyUntilMs;
   }
 
-  /** The machine lost power. All its processes must have ended. */
+  /** Simulates a power loss. All the machine's processes must have ended first. */
   losePower(): void {
     this.#outages += 1;
     this.#busyUntilMs = 0;
@@ -66,12 +66,12 @@ export class SimDisk {
     }
   }
 
-  /** A new, empty disk is put in. */
+  /** Replaces the disk with an empty disk. */
   wipe(): void {
     this.#folders.clear();
   }
 
-  /** The files as one process has them. */
+  /** The `Files` through which one process uses this disk. */
   files(life: Life): Files {
     const call = <T>(act: () => T, ms: readonly [number, number] = CALL_MS) => this.#call(life, act, ms);
     return {
@@ -135,7 +135,7 @@ export class SimDisk {
         const copy = bytes.slice();
         return call(() => {
           if (this.failsWith !== undefined) {
-            // A full disk takes what still fits.
+            // A failing write may still store a prefix of its data, as on a full disk.
             content.bytes = Buffer.concat([content.bytes, copy.subarray(0, this.#random.below(copy.length + 1))]);
             content.isBroken = true;
           }
@@ -157,7 +157,7 @@ export class SimDisk {
     };
   }
 
-  /** Done by the machine, also when the process dies meanwhile; only a live one hears of it. */
+  /** Performs the operation after a delay, even if the process dies meanwhile. Only a live process gets the result. */
   #call<T>(life: Life, act: () => T, [least, most]: readonly [number, number]): Promise<T> {
     const ms = this.#random.between(least, most) + (most > 1 ? this.#random.between(0, this.slowMs) : 0);
     const outages = this.#outages;
@@ -183,7 +183,7 @@ export class SimDisk {
     const { bytes, durable } = content;
     const kept = durable + this.#random.below(bytes.length - durable + 1);
     content.bytes = bytes.slice(0, kept);
-    // Blocks that were on their way may hold anything.
+    // Unsynced blocks may contain garbage.
     if (this.#random.chance(0.5)) content.bytes.set(this.#random.bytes(kept - durable), durable);
     content.durable = kept;
     content.isBroken = false;
@@ -211,7 +211,7 @@ export class SimDisk {
     return content;
   }
 
-  /** Made where it is absent: folders are made durably. */
+  /** Returns the directory, and creates it if necessary. A new directory is durable at once. */
   #folder(path: string, what: string): Folder {
     let folder = this.#folders.get(path);
     if (folder === undefined) {

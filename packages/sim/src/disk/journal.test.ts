@@ -15,7 +15,7 @@ const STEPS = 60;
 
 const payloadOf = (index: number) => new TextEncoder().encode(`record ${index} `.padEnd(10 + (index % 40), "."));
 
-/** One server's journal over many lives; what was ever promised of it. */
+/** Runs one journal through many process restarts, and tracks the highest index that it has acknowledged. */
 class JournalRun {
   readonly #random: SeededRandom;
   readonly #kernel = new Kernel();
@@ -35,13 +35,13 @@ class JournalRun {
       const life = this.#life(n);
       this.#disk.failsWith = undefined;
       void this.#live(life).catch((error: unknown) => {
-        // A life that gives up is as good as dead.
+        // A process that gives up on a disk error counts as crashed.
         if (!(error instanceof FileError)) this.fault ??= String(error);
       });
       await this.#kernel.runUntil(this.#kernel.nowMs + this.#random.between(5, 200));
       life.end();
       if (this.#random.chance(0.4)) this.#disk.losePower();
-      // What the dead process had asked for is done before another starts.
+      // Lets the dead process's disk operations finish before the next process starts.
       await this.#kernel.runUntil(this.#kernel.nowMs + 50);
     }
     return this.fault;
@@ -60,7 +60,7 @@ class JournalRun {
     return life;
   }
 
-  /** Opens, looks at what is there, appends until it dies. */
+  /** Opens the journal, checks its contents, and appends until the process dies. */
   async #live(life: Life): Promise<void> {
     const journal = await openJournal({
       files: this.#files(this.#disk.files(life)),
@@ -87,7 +87,7 @@ class JournalRun {
     }
   }
 
-  /** What a life finds it will serve, so from then on that is promised too. */
+  /** A server serves the records that it finds at startup, so they count as acknowledged from then on. */
   async #check(journal: Journal): Promise<void> {
     if (journal.last < this.#promised)
       this.fault ??= `the journal ends at ${journal.last}; ${this.#promised} was promised`;

@@ -1,12 +1,12 @@
 /**
- * Virtual time. Everything that happens in a simulation is an event of this queue, or follows from one at once.
+ * Virtual time. Everything in a simulation is an event in this queue, or an immediate consequence of an event.
  *
- * 1. Events run in the order of their times, those of one time in the order in which they were asked for.
- * 2. After an event everything that it made ready runs, before the next event does: Node empties its queue of promise
- *    jobs before it runs what `process.nextTick` was given, and jobs that jobs add count. This holds as long as
- *    simulated code waits for nothing real: its clock, network, log and disks are all made of events.
- * 3. So a run follows from the seed alone. `digest` is over all events' times and labels; two runs of a seed have the
- *    same.
+ * 1. Events run in time order. Events with the same time run in the order in which they were scheduled.
+ * 2. All promise continuations that an event triggers run before the next event, because Node drains its microtask
+ *    queue before it runs a `process.nextTick` callback. This holds as long as simulated code awaits nothing real: its
+ *    clock, network, log and disks are all built on events.
+ * 3. The seed therefore determines the run. `digest` hashes the times and labels of all events, and is the same for two
+ *    runs of one seed.
  */
 import { hash } from "./random.ts";
 
@@ -14,11 +14,11 @@ export interface Event {
   readonly atMs: number;
   readonly order: number;
   readonly label: string;
-  /** Undefined once run or called off. */
+  /** Undefined once the event has run or was cancelled. */
   run: (() => void) | undefined;
 }
 
-/** Turns of the real event loop are needed for what watches the run from outside: signals, reports, test runners. */
+/** How often to yield to the real event loop, so that signals, progress reports and the test runner are served. */
 const EVENTS_PER_TURN = 2000;
 
 export class Kernel {
@@ -38,7 +38,7 @@ export class Kernel {
     return this.#digest;
   }
 
-  /** Events run so far. */
+  /** The number of events run so far. */
   get events(): number {
     return this.#events;
   }
@@ -54,7 +54,7 @@ export class Kernel {
     return this.at(this.#nowMs + ms, label, run);
   }
 
-  /** Runs until nothing is left before `untilMs`, or until `stop` says so. */
+  /** Runs all events up to `untilMs`, or until `stop` returns true. */
   async runUntil(untilMs: number, stop: () => boolean = () => false): Promise<void> {
     await settled();
     for (let event = this.#heap[0]; event !== undefined && event.atMs <= untilMs; event = this.#heap[0]) {
@@ -108,7 +108,7 @@ function isBefore(a: Event, b: Event): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }
 
-/** Resolves when no promise has anything left to do. */
+/** Resolves once the microtask queue is empty. */
 function settled(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }

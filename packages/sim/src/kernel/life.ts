@@ -1,12 +1,11 @@
 /**
- * One life of a process: from its start to its end or crash. What its code does to the world passes through here.
+ * One lifetime of a simulated process, from its start to its exit or crash. All its side effects pass through here.
  *
- * 1. Code of a life runs only in events of that life (`post`), so a life that is dead never runs again, one that is
- *    paused runs later, and a slow one late.
- * 2. Between two awaits nothing of a process can be seen from outside but its effects: what it sends, and what it
- *    writes. So dying at any await is dying before or after some effect, and `effect` counts them. A dead life's
- * effects
- *    are void: code that still runs in the same turn is a dead man's thought.
+ * 1. A process's code runs only in its own events (`post`). So a dead process never runs again, a paused process runs
+ *    when it resumes, and a slow process runs late.
+ * 2. Only a process's effects are visible from outside: its messages and its disk operations. A crash at any await is
+ *    therefore a crash before or after some effect, and `effect` counts them. Code may run on until the end of the
+ *    event in which its process died, but its effects are discarded.
  */
 import type { Clock, Logger } from "@steppe/model";
 import type { Event, Kernel } from "./kernel.ts";
@@ -15,11 +14,11 @@ import type { SeededRandom } from "./random.ts";
 /** Unix nanoseconds at which every simulation starts. */
 export const START_NS = Date.UTC(2026, 0, 1) * 1e6;
 
-/** How a process's clocks differ from true time. Stays with its machine over restarts. */
+/** How a process's clocks differ from true time. Belongs to the machine, so it survives restarts. */
 export interface Skew {
-  /** Of the wall clock, milliseconds; may change while it runs: a jump. */
+  /** The wall clock's offset. A clock jump changes it while the process runs. */
   wallMs: number;
-  /** How many of its own milliseconds pass in a true one. */
+  /** The clock's speed: local milliseconds per true millisecond. */
   readonly rate: number;
 }
 
@@ -43,7 +42,7 @@ export class Life {
   #pausedUntilMs = 0;
   #slowUntilMs = 0;
   #slowMs = 0;
-  /** Effects until it dies, counted from now; undefined: it does not. */
+  /** The number of effects until the process crashes. Undefined if no crash is scheduled. */
   #effectsLeft: number | undefined;
 
   constructor({ name, kernel, random, logger, skew }: LifeOptions) {
@@ -67,17 +66,17 @@ export class Life {
     return this.kernel.nowMs < this.#pausedUntilMs;
   }
 
-  /** When it runs again; in the past while it runs. */
+  /** When the pause ends. In the past if the process is not paused. */
   get resumesMs(): number {
     return this.#pausedUntilMs;
   }
 
-  /** When it last stood still, or was slow: until then its own deadlines may have passed unseen. */
+  /** The end of the last pause or slowdown. Until then, the process may have missed its own deadlines. */
   get lateUntilMs(): number {
     return Math.max(this.#pausedUntilMs, this.#slowUntilMs + this.#slowMs);
   }
 
-  /** Runs `run` in this life at that time, or when it runs again. */
+  /** Schedules `run` in this process at `atMs`, or when the process resumes if it is paused then. */
   post(atMs: number, label: string, run: () => void): Event {
     const late = atMs < this.#slowUntilMs ? this.#slowMs * this.random.fraction() : 0;
     return this.kernel.at(atMs + late, `${this.name} ${label}`, () => {
@@ -87,12 +86,12 @@ export class Life {
     });
   }
 
-  /** Stands still, timers and all, for so long. */
+  /** Freezes the process, including its timers, for `ms`. */
   pause(ms: number): void {
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.kernel.nowMs + ms);
   }
 
-  /** Whatever reaches it for so long does up to `byMs` later. */
+  /** For the next `ms`, delays each of the process's events by up to `byMs`. */
   slow(ms: number, byMs: number): void {
     this.#slowUntilMs = this.kernel.nowMs + ms;
     this.#slowMs = byMs;
@@ -102,13 +101,14 @@ export class Life {
     this.#skew.wallMs += wallMs;
   }
 
-  /** Dies at its `count`-th effect from now, before or after it. */
+  /** Makes the process crash just before or just after its `count`-th effect from now. */
   dieAtEffect(count: number): void {
     this.#effectsLeft = count;
   }
 
   /**
-   * To be called with each effect: performs it unless the life is over. False: it was not, or nobody will hear of it.
+   * Every side effect must pass through here. Calls `perform` unless the process is dead. Returns false if the process
+   * is dead or crashes at this effect, in which case the effect may still have been performed.
    */
   effect(perform: () => void): boolean {
     if (!this.#isAlive) return false;
@@ -124,7 +124,7 @@ export class Life {
     return true;
   }
 
-  /** Ends at once: a crash. */
+  /** Ends the process at once, as in a crash. */
   end(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
@@ -158,7 +158,7 @@ export class Life {
   }
 }
 
-/** Messages of one sender to one life that arrive in the order in which they were sent. */
+/** Delivers one sender's messages to one process, in the order in which they were sent. */
 export class Lane {
   readonly #life: Life;
   #lastMs = 0;

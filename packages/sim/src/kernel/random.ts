@@ -1,6 +1,6 @@
 import type { Random } from "@steppe/model";
 
-/** Numbers that follow from a seed. A child per purpose: drawing more for one purpose does not move the others. */
+/** Seeded random numbers. Use one child per purpose, so that extra draws for one purpose do not affect the others. */
 export interface SeededRandom extends Random {
   child(purpose: string): SeededRandom;
   /** Uniform in [from, to). */
@@ -8,7 +8,7 @@ export interface SeededRandom extends Random {
   /** Uniform whole number in [0, limit). */
   below(limit: number): number;
   chance(probability: number): boolean;
-  /** One of them; at least one must be there. */
+  /** Returns a random item. `items` must not be empty. */
   pick<T>(items: readonly T[]): T;
 }
 
@@ -16,7 +16,7 @@ export function seededRandom(seed: string): SeededRandom {
   let a = hash(seed, 0x811c9dc5);
   let b = hash(seed, 0x9e3779b9) | 1;
   const word = (): number => {
-    // Two counters, mixed: a period far beyond what any run draws.
+    // Mixing two generators gives a period far longer than any run needs.
     a = (a + 0x6d2b79f5) | 0;
     b = Math.imul(b, 0x2c9277b5) + 0x5f356495;
     let x = a ^ (b >>> 7);

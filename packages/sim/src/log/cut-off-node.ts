@@ -1,42 +1,42 @@
 /**
- * A NATS node that is cut off from the others of its cluster, and not from the process that is connected to it. It
- * takes nothing any more, and goes on answering questions about the logs out of what it had.
+ * A NATS node that is partitioned from its cluster, but not from its client. The node accepts no more records, and
+ * keeps responding to stream info requests from its stale state.
  */
 import { type LogIdentity, type LogReplica, type ReadLeases, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
 import type { LogStream, StreamTold } from "./stream.ts";
 
-/** What the node was when it was cut off. */
+/** The node's role when the partition began. */
 export type CutOffAs =
-  /** It takes itself for the leader until it notices that it hears from nobody. */
+  /** The node acts as leader until it notices that its followers are silent. */
   | "leader"
-  /** It waits for a leader, and then answers as one of several members that have none. */
+  /** The node is silent until its election timeout, and then reports that there is no leader. */
   | "follower"
-  /** It still leads one of two followers, which has just helped to elect the other. */
+  /** The node acts as leader and still hears one follower, but that follower has just elected the third node. */
   | "outvoted";
 
-/** NATS's own times. */
+/** NATS's real timeouts: for a leader to notice that it is isolated, and for an election. */
 const NOTICED_MS = [10_000, 20_000] as const;
 export const ELECTION_MS: readonly [number, number] = [4000, 9000];
 
 export interface CutOff {
   readonly as: CutOffAs;
-  /** Of the server that is connected to it, where the others start an election early. */
+  /** The read leases of the server on this node. Set only if the other servers start an early election. */
   readonly leases?: ReadLeases | undefined;
-  /** For so long, answers that its followers sent before the cut still arrive. */
+  /** How long responses that the followers sent before the partition keep arriving. */
   readonly lateMs: number;
 }
 
 export class CutOffNode {
   readonly place: string;
   readonly leases: ReadLeases | undefined;
-  /** Of the leader when it was cut off. */
+  /** The name of the leader when the partition began. */
   readonly #leader: string;
   readonly sinceMs: number;
   readonly #streams: readonly LogStream[];
   readonly #as: CutOffAs;
   readonly #heardUntilMs: number;
-  /** When it begins to answer that nobody leads. */
+  /** When the node begins to report that there is no leader. */
   readonly #leaderlessMs: number;
 
   constructor(
@@ -57,7 +57,7 @@ export class CutOffNode {
     this.#leaderlessMs = nowMs + random.between(...(as === "follower" ? ELECTION_MS : NOTICED_MS));
   }
 
-  /** Undefined: it says nothing. */
+  /** Returns the node's stale stream info, or undefined if the node does not respond. */
   about(log: LogIdentity, nowMs: number): StreamTold | undefined {
     const isLeaderless = nowMs >= this.#leaderlessMs;
     const stream = this.#streams.find(({ identity }) => sameLog(identity, log));

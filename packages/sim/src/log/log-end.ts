@@ -1,6 +1,4 @@
-/**
- * A process's end of one of its region's logs: `RegionLog` over the simulated network, as the JetStream log keeps it.
- */
+/** A process's client for one log: `RegionLog` over the simulated network, with the JetStream log's behaviour. */
 import {
   AppendError,
   LogGapError,
@@ -18,23 +16,22 @@ import { type LogRequests, REQUEST_TIMEOUT_MS, RETRY_MS } from "./requests.ts";
 import { snapshotsOf, wholeSnapshot } from "./snapshots.ts";
 import type { LogStream, StreamTold } from "./stream.ts";
 
-/** Small, so that large plans are split here too. */
+/** Small, so that the simulation also exercises the splitting of large plans. */
 const PAYLOAD_MAX = 64 * 1024;
-/** Records handed over at once. */
+/** The maximum number of records in one delivery. */
 const BATCH_MAX = 100;
-/** Between two looks at a log whose records seem to be gone, and at the longest until a sealed one is seen to be. */
+/** The delay before rechecking a log whose records seem to be gone. */
 const DOUBT_RETRY_MS = 200;
+/** The longest that a consumer takes to notice a sealed log. */
 const WATCH_MS = 2000;
-/** Between two looks for a region's log that is not there yet. */
+/** How often to poll for a log that does not exist yet. */
 const OPEN_RETRY_MS = 200;
 
 const CONNECTION = { kept: 1, mayBeLost: false };
 
 type Deliver = (records: readonly LogRecord[]) => void | Promise<void>;
 
-/**
- * The log of that identity, or the region's newest, which is made where there is none if `create`. Waits for a leader.
- */
+/** Opens the log `identity`, or the region's newest. With `create`, creates a missing first log. Waits for a leader. */
 export async function openLogEnd(requests: LogRequests, identity?: LogIdentity, create = false): Promise<LogEnd> {
   const { store, life } = requests;
   const find = () => {
@@ -57,10 +54,10 @@ export class LogEnd implements RegionLog {
   readonly payloadMax = PAYLOAD_MAX;
   readonly identity: LogIdentity;
   readonly #requests: LogRequests;
-  /** Of the stream that was opened. */
+  /** The creation stamp of the stream that was opened. */
   readonly #created: string;
   readonly #life: Life;
-  /** Aborts once it is known that another log has followed this one. */
+  /** Aborts once this log is known to have been replaced by a newer log. */
   readonly #replaced = new AbortController();
   readonly #leader: StreamLeader = new StreamLeader((nodes) => this.#holdsReadLeases(nodes));
   #needsReadLeases = true;
@@ -124,13 +121,13 @@ export class LogEnd implements RegionLog {
     return this.#leader.knowsEnd(told) ? Math.max(told.lastIndex, this.#highest) : undefined;
   }
 
-  /** As `lastIndex`, but whoever answers is believed: for a mutant. */
+  /** Like `lastIndex`, but trusts any NATS node that responds. Used only by a mutant. */
   async lastIndexByHearsay(signal?: AbortSignal): Promise<number> {
     const told = await this.#requests.persist(() => this.#requests.hearsay(this.identity, signal), signal);
     return Math.max(told?.lastIndex ?? 0, this.#highest);
   }
 
-  /** For a mutant. */
+  /** Used only by a mutant. */
   ignoreReadLeases(): void {
     this.#needsReadLeases = false;
   }
@@ -179,7 +176,10 @@ export class LogEnd implements RegionLog {
     this.#requests.close();
   }
 
-  /** Where the servers run NATS, leases expire only before an early election: otherwise, holding them is the worst case. */
+  /**
+   * An outside NATS has no read leases. In the servers' own NATS, their expiry is simulated only before an early
+   * election. At other times they count as held, which is the worst case.
+   */
   #holdsReadLeases(nodes: readonly string[]): boolean {
     if (!this.#needsReadLeases) return true;
     const { store } = this.#requests;
@@ -191,16 +191,13 @@ export class LogEnd implements RegionLog {
     this.#highest = Math.max(this.#highest, index);
   }
 
-  /**
-   * Asks for the log's state before reading on; how long to wait before that is asked again, milliseconds, if it must
-   * be.
-   */
+  /** Checks the stream before reading from `next`. Returns the milliseconds until a retry, or undefined to proceed. */
   async #begin(gap: GapDetector, next: number, stop: AbortSignal): Promise<number | undefined> {
     let told: StreamTold | undefined;
     try {
       told = await this.#requests.about(this.identity, stop);
     } catch {
-      // Nobody leads, or no answer came.
+      // The log has no leader, or the request timed out.
       return RETRY_MS;
     }
     if (told === undefined) gap.vanished();
@@ -209,7 +206,7 @@ export class LogEnd implements RegionLog {
     return gap.seemsWhole(state, next) ? undefined : DOUBT_RETRY_MS;
   }
 
-  /** The stream, as the leader has it when it is asked. */
+  /** Requests the stream's current state from the log's leader. */
   async #state(signal?: AbortSignal): Promise<StreamTold> {
     const told = await this.#requests.persist(async () => {
       const answer = await this.#requests.about(this.identity, signal);
@@ -227,16 +224,13 @@ export class LogEnd implements RegionLog {
   }
 }
 
-/**
- * One consumer: what it brings follows without a gap. Over when the connections broke, or the stream is not what it
- * was.
- */
+/** One consumer, which delivers records without gaps. Ends when the connection breaks or the stream is replaced. */
 class Session {
   readonly #requests: LogRequests;
   readonly #identity: LogIdentity;
   readonly #created: string;
   readonly #restarts: number;
-  /** What the record before the first has to be, where the log still has it. */
+  /** The mark of the last record applied before this session. If the log still has that index, the two must match. */
   #known: RecordMark | undefined;
 
   constructor(requests: LogRequests, identity: LogIdentity, created: string, known: RecordMark | undefined) {
@@ -248,8 +242,8 @@ class Session {
   }
 
   /**
-   * The next records after `at`, once there are some and the way is open; undefined when it is over, or the signal
-   * aborts.
+   * Resolves with the records after `at`, once some exist and the link is open. Resolves with undefined if the session
+   * ends or the signal aborts.
    */
   next(at: number, signal: AbortSignal): Promise<readonly LogRecord[] | undefined> {
     const { life, store, network } = this.#requests;
@@ -280,12 +274,12 @@ class Session {
         const isOver = stream === undefined;
         if (stream?.read(at, 1)?.length === 0 && this.#known === undefined) return;
         isOnItsWay = true;
-        // A broken connection is noticed at once, a silent stream only when somebody looks at it.
+        // A broken connection is noticed at once, but a sealed or replaced stream only at the next poll.
         const lateMs = isOver && store.restarts === this.#restarts ? life.random.between(0, WATCH_MS) : 0;
         network.send(store.place, life.name, CONNECTION, (atMs) =>
           life.post(atMs + lateMs + store.recordMs + this.#requests.slowMs() / 4, "log records", arrive),
         );
-        // A way that is cut brings nothing; the consumer is made again when it is open.
+        // A cut link delivers nothing, so the consumer retries until the link is open.
         if (!network.isOpen(store.place, life.name)) {
           life.kernel.after(RETRY_MS, `${life.name} consumer`, () => {
             isOnItsWay = false;
@@ -300,7 +294,7 @@ class Session {
     });
   }
 
-  /** What it reads; undefined when it cannot read on. */
+  /** The session's stream, or undefined if the session cannot continue. */
   #stream(): LogStream | undefined {
     const { store } = this.#requests;
     const stream = store.restarts === this.#restarts && !store.isDown ? store.find(this.#identity) : undefined;

@@ -3,7 +3,7 @@ import { markOf } from "@steppe/log/internal";
 import { type LogRequests, REQUEST_TIMEOUT_MS } from "./requests.ts";
 import { snapshotsOf } from "./snapshots.ts";
 
-/** A process's end of all logs of its region, over the simulated network. */
+/** A process's client for all logs of its region, over the simulated network. */
 export function openLogsEnd(requests: LogRequests): RegionLogs {
   const { store } = requests;
   const tell = <T>(read: () => T) => requests.tell(read, undefined, REQUEST_TIMEOUT_MS);

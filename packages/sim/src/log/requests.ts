@@ -1,4 +1,4 @@
-/** A process's requests to its region's NATS cluster, and how long it has not heard from it. */
+/** Sends a process's requests to its region's NATS cluster, and tracks how long the cluster has been silent. */
 import { AppendError, type LogIdentity } from "@steppe/log";
 import { majorityHeardMs } from "@steppe/log/internal";
 import { SteppeError } from "@steppe/model";
@@ -7,13 +7,13 @@ import type { Network } from "../network/network.ts";
 import type { LogStore } from "./store.ts";
 import type { StreamTold } from "./stream.ts";
 
-/** As in the JetStream log. */
+/** The same timeouts as in the JetStream log. */
 export const ACK_TIMEOUT_MS = 5000;
 export const REQUEST_TIMEOUT_MS = 2000;
 export const RETRY_MS = 100;
 const LEADER_SILENCE_MAX_MS = 10_000;
 
-/** Why a timer ends early. One for all: the default reason is a new exception with its stack trace. */
+/** A shared abort reason for timers. The default reason would create an exception with a stack trace each time. */
 const SETTLED = new Error("settled");
 
 const REQUEST = { kept: 0.5, mayBeLost: true };
@@ -28,11 +28,11 @@ export class LogRequests {
   readonly store: LogStore;
   readonly network: Network;
   readonly #closed = new AbortController();
-  /** What waits for an answer. */
+  /** The reject functions of the pending requests. */
   readonly #asked: Set<(error: Error) => void> = new Set();
   readonly #breakListeners: Set<(why: string) => void> = new Set();
   #heardMs: number;
-  /** As noticed so far. */
+  /** The number of connection breaks and leader changes that this process has noticed. */
   #breaks: number;
 
   constructor(life: Life, store: LogStore, network: Network) {
@@ -53,16 +53,16 @@ export class LogRequests {
     return this.#closed.signal;
   }
 
-  /** Calls `listener` when the connection broke, or another leader was elected; returns the way to stop that. */
+  /** Calls `listener` when the connection breaks or the leader changes. Returns a function that unsubscribes. */
   onBreak(listener: (why: string) => void): () => void {
     this.#breakListeners.add(listener);
     return () => this.#breakListeners.delete(listener);
   }
 
-  /** To be called before anything that comes from the cluster is heeded: a break is told before what follows it. */
+  /** Call before handling any message from NATS, so that a connection break is reported before later messages. */
   noticeBreak(): void {
     const breaks = this.store.breaksOf(this.life.name);
-    // At a node that is cut off, nothing is heard of the others.
+    // A client of a partitioned NATS node does not learn of elections among the other nodes.
     const isCutOff = this.store.cutOffNodeOf(this.life.name) !== undefined;
     if (breaks === this.#breaks || isCutOff || this.#closed.signal.aborted) return;
     this.#breaks = breaks;
@@ -85,7 +85,7 @@ export class LogRequests {
     for (const fail of [...this.#asked]) fail(new AppendError("unknown", "the log is closed"));
   }
 
-  /** One request to the leader; `act` happens there, when it arrives. */
+  /** Sends one request, by default to the log's leader. `act` runs when the request arrives, and gives the response. */
   ask<T extends Answer>(
     act: () => T,
     signal?: AbortSignal,
@@ -94,7 +94,7 @@ export class LogRequests {
   ): Promise<T> {
     const { life, network } = this;
     const { restarts } = this.store;
-    /** What was under way on a connection goes with it. */
+    /** Requests and responses in flight are lost when their connection breaks. */
     const isBroken = () => this.store.restarts !== restarts;
     return new Promise((resolve, reject) => {
       const done = new AbortController();
@@ -134,17 +134,14 @@ export class LogRequests {
     });
   }
 
-  /** What `read` finds there; rejects as it throws, and when there is no leader to tell. */
+  /** Runs `read` on the log's leader. Rejects if `read` throws, or if there is no leader to respond. */
   async tell<T>(read: () => T, signal?: AbortSignal, timeoutMs?: number): Promise<T> {
     const answer = await this.ask(() => (this.store.hasLeader ? told(read) : NOBODY), signal, timeoutMs);
     if (answer.kind === "error") throw answer.error;
     return answer.value as T;
   }
 
-  /**
-   * What the NATS node that this process is connected to says of a log, whatever that node knows; undefined when it is
-   * gone.
-   */
+  /** Requests stream info from this process's NATS node, which may be stale. Undefined if the log does not exist. */
   async hearsay(log: LogIdentity, signal?: AbortSignal): Promise<StreamTold | undefined> {
     const { store, life } = this;
     const node = store.cutOffNodeOf(life.name);
@@ -156,14 +153,14 @@ export class LogRequests {
     return (await this.ask(act, signal, REQUEST_TIMEOUT_MS, node.place)).value as StreamTold;
   }
 
-  /** The same from a leader, and nobody else. */
+  /** Like `hearsay`, but rejects a response that does not come from a leader. */
   async about(log: LogIdentity, signal?: AbortSignal): Promise<StreamTold | undefined> {
     const told = await this.hearsay(log, signal);
     if (told !== undefined && majorityHeardMs(told) === undefined) throw new Error("nobody leads the log");
     return told;
   }
 
-  /** Asks until the leader answers or the time of an append runs out. */
+  /** Retries until the leader responds, or until `ACK_TIMEOUT_MS` has passed. */
   state<T>(read: () => T, signal?: AbortSignal): Promise<T> {
     return this.persist(() => this.tell(read, signal), signal);
   }

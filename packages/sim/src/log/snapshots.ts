@@ -2,7 +2,7 @@ import type { LogIdentity, SnapshotData } from "@steppe/log";
 import type { SnapshotStore } from "@steppe/log/internal";
 import type { LogRequests } from "./requests.ts";
 
-/** Where the snapshots of a log are, as a process reaches them. */
+/** A process's client for the snapshot store of one log. */
 export function snapshotsOf(requests: LogRequests, log: LogIdentity): SnapshotStore {
   const { store } = requests;
   return {

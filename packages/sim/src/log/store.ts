@@ -1,6 +1,6 @@
 /**
- * What a region's NATS cluster keeps: its logs by epoch, and the snapshots of each. It may be down, without a leader,
- * or come back without what it had acknowledged. `log-end.ts` and `logs-end.ts` are a process's ends of it.
+ * A region's simulated NATS cluster: its logs by epoch, and their snapshots. The cluster can be down, lack a leader, or
+ * lose acknowledged records. `log-end.ts` and `logs-end.ts` are its clients.
  */
 import { type LogIdentity, sameLog } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
@@ -8,30 +8,30 @@ import type { Tip } from "../world/witness.ts";
 import { type CutOff, CutOffNode, copy } from "./cut-off-node.ts";
 import { LogStream, type StreamTold } from "./stream.ts";
 
-/** What becomes of an append that arrives. */
+/** The outcome of an append that reaches the cluster. */
 export type Fate =
-  /** Stored; `acknowledged` if the answer is sent. */
+  /** `acknowledged` is false if the acknowledgement is lost. */
   | { readonly kind: "stored"; readonly index: number; readonly acknowledged: boolean }
-  /** Refused for certain: no stream leader, or the log takes no more. */
+  /** Definitely not stored: the stream has no leader, or is sealed or missing. */
   | { readonly kind: "refused"; readonly sealed: boolean }
-  /** Nobody answers, and it is not stored, or much later. */
+  /** No response is sent. The record is lost, or is stored after the next election. */
   | { readonly kind: "dropped" };
 
-/** Faults of all logs of the region, while they last. */
+/** A temporary fault that affects all logs of the region. */
 export interface LogFault {
   /** No leader: nothing is stored. */
   readonly stalled?: boolean;
-  /** Of what is stored, how often no acknowledgement is sent. */
+  /** The probability that a stored record is not acknowledged. */
   readonly ackLoss?: number;
-  /** How often a record is stored twice, as when a client's library sends again. */
+  /** The probability that a record is stored twice, as when a client library retries. */
   readonly doubled?: number;
-  /** Milliseconds that an append and its acknowledgement take more, at most. */
+  /** The maximum extra delay of an append, and of its acknowledgement. */
   readonly slowMs?: number;
-  /** Readers get one record at a time, each after so long. */
+  /** Readers receive one record at a time, each after this delay. */
   readonly recordMs?: number;
-  /** Of what arrives while there is no leader, how much the one that is elected then turns out to have. */
+  /** The probability that an append that arrives during an election is stored by the new leader. */
   readonly keptByNext?: number;
-  /** Nothing can be read either, and no connection outlasts it. */
+  /** The cluster is down: reads and writes fail, and all connections break. */
   readonly down?: boolean;
 }
 
@@ -40,15 +40,15 @@ export interface KeptSnapshot {
   readonly data: Uint8Array;
 }
 
-/** Who sees what the logs hold. */
+/** Observes every new log and every stored record. */
 export interface LogJudge {
-  /** A record was stored behind `tip`. */
+  /** Called when a record is appended after `tip`. */
   stored(tip: Tip, index: number, payload: Uint8Array): Tip;
-  /** A log was made that begins with that snapshot. */
+  /** Called when a log is created, with the snapshot that it starts from. */
   begun(identity: LogIdentity, snapshot: Uint8Array | undefined): Tip;
 }
 
-/** All that the cluster's disks hold. */
+/** The full contents of the NATS cluster's disks. */
 export interface Backup {
   readonly streams: readonly LogStream[];
   readonly snapshots: ReadonlyMap<string, KeptSnapshot>;
@@ -56,7 +56,7 @@ export interface Backup {
 
 export class LogStore {
   readonly place: string;
-  /** The servers do not run it. */
+  /** Whether this is an outside NATS, which the servers do not run themselves. */
   readonly isOutside: boolean;
   readonly #random: SeededRandom;
   readonly #judge: LogJudge;
@@ -65,20 +65,20 @@ export class LogStore {
   /** Ascending by epoch. */
   #streams: LogStream[] = [];
   #snapshots: Map<string, KeptSnapshot> = new Map();
-  /** What a leader that went has taken and nobody knows of. */
+  /** Unacknowledged records that the next leader will store once it is elected. */
   #limbo: { readonly stream: LogStream; readonly payload: Uint8Array }[] = [];
   #made = 0;
   #restarts = 0;
   #breaks = 0;
   #elections = 0;
   #lagging = 0;
-  /** By the machine that is connected to it. */
+  /** The partitioned NATS nodes, by the name of the machine that is connected to each. */
   readonly #cutOff: Map<string, CutOffNode> = new Map();
-  /** Times that a machine went to another node. */
+  /** How many times each machine has reconnected to another NATS node. */
   readonly #moves: Map<string, number> = new Map();
-  /** It lost what it had acknowledged, and the region has not rebuilt its log yet. */
+  /** The log has lost acknowledged records, and the region has not rebuilt it yet. */
   isLost = false;
-  /** Epochs of logs that lost something. */
+  /** The epochs of the logs that have lost records. */
   readonly #lostEpochs: Set<number> = new Set();
 
   constructor(place: string, isOutside: boolean, random: SeededRandom, judge: LogJudge) {
@@ -97,12 +97,12 @@ export class LogStore {
     return this.#streams.at(-1);
   }
 
-  /** Times that every connection to it broke. */
+  /** How many times all connections to the cluster have broken. */
   get restarts(): number {
     return this.#restarts;
   }
 
-  /** Times that somebody else may have come to order the logs for that machine, restarts included. */
+  /** How many times the log's leader may have changed for this machine: elections, restarts and reconnections. */
   breaksOf(machine: string): number {
     return this.#breaks + (this.#moves.get(machine) ?? 0);
   }
@@ -145,7 +145,7 @@ export class LogStore {
     };
   }
 
-  /** What the leader says of a log; one that was just elected may not have taken in all that is committed. */
+  /** The leader's stream info. A newly elected leader may not have applied all committed records yet. */
   about(log: LogIdentity): StreamTold | undefined {
     const stream = this.find(log);
     if (stream === undefined) return undefined;
@@ -153,12 +153,12 @@ export class LogStore {
     return { ...stream.told(Math.max(stream.firstIndex - 1, stream.lastIndex - this.#lagging)), members };
   }
 
-  /** The node that a machine is connected to, while that is cut off from the others. */
+  /** The machine's NATS node, if that node is currently partitioned from the cluster. */
   cutOffNodeOf(machine: string): CutOffNode | undefined {
     return this.#cutOff.get(machine);
   }
 
-  /** The machine's node is cut off from now on, until the machine goes to another one. */
+  /** Partitions the machine's NATS node. The returned function reconnects the machine to another node. */
   cutOff(machine: string, how: CutOff, nowMs: number): () => void {
     const { streams } = this.backup();
     this.#cutOff.set(machine, new CutOffNode(`${this.place}-cut-off`, streams, this.leader, how, nowMs, this.#random));
@@ -169,7 +169,7 @@ export class LogStore {
     };
   }
 
-  /** For so long its leader tells of fewer records than there are. */
+  /** Makes the leader report `records` fewer records than it has, until the returned function is called. */
   lag(records: number): () => void {
     this.#lagging = records;
     return () => {
@@ -185,7 +185,7 @@ export class LogStore {
     return this.#streams.find(({ identity }) => sameLog(identity, log));
   }
 
-  /** False: there is one of that epoch. */
+  /** Returns false if a log of that epoch already exists. */
   create(identity: LogIdentity): boolean {
     if (this.#streams.some((stream) => stream.identity.epoch === identity.epoch)) return false;
     this.#made += 1;
@@ -208,7 +208,7 @@ export class LogStore {
     if (!this.hasLeader) return this.#leaderless(stream, payload);
     if (stream === undefined || stream.sealed) return { kind: "refused", sealed: stream !== undefined };
     this.#store(stream, payload);
-    // What it acknowledges comes behind all that it had to take in.
+    // A leader that acknowledges an append has caught up with all earlier records.
     this.#lagging = 0;
     const index = stream.lastIndex;
     if (faults.some(({ doubled }) => this.#random.chance(doubled ?? 0))) this.#store(stream, payload);
@@ -231,20 +231,20 @@ export class LogStore {
     return { streams: this.#streams.map((stream) => stream.copy()), snapshots: new Map(this.#snapshots) };
   }
 
-  /** Its disks hold that, and nothing else. */
+  /** Replaces all the cluster's data with the backup. */
   restore({ streams, snapshots }: Backup): void {
     this.#streams = streams.map((stream) => stream.copy());
     this.#snapshots = new Map(snapshots);
     this.#lost();
   }
 
-  /** The newest log ends at `last` from now on. */
+  /** Drops the newest log's records after index `last`. */
   loseTail(last: number): void {
     this.newest?.loseTail(last);
     this.#lost();
   }
 
-  /** The newest log is made again, empty, and all else is gone. */
+  /** Recreates the newest log empty, and drops all other logs and all snapshots. */
   loseRecords(): void {
     this.#made += 1;
     this.#streams = this.#streams.slice(-1).map((newest) => newest.emptied(String(this.#made)));

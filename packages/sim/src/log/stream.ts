@@ -1,9 +1,9 @@
-/** One log of a region, as JetStream keeps it: records by index. Knows nothing of processes, nor of faults. */
+/** One log of a region, as JetStream stores it: records by index. Independent of processes and faults. */
 import type { LogIdentity, LogRecord } from "@steppe/log";
 import type { ReplicationStatus } from "@steppe/log/internal";
 import type { Tip } from "../world/witness.ts";
 
-/** What an answer about a log says. */
+/** The response to a stream info request. */
 export interface StreamTold extends ReplicationStatus {
   readonly created: string;
   readonly sealed: boolean;
@@ -13,11 +13,11 @@ export interface StreamTold extends ReplicationStatus {
 
 export class LogStream {
   readonly identity: LogIdentity;
-  /** Another for each stream that is made, whatever its name. */
+  /** A unique creation stamp, which distinguishes a recreated stream from its predecessor of the same name. */
   readonly created: string;
-  /** It takes no more records. */
+  /** A sealed stream accepts no more records. */
   sealed = false;
-  /** What the log begins with, as the witness has it. */
+  /** The start of this log in the witness's tree of records. */
   readonly #origin: Tip;
   #records: { readonly payload: Uint8Array; readonly tip: Tip }[] = [];
   /** Index before the oldest record kept. */
@@ -38,12 +38,12 @@ export class LogStream {
     return this.#dropped + 1;
   }
 
-  /** All of it, as the witness has it. */
+  /** The end of this log in the witness's tree of records. */
   get tip(): Tip {
     return this.#records.at(-1)?.tip ?? this.#origin;
   }
 
-  /** All but its members, by one that knows of records up to `lastIndex`. */
+  /** The stream info, without `members`, as reported by a node that has the records up to `lastIndex`. */
   told(lastIndex: number): Omit<StreamTold, "members"> {
     const { created, sealed, firstIndex } = this;
     return { created, sealed, firstIndex, lastIndex, replicas: 3 };
@@ -71,12 +71,12 @@ export class LogStream {
     this.#dropped = index;
   }
 
-  /** Loses all records behind that index, of which one at least is kept. */
+  /** Drops all records after index `last`. The caller must leave at least one record. */
   loseTail(last: number): void {
     this.#records.length = last - this.#dropped;
   }
 
-  /** As it was when it was made, made again. */
+  /** Returns an empty stream with the same identity and a new creation stamp. */
   emptied(created: string): LogStream {
     return new LogStream(this.identity, created, this.#origin);
   }

@@ -1,6 +1,6 @@
 /**
- * A region's bus as NATS carries it: each process has one connection to the cluster; messages of one connection to one
- * other arrive in order, at most once, or never.
+ * A region's message bus, with the guarantees of NATS: each process has one connection to the cluster, and messages
+ * between two processes arrive in order and at most once.
  */
 import { BusError, type RegionBus } from "@steppe/log";
 import { Lane, type Life } from "../kernel/life.ts";
@@ -17,7 +17,7 @@ interface Subject {
   readonly servers: Set<Listener>;
 }
 
-/** Why a timer ends early. One for all: the default reason is a new exception with its stack trace. */
+/** A shared abort reason for timers. The default reason would create an exception with a stack trace each time. */
 const SETTLED = new Error("settled");
 
 const LOSSY = { kept: 0, mayBeLost: true };
@@ -89,7 +89,7 @@ export class BusHub {
     }
   }
 
-  /** From the cluster to everyone who listens and one of those who serve; false when there is nobody. */
+  /** Sends a message through the cluster to all subscribers of the subject, and to one of its responders. */
   #route(from: Life, name: string, payload: Uint8Array, answered: (payload: Uint8Array) => void): void {
     this.#network.send(from.name, this.place, LOSSY, (atMs) =>
       from.kernel.at(atMs, `${this.place} ${name}`, () =>

@@ -1,9 +1,9 @@
 /**
- * gRPC between processes: what `packages/regions` has in `Channel` and `createGrpcServer`, over the simulated network.
- * Messages pass through the real codecs; services, router, directory and node sessions on both sides are the real ones.
+ * Simulates `Channel` and `createGrpcServer` of `packages/regions`. The codecs, services, router, directory and node
+ * sessions on both sides are the real code.
  *
- * - A server that is dead refuses; a connection that breaks under a call fails it with `reached`; a server or way that
- *   falls silent is noticed by pings within 3 s, on both sides.
+ * A dead server refuses connections. If a connection breaks during a call, the call fails with `reached`. Pings detect
+ * a silent server or link within 3 s, on both sides.
  */
 import { type Call, type Logger, SteppeError } from "@steppe/model";
 import { MembershipDefinition, NodeAgentsDefinition } from "@steppe/proto";
@@ -30,7 +30,7 @@ import type { CallWatch } from "../checks/blocking.ts";
 import { Lane, type Life } from "../kernel/life.ts";
 import type { Network } from "./network.ts";
 
-/** As in `packages/regions`: a connection attempt, and pings, give up after so long. */
+/** The timeouts of connection attempts and pings, as in `packages/regions`. */
 const CONNECT_TIMEOUT_MS = 2000;
 const PINGED_OUT_MS = 3000;
 const SILENT_AFTER_MS = 1900;
@@ -61,7 +61,7 @@ export class GrpcNet {
     this.#network = network;
   }
 
-  /** What a server process listens with. */
+  /** Returns the function with which a server process starts its gRPC server. */
   listen(life: Life, address: string): (implementations: Implementations) => Promise<GrpcServer> {
     return async (implementations) => {
       const listener: Listener = { life, methods: servedMethods(implementations), open: new Map(), isClosing: false };
@@ -221,7 +221,7 @@ export class GrpcNet {
     }
   }
 
-  /** Brings the request to whoever listens; watches over the connection until the exchange has ended. */
+  /** Delivers the request to the server at `address`, and monitors the connection until the call ends. */
   #open(life: Life, address: string, exchange: Exchange, arrived: (listener: Listener) => void): void {
     const place = address.split(":")[0] as string;
     const connectBy = life.clock.monotonicMs() + CONNECT_TIMEOUT_MS;
@@ -237,7 +237,7 @@ export class GrpcNet {
             new TransportFailure("refused", `${address}: connection refused`, { reached: false, silent: true }),
           );
         }
-        // The connection is made by the machine, whether or not the process runs.
+        // The operating system accepts the connection even if the process is paused.
         exchange.connected = true;
         exchange.onEndOf(listener.life, () =>
           this.#refuse(
@@ -261,7 +261,7 @@ export class GrpcNet {
     );
   }
 
-  /** What pings tell of a way that is cut, or of a server that stands still. */
+  /** Simulates keepalive pings, which fail the call if the link is cut or the server is paused. */
   #watch(life: Life, place: string, address: string, exchange: Exchange, connectByMs: number): void {
     const look = (silentSinceMs: number) => {
       if (exchange.hasEnded) return;
@@ -295,16 +295,16 @@ export class GrpcNet {
   }
 }
 
-/** Why a timer ends early. One for all: the default reason is a new exception with its stack trace. */
+/** A shared abort reason for timers. The default reason would create an exception with a stack trace each time. */
 const SETTLED = new Error("settled");
 
-/** One call as its caller has it. */
+/** The client's side of one call. */
 class Exchange {
   readonly life: Life;
   connected = false;
   silentSinceMs: number;
   hasEnded = false;
-  /** Tells the server's side that nobody waits any more. */
+  /** Notifies the server's handler that the caller has stopped waiting. */
   onGone: () => void = () => undefined;
   readonly #signal: AbortSignal;
   readonly #reject: (error: unknown) => void;
@@ -359,13 +359,13 @@ class Exchange {
     this.gone();
   }
 
-  /** The server hears of it a moment later, in an event of its own. */
+  /** Cancels the call on the server, 1 ms later and in a separate event. */
   gone(): void {
     this.life.kernel.after(1, "the caller has gone", () => this.onGone());
   }
 }
 
-/** Messages of a stream that have arrived. */
+/** Buffers the received messages of a stream. */
 class Inbox {
   readonly #messages: Uint8Array[] = [];
   #wake: () => void = () => undefined;
@@ -387,7 +387,7 @@ class Inbox {
     this.#wake();
   }
 
-  /** Undefined at the end. */
+  /** Resolves with undefined at the end of the stream. */
   async next(): Promise<Uint8Array | undefined> {
     for (;;) {
       const message = this.#messages.shift();

@@ -1,25 +1,25 @@
 /**
- * Who can reach whom, and how long it takes. Places are named: machines, the NATS cluster of a region ("eu-nats").
+ * Connectivity and latency between named places: machines, and each region's NATS cluster ("eu-nats").
  *
- * What is sent over a cut way is lost or, half of the time, kept by the sender's machine and sent again when the way is
- * open, as TCP does: late messages are as much a fault as lost ones.
+ * A message over a cut link is either lost, or buffered and retransmitted when the link heals, as in TCP. Late messages
+ * are as much a fault as lost messages.
  */
 import type { Kernel } from "../kernel/kernel.ts";
 import type { SeededRandom } from "../kernel/random.ts";
 
 export interface Weather {
-  /** One way, in one region, milliseconds: from, to. */
+  /** The minimum and maximum one-way latency within a region. */
   readonly delayMs: readonly [number, number];
-  /** Between regions. */
+  /** The minimum and maximum one-way latency between regions. */
   readonly farMs: readonly [number, number];
 }
 
 export const FAIR: Weather = { delayMs: [0.1, 1.5], farMs: [20, 60] };
 
-/** Messages that are lost, doubled or held up, while it lasts. */
+/** A temporary fault that drops or delays messages. */
 export interface Disturbance {
   readonly loss: number;
-  /** Of messages that are held up, and for how long at most. */
+  /** The probability that a message is delayed, by up to `lateMs`. */
   readonly late: number;
   readonly lateMs: number;
 }
@@ -42,7 +42,7 @@ export class Network {
     this.#weather = weather;
   }
 
-  /** Cuts all ways that `way` names until the returned function is called. */
+  /** Cuts every link for which `way` returns true, until the returned function is called. */
   cut(way: Way): () => void {
     this.#cuts.add(way);
     return () => {
@@ -63,8 +63,8 @@ export class Network {
   }
 
   /**
-   * Calls `arrive` with the time of arrival, or never. `kept`: how often a message is kept while the way is cut, 1
-   * where bytes of a connection cannot be left out. `mayBeLost`: messages that nobody sends again.
+   * Calls `arrive` with the arrival time, unless the message is lost. `kept` is the probability that a message over a
+   * cut link is retransmitted later: 1 for a reliable connection. `mayBeLost` lets a `Disturbance` drop the message.
    */
   send(from: string, to: string, kind: { kept: number; mayBeLost: boolean }, arrive: (atMs: number) => void): void {
     if (!this.isOpen(from, to)) {

@@ -1,4 +1,4 @@
-// The copy that one region keeps of another, and its judge.
+// Runs one region's read replica of another region, and checks it (the `copy` check).
 
 import { ReadReplica } from "@steppe/federation";
 import { createServerClient } from "@steppe/regions";
@@ -10,12 +10,12 @@ const LOOK_MS = 100;
 
 export class Follower {
   readonly life: Life;
-  /** The last moment, in virtual milliseconds, at which the copy lacked what had been served half a second before. */
+  /** The last virtual time at which the read replica lagged more than half a second behind its region. */
   behindAtMs = 0;
   readonly #world: World;
   readonly #followed: Region;
   readonly #copy: ReadReplica;
-  /** What the region had served at the last looks, the oldest first. */
+  /** The followed region's highest served index at each of the last five polls, oldest first. */
   readonly #served: number[] = [0, 0, 0, 0, 0];
   #index = 0;
 
@@ -48,7 +48,7 @@ export class Follower {
     this.#look();
   }
 
-  /** Once all is calm. */
+  /** Checks that the read replica has caught up. Called once the run has settled. */
   judge(): void {
     if (this.#world.kernel.nowMs - this.behindAtMs < 1000) this.#fail(`stays behind, at ${this.#index}`);
   }
@@ -72,7 +72,7 @@ export class Follower {
   }
 }
 
-/** Each region follows the other one. Copies are fed from disks, which only servers with a journal have here. */
+/** Each of the two regions follows the other. Read replicas are fed from disk, so the servers need journals. */
 export function startFollowers(world: World): Follower[] {
   const [one, other] = world.regions;
   if (one === undefined || other === undefined || world.options.server.durability !== "journal") return [];

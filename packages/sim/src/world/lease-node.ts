@@ -1,9 +1,9 @@
-// A node that runs the tasks of a singleton, under the node agent's own `AllocationLease`.
+// A node that runs the tasks of a singleton, under the node agent's real `AllocationLease`.
 //
-// 1. A task is a process of its own. It outlives a crash or a pause of the agent, and may ignore its kill signal.
-// 2. A watchdog kills it at the deadline of the last grant, by the node's clock, with or without the agent.
-// 3. `TaskRun` is what really happened to it, whatever the agent or the servers believe. It spans the restarts of a
-//    task that crashes.
+// 1. A task is a separate process. It outlives a crash or a pause of the agent, and may ignore its kill signal.
+// 2. A watchdog kills the task at the deadline of the last grant, by the node's clock, even if the agent is dead.
+// 3. `TaskRun` records what really happened to the task, whatever the agent or the servers believe. One `TaskRun` spans
+//    all restarts of a crashing task.
 import { AllocationLease, type LeaseGrant } from "@steppe/client";
 import { decideChanges, JobCache } from "@steppe/client/internal";
 import { FENCING_DRIVERS, MILLISECOND, STOPPED_BY_NODE } from "@steppe/model";
@@ -12,35 +12,35 @@ import type { Event } from "../kernel/kernel.ts";
 import type { Life } from "../kernel/life.ts";
 import { type Connection, ReportingNode, Task } from "./task-node.ts";
 
-/** Times are true ones. */
+/** All times are the simulator's true time, not a machine's clock. */
 export interface TaskRun {
   readonly region: string;
   readonly node: string;
   readonly allocId: string;
-  /** Of the allocation. */
+  /** The allocation's name. */
   readonly name: string;
   readonly group: string;
   readonly job: Job;
-  /** 0 if it was started without a lease. */
+  /** The lease's epoch, or 0 if the task was started without a lease. */
   readonly epoch: number;
   readonly startMs: number;
-  /** It has had its kill signal. */
+  /** The task has received its kill signal. */
   isStopping: boolean;
-  /** Infinite while it runs. */
+  /** Infinite while the task runs. */
   endMs: number;
   /** A batch task that ran to its end. */
   hasCompleted: boolean;
-  /** An operator has asked for its replacement. */
+  /** An operator has requested the allocation's replacement, with `alloc stop`. */
   isReplaced?: true;
 }
 
 const TICK_MS = 500;
 const KILLED = [TaskEvent.create({ Type: "Killed" })];
-/** The servers replace such an allocation. */
+/** The events of a task that its node stopped on its own initiative. The servers replace its allocation. */
 const KILLED_BY_NODE = [TaskEvent.create({ Type: "Killing", KillReason: STOPPED_BY_NODE }), ...KILLED];
 
 export class LeaseNode extends ReportingNode {
-  /** As on a disk, they outlast the process. */
+  /** The allocations survive a restart of the agent, as if stored on disk. */
   readonly #allocations: Map<string, Allocation> = new Map();
 
   override losePower(forMs: number, replaced = false): void {
@@ -77,7 +77,7 @@ export class LeaseNode extends ReportingNode {
 }
 
 class Allocation {
-  /** What the agent reports. */
+  /** The task's state as the agent reports it. */
   readonly task: Task;
   readonly #node: LeaseNode;
   readonly #assigned: AssignedAllocation;
@@ -86,7 +86,7 @@ class Allocation {
   #run: TaskRun | undefined;
   #watchdog: Event | undefined;
   #isStopped = false;
-  /** By the servers. */
+  /** Whether the servers still want the allocation to run. */
   #isWanted = true;
 
   constructor(node: LeaseNode, assigned: AssignedAllocation, job: Job) {
@@ -95,7 +95,7 @@ class Allocation {
     this.#assigned = assigned;
   }
 
-  /** To a new life of the agent. */
+  /** Attaches the allocation to the current agent process: at its creation, and after each restart of the agent. */
   attach(life: Life, connection: Connection): void {
     const { pool, identity: Node } = connection;
     const parts = this.#node.world.parts.allocationLease({
@@ -125,7 +125,7 @@ class Allocation {
     this.reconcile();
   }
 
-  /** The process ends, if it runs. */
+  /** Ends the task's process, if it is running. */
   exit(how: string): void {
     const run = this.#run;
     if (run === undefined || !isRunning(run)) return;

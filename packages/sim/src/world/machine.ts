@@ -1,4 +1,4 @@
-// What processes run on: it outlives them, starts them again when they end, and keeps their clocks' faults.
+// Simulated machines. A machine outlives its process, restarts it when it ends, and keeps its clock skew.
 
 import {
   type AgentConfig,
@@ -36,10 +36,10 @@ type RegionDeps = Parameters<typeof selectAndFollowLog>[0];
 
 export type MachineKind = "server" | "worker" | "node";
 
-/** How long a supervisor waits before it starts a process that ended by itself, milliseconds. */
+/** How long the supervisor waits before it restarts a process that has exited. */
 const RESTART_MS = [300, 1500] as const;
 
-/** Short times, so that a run of a minute sees what takes minutes elsewhere. */
+/** Shortened timeouts, so that a one-minute run covers behaviour that takes minutes in production. */
 const TIMES = {
   heartbeatGraceMs: 2000,
   minHeartbeatTtlMs: 2000,
@@ -54,9 +54,9 @@ export abstract class Machine {
   readonly world: World;
   readonly skew: Skew;
   readonly random: SeededRandom;
-  /** Epoch of the log that it opened last. */
+  /** The epoch of the log that this machine opened last. */
   follows = 0;
-  /** Of the program that is installed. */
+  /** The log version of the installed release. */
   logVersion: number = LOG_VERSION;
   wasUpgraded = false;
   abstract readonly kind: MachineKind;
@@ -97,7 +97,7 @@ export abstract class Machine {
     });
   }
 
-  /** Ends at once; starts again after `forMs`, unless somebody starts it before. */
+  /** Kills the process, and restarts it after `forMs` unless `start` is called earlier. */
   crash(forMs: number): void {
     this.world.tell(`${this.name} crashes`);
     this.#isDown = true;
@@ -116,7 +116,7 @@ export abstract class Machine {
     this.crash(forMs);
   }
 
-  /** A process that has no log to read, or no disk to write to, ends itself, to be tried again. */
+  /** A process that cannot reach the log or write to its disk exits and is restarted. Other errors are fatal. */
   #cannotStart(life: Life, error: unknown): void {
     const isNoLog = error instanceof SteppeError && error.code === "no-quorum";
     if (!isNoLog && !(error instanceof FileError)) this.fatal(life, error);
@@ -126,7 +126,7 @@ export abstract class Machine {
     }
   }
 
-  /** The process ends itself, as it should on an error that it cannot go on with. */
+  /** Exits the process on an unrecoverable error. Fails the run unless `mayEndOn` allows that error. */
   protected fatal(life: Life, error: unknown): void {
     if (!life.isAlive) return;
     this.world.tell(`${this.name} cannot go on: ${messageOf(error)}`);
@@ -134,12 +134,12 @@ export abstract class Machine {
     life.end();
   }
 
-  /** One that fell behind a cut of the log starts again from the snapshot; one that is too old must stop. */
+  /** A process may exit if the log lacks records that it needs (it restarts from a snapshot), or if it is too old. */
   protected mayEndOn(error: unknown): boolean {
     return error instanceof LogGapError || error instanceof TooOldError;
   }
 
-  /** Resolves when started. */
+  /** Starts the machine's program. */
   protected abstract run(life: Life): Promise<void>;
 
   protected onEnd(): void {}
@@ -155,7 +155,7 @@ export abstract class Machine {
   }
 }
 
-/** A record that a machine holds. */
+/** The position of a log record that a machine holds. */
 interface Held {
   readonly epoch: number;
   readonly index: number;
@@ -164,9 +164,9 @@ interface Held {
 export class ServerMachine extends Machine {
   readonly kind = "server";
   readonly disk: SimDisk;
-  /** The one that was started last, also while it closes. */
+  /** The most recently started server. Stays set while that server shuts down. */
   server: Server | undefined;
-  /** The last record that it applied and has on its disk, durably, if it keeps a journal. */
+  /** The last record that the server has applied and, if it has a journal, synced to disk. */
   #held: Held | undefined;
   #keeper: ServerKeeper | undefined;
 
@@ -183,13 +183,13 @@ export class ServerMachine extends Machine {
     return this.#held;
   }
 
-  /** It serves: what it follows is settled. */
+  /** Whether the server has chosen its log and is serving requests. */
   get serves(): boolean {
     return this.life !== undefined && this.#keeper?.server !== undefined;
   }
 
   override start(): void {
-    // What a dead process asked of the disk is done before another starts.
+    // A dead process's pending disk operations finish before the next process starts.
     const busyMs = this.disk.busyUntilMs - this.world.kernel.nowMs;
     if (busyMs < 0) super.start();
     else this.world.kernel.after(busyMs + 1, `${this.name} start`, () => this.start());
@@ -300,7 +300,7 @@ export class WorkerMachine extends Machine {
   }
 }
 
-/** A node whose tasks run in name only; its session with the servers is the real one. */
+/** A node that only pretends to run tasks. Its session with the servers is the real code. */
 export class NodeMachine extends Machine {
   readonly kind = "node";
   nodeId = "";
@@ -326,14 +326,15 @@ export class NodeMachine extends Machine {
 }
 
 /**
- * A worker compares nothing before it follows a log: one that lost records may bring it others than its snapshot has.
- * It serves nobody, and what it plans is checked against the log.
+ * Whether this is a worker on a log that has lost records, which exempts it from the digest check. A worker does not
+ * verify a log before following it, so it may diverge. That is harmless: a worker serves no reads, and its plans are
+ * checked when they are applied.
  */
 export function isAstray({ kind, follows, region }: Machine): boolean {
   return kind === "worker" && region.logs.hasLost(follows);
 }
 
-/** Of a process that trusts the log alone. */
+/** Connects a process that has no journal, and so relies on the log alone. */
 async function trusted(machine: Machine, life: Life): Promise<RegionConnection> {
   const { region, world } = machine;
   const requests = new LogRequests(life, region.logs, world.network);
@@ -347,7 +348,7 @@ async function trusted(machine: Machine, life: Life): Promise<RegionConnection> 
   };
 }
 
-/** Of a server that keeps a journal. */
+/** Connects a server that keeps a journal. */
 async function journaled(machine: ServerMachine, life: Life, deps: RegionDeps): Promise<RegionConnection> {
   const { region, world } = machine;
   const { parts, network } = world;
@@ -369,7 +370,7 @@ async function journaled(machine: ServerMachine, life: Life, deps: RegionDeps): 
   }));
 }
 
-/** Secret of the first management token. Servers show it to other regions, and clients unless they try another one. */
+/** The secret of the bootstrap management token. Also the servers' replication token and the clients' default. */
 export const MANAGEMENT = "6f1d2c3b-4a59-4e68-8f77-9a0b1c2d3e4f";
 
 export const UNPACKED: Compression = {
@@ -406,9 +407,7 @@ function messageOf(error: unknown): string {
 
 type Deliver = Parameters<ReplicatedLog["tail"]>[1];
 
-/**
- * The log as a replica reads it; `told` is called with the last index of each delivery once that is applied and kept.
- */
+/** Wraps the log, to call `told` with the last index of each batch once the batch is applied and persisted. */
 function keptLog(real: ReplicatedLog, told: (index: number) => void): ReplicatedLog {
   const watched =
     (deliver: Deliver): Deliver =>

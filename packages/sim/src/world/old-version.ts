@@ -1,14 +1,14 @@
-// Released versions, modelled around today's code: what they announce, what they stop at, and what they skip.
+// Emulates older releases by wrapping the current code: they announce their version, and stop at or skip newer data.
 import { SUBJECTS } from "@steppe/control";
 import type { RegionBus } from "@steppe/log";
 import { BrokerDequeueRequest, type Command, MemberList } from "@steppe/proto";
 import { encodeSnapshot, LOG_VERSION, SnapshotRecords, type State } from "@steppe/state";
 import type { Parts } from "./parts.ts";
 
-/** The process stops, as it should, at something that its version does not know. */
+/** The expected error with which an old release stops at data that it does not understand. */
 export class TooOldError extends Error {}
 
-/** Unlike the release, version 1 knows access rules here: every simulated region uses them. */
+/** Unlike the real release, the emulated version 1 supports ACLs, because every simulated region uses them. */
 export function applyAs(version: number, apply: Parts["apply"]): Parts["apply"] {
   if (version === LOG_VERSION) return apply;
   let loaded: State | undefined;
@@ -23,7 +23,7 @@ export function applyAs(version: number, apply: Parts["apply"]): Parts["apply"] 
   };
 }
 
-/** What that version would have made of the snapshot that this state came from. */
+/** Emulates how `version` would have loaded a snapshot of this state: it rejects or drops unknown data. */
 function loadAs(version: number, state: State): void {
   for (const { Kind } of new SnapshotRecords().read(Buffer.concat([...encodeSnapshot(state)]))) {
     if (Kind?.$case === "Header" && Kind.value.Format > 1) throw new TooOldError("the snapshot has an unknown format");

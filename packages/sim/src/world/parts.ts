@@ -8,8 +8,8 @@ import type { Life } from "../kernel/life.ts";
 import type { LogEnd } from "../log/log-end.ts";
 
 /**
- * Where a process's parts come from. The simulator runs the real ones; its own tests put broken ones in their place, to
- * see that the checkers notice.
+ * The replaceable parts of a process. The simulator runs the real parts; its own tests substitute broken parts, to
+ * verify that the checks catch them.
  */
 export interface Parts {
   readonly apply: typeof apply;
@@ -17,13 +17,13 @@ export interface Parts {
   readonly leaseRules: LeaseRules;
   clock(real: Clock, life: Life): Clock;
   log(real: LogEnd, life: Life): RegionLog;
-  /** Of servers that keep a journal. */
+  /** Applies only to servers that keep a journal. */
   files(real: Files, life: Life): Files;
-  /** Of servers that keep a journal. */
+  /** Applies only to servers that keep a journal. */
   bus(real: RegionBus, life: Life): RegionBus;
-  /** What a server serves over gRPC. */
+  /** Wraps a server's gRPC services. */
   serve(real: Implementations, life: Life): Implementations;
-  /** What a node gives to an allocation's lease. */
+  /** Wraps the dependencies that a node passes to `AllocationLease`. */
   allocationLease(real: AllocationLeaseDeps): AllocationLeaseDeps;
 }
 

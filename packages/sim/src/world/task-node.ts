@@ -38,9 +38,9 @@ export const FLAWS = ["crashes", "crashes late", "fails checks"] as const;
 export type Flaw = (typeof FLAWS)[number];
 
 const TICK_MS = 200;
-/** A task that crashes late lasts for this share of `min_healthy_time`. */
+/** A task that crashes late runs for this fraction of `min_healthy_time`. */
 const LATE = 0.5;
-/** By then a node that has connected runs the tasks that waited for it, and they are healthy. */
+/** How long after connecting a node needs to start its waiting tasks, and for them to become healthy. */
 const FIRST_STARTS_MS = 5000;
 
 /** A node that reports its allocations through the node agent's own session. */
@@ -70,7 +70,7 @@ export interface Connection {
 }
 
 export class TaskNode extends ReportingNode {
-  /** By allocation. As on a disk, they outlast the process. */
+  /** By allocation ID. The tasks' state survives a restart of the agent, as if stored on disk. */
   readonly tasks: Map<string, Task> = new Map();
 
   override losePower(forMs: number, replaced = false): void {
@@ -83,7 +83,7 @@ export class TaskNode extends ReportingNode {
     const { clock } = life;
     const { outbox, listen } = this.connect(life);
     const jobs = new JobCache();
-    // Tasks that died with the machine wait for the servers' list.
+    // Tasks that died with the machine restart only once the servers have sent the node's allocations.
     let isConfirmed = false;
     let lookOlderUntilMs = 0;
     const received = (message: NodeAllocations) => {
@@ -96,10 +96,11 @@ export class TaskNode extends ReportingNode {
       for (const id of forget) tasks.delete(id);
       for (const id of report) tasks.get(id)?.tellAgain();
       isConfirmed = true;
-      // A task that waited for its node to connect is dated by that node's clock alone, which may be behind.
+      // A task that waited for its node to connect is dated by the node's clock alone. If that clock is behind, the
+      // task looks older than it is, so the checks let it count as healthy early.
       if (message.Full && world.options.skewMs > TICK_MS) lookOlderUntilMs = world.kernel.nowMs + FIRST_STARTS_MS;
     };
-    // The servers hear the node again before it can tell them which tasks died with it.
+    // The servers get heartbeats again before the node reports its dead tasks, so those tasks briefly seem alive.
     for (const task of tasks.values()) task.note(world.kernel.nowMs, true, false);
     listen(received);
     for (;;) {
@@ -119,11 +120,11 @@ export class TaskNode extends ReportingNode {
 }
 
 export class Task {
-  /** It runs and its checks pass. */
+  /** The task is running and its checks pass. */
   isPassing = false;
-  /** It is passing, and has run for `min_healthy_time` since its last start. */
+  /** The task is passing, and has run for `min_healthy_time` since its last start. */
   isHealthy = false;
-  /** The last true time at which it was so, or at which the servers had yet to hear that it no longer was. */
+  /** The last true times at which the task was passing or healthy, or at which the servers could still believe so. */
   passingAtMs: number = Number.NEGATIVE_INFINITY;
   healthyAtMs: number = Number.NEGATIVE_INFINITY;
   #assigned: AssignedAllocation;
@@ -189,7 +190,7 @@ export class Task {
   }
 
   losePower(): void {
-    // Nothing will tell the servers that it did not last for `min_healthy_time`.
+    // The servers will count a passing task as healthy, since no report says that it died before `min_healthy_time`.
     if (this.isPassing || this.passingAtMs === this.#notedMs) this.healthyAtMs = this.passingAtMs;
     if (!this.terminal) this.#leave({ State: "pending" });
     this.tellAgain();
@@ -217,7 +218,7 @@ export class Task {
     this.#verdict ??= this.#judge(life);
   }
 
-  /** What the servers have not been told yet. */
+  /** Returns the task's status update, or undefined if nothing has changed since the last call. */
   news(): AllocationUpdate | undefined {
     const { ID, DeploymentID } = this.#assigned;
     const update = {

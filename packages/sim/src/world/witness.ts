@@ -1,9 +1,9 @@
 /**
- * Sees every record of a region's logs at the moment at which it is stored, and judges what must hold after each: the
- * replicas are compared with what it computes, and what took effect is counted here.
+ * Applies each record of a region's logs as soon as it is stored, and checks the invariants. The witness's state is the
+ * reference for all replicas, and the witness records which writes took effect.
  *
- * A log that loses records and takes others in their place branches, and one that is rebuilt goes on from some branch.
- * So what was seen is a tree; `state`, `effects` and `launches` are of the branch that took a record last.
+ * A log branches when it loses records and stores others in their place, and a rebuilt log continues some branch. So
+ * the records form a tree. `state`, `effects` and `launches` belong to the branch that was appended to last.
  */
 import type { LogIdentity } from "@steppe/log";
 import { type Command, Entry, type Outcome } from "@steppe/proto";
@@ -13,7 +13,7 @@ import type { LogJudge } from "../log/store.ts";
 import type { Machine } from "./machine.ts";
 import type { Parts } from "./parts.ts";
 
-/** A registration or deregistration that took effect. */
+/** A job registration that took effect. */
 export interface Effect {
   readonly index: number;
   readonly mark: string;
@@ -21,47 +21,47 @@ export interface Effect {
 
 export interface Launch {
   readonly job: string;
-  /** Of the tick, unix nanoseconds. */
+  /** The scheduled time, in Unix nanoseconds. */
   readonly tickNs: number;
   readonly child: string;
 }
 
-/** All records up to one. */
+/** A node in the tree of records. Stands for the whole branch up to `index`. */
 export interface Tip {
   readonly index: number;
   readonly before: Tip | undefined;
-  /** What leads from the state before it to its own. */
+  /** The record or snapshot that produces this node's state. */
   readonly step: { readonly payload: Uint8Array } | { readonly snapshot: Uint8Array | undefined };
   readonly effects: readonly Effect[];
   readonly launches: readonly Launch[];
-  /** No replica can take it: a leader wrote it that knows another branch. */
+  /** No replica can apply this record, because it or an earlier record was written by a leader on another branch. */
   readonly isDead?: boolean;
 }
 
 type Fail = (check: string, text: string) => void;
 
-/** Entries without a plan seldom break a rule of the scheduler: one in so many is judged. */
+/** Entries without a plan rarely break a scheduler invariant, so only one in this many is checked. */
 const UNPLANNED = 16;
 const EMPTY_DIGEST = new State().digest.value;
 
 export class Witness implements LogJudge {
   readonly #apply: Parts["apply"];
   readonly #fail: Fail;
-  /** Whether the log lost what it had, and was not rebuilt yet. */
+  /** Whether the log has lost records and has not been rebuilt yet. */
   readonly #isLost: () => boolean;
-  /** Of all branches, by index. */
+  /** The state digests of all branches, by log index. */
   readonly #digests: Map<number, Set<number>> = new Map();
-  /** The last with a digest. */
+  /** The newest tip with each state digest. */
   readonly #byDigest: Map<number, Tip> = new Map();
-  /** By digest: before the log version is raised, it says nothing of keys and ciphertext. */
+  /** The hashes of keys and variables, by state digest, which omits secrets until the log version is raised. */
   readonly #secrets: Map<number, string> = new Map();
   #state: State = new State();
   #tip: Tip | undefined;
   #effects: Effect[] = [];
   #launches: Launch[] = [];
-  /** Largest index that a server applied and kept. */
+  /** The highest index that any server has applied and persisted. */
   #served = 0;
-  /** Logs that were made after the first. */
+  /** How many times the log was rebuilt from a snapshot. */
   rebuilds = 0;
 
   constructor(apply: Parts["apply"], fail: Fail, isLost: () => boolean) {
@@ -111,12 +111,12 @@ export class Witness implements LogJudge {
     this.show(before);
     const entry = Entry.decode(payload);
     const { lease } = this.#state;
-    // As they were sent, in case `apply` is a broken one.
+    // Reads the commands before applying them, because a mutant `apply` may change them.
     const asSent = entry.Commands.map(sentOf);
     const applied = this.#applied(index, entry);
     if (applied === undefined) return dead;
     const { outcomes } = applied;
-    // One that came in pieces is whole only now.
+    // A command that was split into chunks is complete only after `apply`.
     const whole = applied.entry.Commands.map(sentOf);
     const sent = asSent.map((command, i) => (command.kind === "CommandPiece" ? (whole[i] ?? command) : command));
     const claims = sent.some(({ kind }) => kind === "ClaimLease" || kind === "ReleaseLease");
@@ -128,6 +128,7 @@ export class Witness implements LogJudge {
       if (command.mark !== undefined) effects.push({ index, mark: command.mark });
       const launch = this.#launchOf(command, outcome);
       if (launch !== undefined) launches.push(launch);
+      // An entry that claims or releases the lease changes the term midway, so `lease` may not apply to the command.
       if (!claims) this.#checkTerm(index, command, lease, this.#state.time);
     }
     this.#effects.push(...effects);
@@ -139,7 +140,7 @@ export class Witness implements LogJudge {
     return tip;
   }
 
-  /** Turns to a branch. */
+  /** Switches to the branch that ends at `shown`, and replays its state. */
   show(shown: Tip | undefined): void {
     let tip = shown;
     while (tip?.isDead) tip = tip.before;
@@ -158,18 +159,18 @@ export class Witness implements LogJudge {
     }
   }
 
-  /** The region was wiped. */
+  /** Resets the witness after its region was wiped. */
   forget(): void {
     this.show({ index: 0, before: undefined, step: { snapshot: undefined }, effects: [], launches: [] });
     this.#served = 0;
   }
 
-  /** A server's replica has applied and kept that entry. */
+  /** Called when a server's replica has applied and persisted the entry at `index`. */
   served(index: number): void {
     this.#served = Math.max(this.#served, index);
   }
 
-  /** A replica has applied that entry. */
+  /** Checks a replica's digest after it has applied the entry at `index`. */
   compare({ name }: Pick<Machine, "name">, index: number, digest: number): void {
     const expected = this.#digests.get(index);
     if (expected !== undefined && !expected.has(digest)) {
@@ -186,13 +187,13 @@ export class Witness implements LogJudge {
     this.#fail("secrets", `${name} has other keys or variables at index ${state.index} than the log gives`);
   }
 
-  /** Undefined when no replica can apply it. */
+  /** Applies the entry. Returns undefined on a digest mismatch after a log loss, when no replica can apply it. */
   #applied(index: number, entry: Entry): ReturnType<Parts["apply"]> | undefined {
     try {
       return this.#apply(this.#state, index, entry);
     } catch (error) {
       if (!(error instanceof DigestMismatchError && this.#isLost())) throw error;
-      // It may have left half an entry behind.
+      // The entry may be half applied, so the next `show` must rebuild the state.
       this.#tip = undefined;
       return undefined;
     }
@@ -224,7 +225,7 @@ export class Witness implements LogJudge {
     return launch;
   }
 
-  /** What a leader may do only while it leads. */
+  /** A command that carries a term may take effect only while the lease of that term is valid. */
   #checkTerm(index: number, { kind, term }: Sent, lease: State["lease"], timeNs: number): void {
     if (term === 0 || (lease?.Term === term && lease.Expires > timeNs)) return;
     this.#fail("lease", `entry ${index} did ${kind} for term ${term}, when the lease was of term ${lease?.Term}`);
@@ -235,12 +236,12 @@ function secretsOf({ rootKeys, variables }: State): string {
   return `${rootKeys.byId.digest} ${variables.byKey.digest}`;
 }
 
-/** What is judged of a command. */
+/** The fields of a command that the checks need. */
 interface Sent {
   readonly kind: string | undefined;
   readonly term: number;
   readonly mark: string | undefined;
-  /** Of a launch that nobody forced. */
+  /** Set for a periodic launch, unless it was forced. */
   readonly tick: Omit<Launch, "child"> | undefined;
 }
 

@@ -1,4 +1,4 @@
-// A world of regions: machines, network, logs, and the judges that watch them.
+// The simulated world: regions with their machines and logs, the network, and the checks that observe them.
 
 import type { Logger } from "@steppe/model";
 import type { StateView } from "@steppe/state";
@@ -38,18 +38,18 @@ export interface WorldOptions {
     readonly durability: Durability;
     readonly failoverHeartbeatTtlMs?: number;
   };
-  /** Whether nodes play their tasks through, and do so under a singleton's lease. By default they only say that they run. */
+  /** How nodes run tasks. "named" (default): in name only. "played": with failures. "leased": under a lease. */
   readonly tasks?: keyof typeof NODES;
-  /** No server grants read leases, and the answers of NATS's followers can be late. */
+  /** In an outside NATS, no server grants read leases, and the followers' responses can be delayed. */
   readonly hasOutsideNats?: boolean;
-  /** MHz a node. */
+  /** The CPU capacity of each node, in MHz. */
   readonly nodeCpu: number;
-  /** Largest difference of a machine's wall clock, milliseconds, and of its rate. */
+  /** The maximum offset of a machine's wall clock. `drift` is the maximum relative error of its speed. */
   readonly skewMs: number;
   readonly drift: number;
   /** Every clock is as fast or as slow as `drift` allows. */
   readonly driftsFully?: boolean;
-  /** Also what the processes log, at warn and above. */
+  /** Adds the processes' log messages, at level info and above, to the trace. */
   readonly verbose?: boolean;
 }
 
@@ -59,7 +59,7 @@ export interface Failure {
   readonly atMs: number;
 }
 
-/** Lines of the trace that are kept. */
+/** The maximum number of lines kept in the trace. */
 const TRACE_MAX = 4000;
 
 export class World {
@@ -73,9 +73,8 @@ export class World {
   readonly failures: Failure[] = [];
   readonly trace: string[] = [];
   readonly blocking: BlockingJudge;
-  /** Of nodes that run tasks under a lease, in the order of their starts. */
+  /** Every task that a `LeaseNode` has run, in start order. */
   readonly runs: TaskRun[] = [];
-  /** Errors that a process may end itself on. */
   readonly fatals: string[] = [];
 
   constructor(options: WorldOptions) {
@@ -90,7 +89,7 @@ export class World {
     this.kernel.afterEvent = () => this.#checkLeaders();
   }
 
-  /** Where policies and global tokens are written. */
+  /** The region in which policies and global tokens are written. */
   get authoritative(): Region {
     return this.regions[0] as Region;
   }
@@ -135,22 +134,21 @@ export class World {
     return logger;
   }
 
-  /** Servers of other regions that those of this one know from the start. */
+  /** The addresses that this region's servers join at startup: the servers of all other regions. */
   joinOf(region: Region): string[] {
     return this.regions
       .filter((other) => other !== region)
       .flatMap((other) => other.servers.map(({ address }) => address));
   }
 
-  /**
-   * No two servers of a region act as its leader at one time, but one that stood still and has not looked at its clock.
-   */
+  /** No two servers of a region act as its leader at the same time. */
   #checkLeaders(): void {
     for (const { servers, name } of this.regions) {
       let leader: ServerMachine | undefined;
       for (const machine of servers) {
         const { life, server } = machine;
         if (life === undefined || server?.leadership.term === undefined) continue;
+        // Exempt: a paused or slowed server has had no chance yet to notice that its lease has expired.
         if (life.isPaused || this.kernel.nowMs < life.lateUntilMs + 20) continue;
         if (leader !== undefined) this.fail("lease", `${leader.name} and ${machine.name} both lead ${name}`);
         leader = machine;
@@ -167,7 +165,7 @@ export class Region {
   readonly servers: readonly ServerMachine[];
   readonly workers: readonly WorkerMachine[];
   readonly nodes: readonly NodeMachine[];
-  /** Of all tasks that run here. The last one counts. */
+  /** The flaws injected into all tasks of this region. Only the last flaw applies. */
   readonly flaws: Flaw[] = [];
   readonly #world: World;
 
@@ -210,7 +208,7 @@ export class Region {
     return [...this.servers, ...this.workers, ...this.nodes];
   }
 
-  /** All its machines go down, and return with nothing of what they had. Nodes that are kept go on with their tasks. */
+  /** Restarts the region's machines without any data. With `keepsNodes`, the nodes and their tasks keep running. */
   wipe(forMs: number, keepsNodes = false): void {
     for (const machine of this.machines) if (!keepsNodes || machine.kind !== "node") machine.losePower(forMs, true);
     this.logs.restore({ streams: [], snapshots: new Map() });
@@ -219,7 +217,7 @@ export class Region {
     if (!this.logs.isOutside) this.logs.breakConnections();
   }
 
-  /** `apply` for that machine's replica, with every step compared. */
+  /** Returns an `apply` for the machine's replica that compares its state with the witness's after every entry. */
   witnessed(machine: Machine): Parts["apply"] {
     const apply = applyAs(machine.logVersion, this.#world.parts.apply);
     return (state, index, entry) => {
@@ -232,7 +230,7 @@ export class Region {
     };
   }
 
-  /** That server's replica has applied and kept the entry: from now on it is served. */
+  /** Called when a server has applied and persisted an entry, which clients can read from then on. */
   kept(life: Life, view: StateView, index: number): void {
     this.witness.served(index);
     this.#world.blocking.kept(life, view);
