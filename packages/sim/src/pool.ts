@@ -1,4 +1,4 @@
-// Many seeds over threads.
+// Runs many seeds on a pool of worker threads.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Plan } from "./run.ts";
@@ -6,13 +6,13 @@ import type { Plan } from "./run.ts";
 export interface SeedOutcome {
   readonly seed: number;
   readonly ok: boolean;
-  /** Of a failure; one line a failure otherwise. */
+  /** The failure report. Empty if the seed passed. */
   readonly report: string;
   readonly events: number;
   readonly operations: number;
 }
 
-/** Runs the plans, each in one of `threads` threads; calls `done` after each, in the order in which they end. */
+/** Runs the plans on `threads` threads, and calls `done` as each run finishes. */
 export async function runSeeds(
   plans: readonly Plan[],
   threads: number,
@@ -25,12 +25,12 @@ export async function runSeeds(
 }
 
 /**
- * A simulated process that dies leaves signals that Node keeps as long as somebody listens to them, and with them its
- * whole world: about 10 MB a seed. They go with their thread.
+ * A dead simulated process leaves abort signals that Node retains while they have listeners. The signals keep the whole
+ * world alive, about 10 MB per seed, until their thread ends.
  */
 const SEEDS_A_THREAD = 40;
 
-/** Takes seeds until none is left, a new thread after every so many. */
+/** Runs plans until none is left, and replaces the thread after every `SEEDS_A_THREAD` plans. */
 async function runThread(left: Plan[], done: (outcome: SeedOutcome) => void, signal: AbortSignal): Promise<void> {
   while (left.length > 0 && !signal.aborted) {
     const worker = new Worker(new URL("./pool-thread.ts", import.meta.url));

@@ -2,10 +2,10 @@ import { describeFault } from "./faults/faults.ts";
 import type { RunResult } from "./run.ts";
 import type { Shrunk } from "./shrink.ts";
 
-/** Lines of the trace that are shown of a failure. */
+/** How many of the trace's last lines a failure report shows. */
 const TAIL = 40;
 
-/** What a failed seed prints: what was wrong, the faults that it takes, and what happened last. */
+/** The report of a failed seed: the violations, the faults needed to reproduce them, and the end of the trace. */
 export function reportFailure(seed: number, faultsBefore: number, { plan, result, runs }: Shrunk): string {
   const { regions } = plan.world;
   const shape = regions.map(
@@ -26,7 +26,7 @@ export function reportFailure(seed: number, faultsBefore: number, { plan, result
   ].join("\n");
 }
 
-/** One line for a run. */
+/** Summarizes a run in one line. */
 export function summary({
   digest,
   events,

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
-// `npm test` runs the first ten, and `npm run sim` any.
+// `npm test` runs seeds 1 to 10, and `npm run sim` runs any seed.
 test("simulator: seeds 11 to 50, find nothing wrong", async () => {
   const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
   const reports: string[] = [];

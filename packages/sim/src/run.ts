@@ -1,4 +1,4 @@
-/** One run: a world, its faults and its clients follow from the seed; the judges tell what was wrong. */
+/** One simulation run. The seed determines the world, its faults and its clients, and the checks report violations. */
 
 import { judge, unserved, unsettled } from "./checks/end.ts";
 import { differences, type Ends, withoutUpdate } from "./checks/same-end.ts";
@@ -18,18 +18,18 @@ import { type Failure, type RegionShape, World, type WorldOptions } from "./worl
 export interface Plan {
   readonly seed: number;
   readonly world: Omit<WorldOptions, "parts" | "verbose">;
-  /** Faults and clients end then. */
+  /** The time at which the faults end and the clients stop. */
   readonly calmMs: number;
   readonly faults: readonly Fault[];
-  /** Replaces the usual clients and their checks. */
+  /** Runs a failover scenario instead of the usual clients and their checks. */
   readonly failover?: Scenario;
-  /** So does this. */
+  /** Runs a singleton scenario instead of the usual clients and their checks. */
   readonly singleton?: SingletonScenario;
 }
 
 export interface RunResult {
   readonly failures: readonly Failure[];
-  /** Equal for equal runs. */
+  /** A hash of all events. Identical runs have the same digest. */
   readonly digest: number;
   readonly events: number;
   /** Virtual milliseconds. */
@@ -40,9 +40,9 @@ export interface RunResult {
   readonly launches: number;
   readonly terms: number;
   readonly rebuilds: number;
-  /** Of each copy of a region, the last moment at which it was behind. */
+  /** For each read replica, the last time at which it lagged behind its region. */
   readonly copiesBehindAtMs: readonly number[];
-  /** Only of a failover or singleton run. */
+  /** Set only for a failover or singleton run. */
   readonly ends?: Ends;
   readonly trace: readonly string[];
 }
@@ -55,11 +55,11 @@ export interface RunOptions {
 }
 
 const BEGIN_MS = 2500;
-/** Nothing is judged before, so that calm periods have ticks in them. */
+/** The minimum fault-free time before the final checks, so that this time includes periodic launches. */
 const CALM_LEAST_MS = 26_000;
 const CALM_MOST_MS = 120_000;
 const STEP_MS = 1000;
-/** Of a log that was lost, once all servers are there. */
+/** The time allowed for rebuilding a lost log, once all servers are up. */
 const REBUILD_MOST_MS = 40_000;
 
 export function planOf(seed: number): Plan {
@@ -71,7 +71,7 @@ export function planOf(seed: number): Plan {
   const durability = random.child("durability").chance(0.6) ? "journal" : "log";
   const calmMs = Math.round(random.between(10_000, 28_000));
   const faults = drawFaults(random.child("faults"), regions, durability, BEGIN_MS, calmMs);
-  // A lost log beside a server that cannot start is the double fault that nothing is promised for.
+  // No upgrades with a log loss: Steppe does not promise to survive that loss while a server cannot start.
   const isMixed = random.child("mixed").chance(0.35) && !faults.some(({ kind }) => kind === "log-loss");
   const upgrades = isMixed ? drawUpgrades(random.child("upgrades"), regions, BEGIN_MS, calmMs) : [];
   return {
@@ -80,7 +80,7 @@ export function planOf(seed: number): Plan {
       seed,
       regions,
       hasOutsideNats: seed % 4 === 3,
-      // Little room makes plans of different workers meet.
+      // Small nodes make the plans of different workers conflict.
       nodeCpu: random.pick([1500, 1500, 4000]),
       server: {
         snapshotEntries: random.pick([40, 150, 100_000]),
@@ -107,7 +107,7 @@ async function runOnce(plan: Plan, { parts = REAL_PARTS, verbose = false }: RunO
   const world = new World({ ...plan.world, parts, verbose });
   const faults = new Faults(world, plan.faults);
   const { kernel } = world;
-  // A process of Node ends on these.
+  // An unhandled rejection would end a real Node process, so it fails the run.
   const unhandled = (error: unknown) =>
     world.fail("unhandled rejection", error instanceof Error ? (error.stack ?? "") : String(error));
   process.on("unhandledRejection", unhandled);

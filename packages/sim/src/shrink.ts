@@ -9,9 +9,9 @@ export interface Shrunk {
 
 const RUNS_MAX = 60;
 
-/** The plan with as few faults as still fail the same check. */
+/** Removes as many faults as possible while the plan still fails the same check. */
 export async function shrinkPlan(plan: Plan, failed: RunResult): Promise<Shrunk> {
-  // What is expected of an episode fails without its faults too.
+  // An episode's expected outcome depends on its faults, so removing them would fail the check for the wrong reason.
   if (plan.singleton?.expects !== undefined) return { plan, result: failed, runs: 0 };
   let result = failed;
   const stillFails = async (faults: Plan["faults"]): Promise<boolean> => {

@@ -12,7 +12,7 @@ const FATES = ["runs", "restarts", "returns after it is down", "dies", "is purge
 type Fate = (typeof FATES)[number];
 
 const STEP_MS = 1000;
-/** For each phase. Enough for a singleton's lease to expire, and for the longest kill timeout. */
+/** The time limit of each phase. Enough for a singleton's lease to expire, and for the longest kill timeout. */
 const PHASE_MOST_MS = 120_000;
 const FOR_GOOD_MS = 1e9;
 
@@ -29,7 +29,7 @@ export async function tearDown(world: World): Promise<void> {
   if (pending > 0 && world.failures.length === 0) world.fail("empty", "a region does not answer");
 }
 
-/** Drifting clocks can change the leader, and a new one gives a dead node longer to miss its heartbeat. */
+/** Drifting clocks can change the leader, and a new leader waits longer before it marks a dead node down. */
 function phaseMostMs({ options }: World): number {
   return PHASE_MOST_MS + (options.server.failoverHeartbeatTtlMs ?? 0);
 }
@@ -48,7 +48,7 @@ class Teardown {
   async run(): Promise<void> {
     const [region, client] = [this.#region, this.#client];
     const { life, random } = client;
-    // At any moment of the last jobs' lives, so that some nodes never see an allocation run.
+    // Nodes fail at random moments while the last jobs start and stop, so some never see an allocation run.
     const fates = region.nodes.map(async (node) => {
       await life.clock.after(random.between(0, 2500));
       await this.#befall(node, random.pick(FATES));
@@ -88,7 +88,7 @@ class Teardown {
     }
   }
 
-  /** A periodic job may launch once more, and another region may still deliver a registration. */
+  /** Called repeatedly: a periodic job may launch once more, and another region may still deliver a registration. */
   async #stopJobs(): Promise<void> {
     const client = this.#client;
     for (const { job } of [...this.#region.witness.state.jobs.byKey.values()]) {
@@ -98,7 +98,7 @@ class Teardown {
     }
   }
 
-  /** Acts once a second until nothing is wrong, in the log's state and in every server's. */
+  /** Calls `act` once a second until `wrongIn` finds nothing in the witness's state or in any server's state. */
   async #until(check: string, wrongIn: (state: State) => string[], act: () => Promise<void>): Promise<void> {
     const { kernel } = this.#world;
     const { name, witness, servers } = this.#region;

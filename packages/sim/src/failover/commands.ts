@@ -1,4 +1,4 @@
-// What the operator can do to the job through one region: the requests that clients send, and what they ask for.
+// The operator's job commands. Each sends a real client's requests to one region, and gives the model their effect.
 import {
   DeploymentPromoteRequest,
   DeploymentWriteRequest,
@@ -62,7 +62,7 @@ export const JOB_COMMANDS = {
   purge: (at) => stop(at, false, true),
   "purge -global": (at) => stop(at, true, true),
 
-  /** Steppe's CLI sends the stopped version back, and Nomad's the last one that ran. */
+  /** Steppe's CLI registers the stopped version again; Nomad's CLI registers the last version that ran. */
   async start(at) {
     const versions = await at.versions();
     const job = at.random.pick([versions[0], versions.find(({ Stop }) => !Stop)]);
@@ -94,7 +94,7 @@ export const JOB_COMMANDS = {
   },
 } satisfies Record<string, JobCommand>;
 
-/** Registers the job's file, edited. That undoes what was done in single regions. */
+/** Registers the edited job file, which overrides any local stop, scaling or revert. */
 function runFile(at: Session, edit: Partial<Spec>): Promise<void> {
   const spec = { ...at.asked.spec, ...edit };
   return at.ask(
@@ -117,7 +117,10 @@ async function putBack(at: Session, job: Job | undefined): Promise<void> {
   if (job !== undefined && !job.Stop) await at.ask(keepCounts(at, specOf(job)), () => at.register({ Job: job }));
 }
 
-/** Every region gets the spec, and keeps its count. One that has missed a write, has other counts, or has purged the job may not. */
+/**
+ * The effect in which every region gets `spec` but keeps its count. The count is left open if the region has missed a
+ * write, has other counts or has purged the job, and after a revert or a rename.
+ */
 function keepCounts({ asked }: Session, spec: Spec): Effect {
   return ({ write, scaled, scaledSide, isPurged = false, spec: { counts, groups } }, region) => ({
     spec,
@@ -132,7 +135,7 @@ function keepCounts({ asked }: Session, spec: Spec): Effect {
   });
 }
 
-/** To the last good revision. Only a local revert brings back the count of that version. */
+/** Reverts to the last good revision. Only a local revert restores that version's count. */
 async function revert(at: Session, Global: boolean): Promise<void> {
   const { revision } = at.asked.spec;
   const job = (await at.versions()).find((it) => !it.Stop && revisionOf(it) < revision && specOf(it).flaw === "");

@@ -1,4 +1,4 @@
-// What can happen in a failover run: faults, the operator's commands, and the two together.
+// The episodes of a failover run: faults, operator commands, and combinations of both.
 
 import {
   AUTHORITATIVE,
@@ -30,7 +30,7 @@ import type { Command, JobCommandName } from "./operator.ts";
 
 export type Episode = EpisodeOf<Command>;
 
-/** Between the first two regions of a rollout, where no third can have proved the version. */
+/** Cuts the link between the first two regions of a rollout, so that no third region can have proved the version. */
 const cutFirstLink: Episode = (_, when, random) => [
   { kind: "link-cut", region: REGION_NAMES[0], other: REGION_NAMES[1], way: random.pick(WAYS), ...when },
 ];
@@ -47,19 +47,19 @@ const remove: Episode = ([victim, { name }], { atMs }) => [{ kind: "remove", reg
 const lostNode: Episode = ([{ name }], when) => [{ kind: "crash", machine: `${name}-node0`, ...when }];
 const anyFault = oneOf(crash, isolate, drain, noNodes, lostNode, lasting(20_000, crash));
 const shortLoss = lasting(20_000, oneOf(crash, noNodes));
-/** Before the update's progress deadline, and after it. */
+/** Delays from an update to the fault, both before and after the update's progress deadline. */
 const ANY_TIME = [4000, 9000, 35_000];
 const reject = later(6000, inRegion(0, give("fail the deployment")));
-/** The regions before it have had their turns, or are in them. */
+/** Fails the deployment in the second or third region, during or after the turns of the earlier regions. */
 const failLater: Episode = (regions, when, random) =>
   later(1000 + random.below(9000), inRegion(1 + random.below(2), give("fail the deployment")))(regions, when, random);
-/** Its servers return with empty disks, and take requests while they still read the log. */
+/** The region's servers restart with empty disks, and accept requests while they are still replaying the log. */
 const slowRestart: Episode = ([region], { atMs }) => [
   ...down(region, "server", { atMs, forMs: 25_000 }).map((it) => ({ ...it, kind: "disk-loss" }) as Fault),
   { kind: "bad-log", region: region.name, recordMs: 400, atMs: atMs + 25_000, forMs: 45_000 },
 ];
 
-/** Each is played alone, and once more without its update. */
+/** These episodes run without other faults, and then again without their update, for the `same end` check. */
 export const AFTER_UPDATE = {
   "fault after a crashing update": faultAfter(give("bad update"), anyFault, ANY_TIME),
   "fault after an unplaceable update": faultAfter(give("unplaceable update"), anyFault, ANY_TIME),
@@ -162,7 +162,7 @@ export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
 
 export const NO_FAILOVER = { lacksFailover: true, standby: undefined, movesUnhealthy: false };
 
-/** What an episode needs of the job to be of interest. */
+/** The job settings that an episode needs in order to test anything. */
 export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
   "bad tasks": { movesUnhealthy: true },
   "bad update": { movesUnhealthy: true },
@@ -193,7 +193,7 @@ export const NEEDS: Partial<Record<EpisodeName, Partial<Settings>>> = {
   "scaling during a hold": { rollout: "in turn", standby: undefined },
 };
 
-/** It happens to the region at that position in the order of rollouts. */
+/** Applies the episode to the region at `position` in the rollout order. */
 function inRegion(position: number, episode: Episode): Episode {
   return (regions, ...given) =>
     episode([regions.find(({ name }) => name === REGION_NAMES[position]) ?? regions[0], ...regions], ...given);
@@ -203,7 +203,7 @@ function give(kind: JobCommandName): Episode {
   return ([{ name: region }], { atMs }) => [{ kind, region, atMs }];
 }
 
-/** The other regions get their tokens back by replication. The authoritative one rejects all until its bootstrap. */
+/** A wiped region regains its ACL tokens by replication. The authoritative region needs a new bootstrap instead. */
 function wipe(region: string, { atMs, forMs }: When, random: SeededRandom): (Fault | Command)[] {
   const fault: Fault = { kind: "wipe", region, atMs, forMs: random.pick([2000, 15_000]) };
   return region === AUTHORITATIVE ? [fault, { kind: "bootstrap", region, atMs: atMs + forMs }] : [fault];

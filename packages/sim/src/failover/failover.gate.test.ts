@@ -20,7 +20,7 @@ test.each<EpisodeName>([
   expectNoFailure(failoverPlanOf(3, { episode })),
 );
 
-// The others decide to fail back about 2.5 s after the first drain has ended, by reports that are older than the second.
+// The other regions fail back about 2.5 s after the first drain ends, based on reports from before the second drain.
 test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the total", async (pauseMs) => {
   const { failover, ...plan } = failoverPlanOf(3, { episode: "drain" });
   if (failover === undefined) return expect.unreachable();

@@ -1,15 +1,15 @@
-// The job of a failover run: the operator's file as a job, and back.
+// The job of a failover run: converts the operator's `Spec` to a `Job`, and back.
 import { MILLISECOND, parseDuration } from "@steppe/model";
 import { Job, TaskGroup } from "@steppe/proto";
 import { demandsOf, type Misfit } from "../workload/misfits.ts";
 import type { Flaw } from "../world/task-node.ts";
 
 export const JOB_ID = "web";
-/** The checks follow each group by itself. The main group's name changes, and the side group comes and goes. */
+/** The checks track each task group separately. The main group can be renamed, and the side group added or removed. */
 export type Group = "main" | "side";
 export const TASK_CPU = 250;
 
-/** What stays the same in all versions of the job. */
+/** The settings that are the same in all versions of the job. */
 export interface Settings {
   readonly standby: string | undefined;
   readonly afterMs: number;
@@ -20,27 +20,27 @@ export interface Settings {
   /** Whether a task that keeps crashing fails its allocation, which is then rescheduled. */
   readonly givesUp: boolean;
   readonly autoReverts: boolean;
-  /** These are optional because recorded plans lack them. */
+  /** This field and the next two are optional because older recorded plans lack them. */
   readonly onFailure?: "" | "fail_all" | "fail_local";
   readonly lacksFailover?: boolean;
   readonly progressDeadlineMs?: number;
 }
 
-/** What the operator edits. */
+/** The parts of the job that the operator edits. */
 export interface Spec {
-  /** Of the task. Each new one has a higher number. */
+  /** The task's revision. Each update of the task gets a higher number. */
   readonly revision: number;
   readonly flaw: Flaw | Misfit | "";
-  /** The names of its groups. */
+  /** The names of the job's task groups. */
   readonly groups: readonly string[];
-  /** Of the regions that it names, in the order of rollouts. A standby's count is only its weight. */
+  /** The count of each of the job's regions, in rollout order. A standby's count is only its weight in a takeover. */
   readonly counts: Readonly<Record<string, number>>;
   readonly failbackMs: number;
 }
 
 const SHARED_DB = "shared";
 
-/** The `db` in a region's meta. Some regions override the job's. */
+/** The value of the meta key `db` in a region. Some regions override the job's value. */
 export function dbOf(region: string): string {
   return ["eu", "ap"].includes(region) ? region : SHARED_DB;
 }

@@ -1,5 +1,5 @@
-// What the operator has asked of each region. The effect of a command is the model's own. A region's log only says
-// which global write has arrived there, by the number that the write was given, and when a local one has.
+// Models the state that the operator has requested for each region. The model computes each command's effect itself.
+// From a region's log it reads only the number of the last global write, and when a local write has been applied.
 import type { Job } from "@steppe/proto";
 import { type JobView, jobKey } from "@steppe/state";
 import type { Region, World } from "../world/world.ts";
@@ -10,22 +10,22 @@ export interface Asked {
   /** The number of the last global write that has arrived; 0 before the first. */
   readonly write: number;
   readonly spec: Spec;
-  /** The main group's count, in place of the spec's. */
+  /** Overrides the spec's count for the main group. */
   readonly scaled?: number | undefined;
-  /** The side group's, which only a rollback can change. */
+  /** Overrides the spec's count for the side group. Only a revert or rollback can change that count. */
   readonly scaledSide?: number | undefined;
-  /** The command leaves it to the region which of two counts it takes. The model then takes the same. */
+  /** After this command, either of two counts is correct. The model adopts the count that the region chooses. */
   readonly isCountOpen?: boolean;
   readonly isStopped?: boolean;
   readonly isStoppedGlobally?: boolean;
   readonly isPurged?: boolean;
-  /** The revision that a revert has left. */
+  /** The revision that the region had before a revert. */
   readonly revertedFrom?: number | undefined;
-  /** That revert was `auto_revert`'s. */
+  /** The revert was made by `auto_revert`, not by the operator. */
   readonly isRolledBack?: boolean;
 }
 
-/** What a command makes of a region that it reaches. */
+/** How a command changes the requested state of each region that receives it. */
 export type Effect = (before: Asked, region: string) => Omit<Asked, "write">;
 
 export interface Write {
@@ -34,15 +34,15 @@ export interface Write {
   readonly atMs: number;
 }
 
-/** A region that lacks a reverted write may be given the version before, under a number that is so much lower. */
+/** In place of a reverted write, a region may receive the previous version, under a write number this much lower. */
 const STAND_IN = 512;
 
 export class Model {
-  /** By number. */
+  /** The global writes, by their number. */
   readonly writes: Map<number, Write> = new Map();
-  /** Commands so far that may have made a job version. */
+  /** The number of commands so far that may have created a job version. */
   commands = 0;
-  /** The command that has been sent, and has had no response. */
+  /** The command in flight: sent, but without a response yet. */
   open: Write | undefined;
   /** From a rollback until the next command: the least total that any command has asked for. Otherwise 0. */
   rollbackTotal = 0;
@@ -75,7 +75,7 @@ export class Model {
     return (group === "main" ? scaled : scaledSide) ?? (region === this.scenario.standby ? 0 : spec.counts[region]);
   }
 
-  /** What is asked of a region once that write, if it is newer, has arrived. */
+  /** Returns the region's requested state after the global write `write`. An outdated write changes nothing. */
   after(write: number, before: Asked, region: string): Asked {
     const effect = write > before.write ? this.writes.get(write)?.effect : undefined;
     return effect === undefined ? before : { ...effect(before, region), write };
@@ -89,7 +89,7 @@ export class Model {
     return this.#world.kernel.nowMs - (this.writes.get(write)?.atMs ?? 0);
   }
 
-  /** One command at a time. `send` resolves with whether it was accepted. */
+  /** Sends a command and records its effect. Calls must not overlap. `send` resolves with whether it was accepted. */
   async ask(origin: Region, effect: Effect, send: () => Promise<boolean>): Promise<void> {
     const write = { effect, origin, atMs: this.#world.kernel.nowMs };
     this.open = write;
@@ -139,7 +139,10 @@ export class Model {
     }
   }
 
-  /** A rollback anywhere takes moved counts back everywhere. The checks `stop` and `same end` judge the total. */
+  /**
+   * Whether the newest job version restores moved counts, as every region does after a rollback in any region. The
+   * model adopts those counts; the checks `stop` and `same end` verify the total.
+   */
   #returnsToEarlierCount(entry: JobView | undefined): boolean {
     const events = [...(entry?.scalingEvents.values() ?? [])].flat();
     return (

@@ -1,4 +1,4 @@
-// The user of a failover run. Commands about the job go one at a time, and so do those about each region.
+// The simulated operator of a failover run. Job commands run one at a time, and so do the commands for each region.
 import { AclBootstrapRequest, type Job, JobRegisterRequest, JobVersionsRequest } from "@steppe/proto";
 import type { RegionServices } from "@steppe/regions";
 import type { OfUpdate } from "../checks/same-end.ts";
@@ -19,17 +19,17 @@ export type Command = OfUpdate & { readonly region: string; readonly atMs: numbe
     | { readonly kind: "fail" | "remove"; readonly other: string }
   );
 
-/** By then every region knows the management token, and has raised its log version. */
+/** When the job is first registered. By then every region has the management token and has raised its log version. */
 const FIRST_RUN_MS = 8000;
 
 export class Operator {
-  /** From when a drain is sent until its end is acknowledged. */
+  /** A region is listed from when its drain is sent until its undrain is acknowledged. */
   readonly draining: Set<string> = new Set();
   /** The regions that `region fail` or `region remove` was sent for. */
   readonly failed: Set<string> = new Set();
   /** By region, when `region fail` was last acknowledged. */
   readonly failedAtMs: Map<string, number> = new Map();
-  /** Commands that are due and not yet done. */
+  /** The number of commands that are queued or running. */
   pending = 0;
   revisions = 0;
   readonly model: Model;
@@ -65,7 +65,7 @@ export class Operator {
   async #run(command: Command, at: Session): Promise<void> {
     const { kind, region } = command;
     const isUp = at.region.servers.some(({ serves }) => serves);
-    // To wait for this region would keep the operator from the others.
+    // Skips a region that is down or lacks the job, since waiting would block the job commands for other regions.
     if (kind in JOB_COMMANDS && (!isUp || (this.revisions > 0 && at.asked.write === 0))) return;
     this.#world.tell(`operator: ${describeCommand(command)}`);
     switch (command.kind) {
@@ -82,7 +82,7 @@ export class Operator {
           this.failedAtMs.set(command.other, this.#world.kernel.nowMs);
         return;
       case "remove": {
-        // As over HTTP, where it is a control of one server and no method of the API.
+        // Calls one server directly, as the HTTP route does: removing a region is not an API method.
         const { server, life } = at.region.servers.find(({ serves }) => serves) ?? {};
         const nowMs = life?.clock.monotonicMs() ?? 0;
         if (server === undefined || server.directory.regions(nowMs).includes(command.other)) return;
@@ -102,7 +102,7 @@ export class Operator {
   }
 }
 
-/** The operator at the servers of one region. */
+/** The operator's connection to the servers of one region. */
 export class Session {
   readonly region: Region;
   readonly client: Client;
@@ -145,7 +145,7 @@ export class Session {
     return this.model.ask(this.region, effect, send);
   }
 
-  /** Newest first. None if the region gives no response. */
+  /** The job's versions, newest first. Empty if the request fails. */
   async versions(): Promise<Job[]> {
     const request = JobVersionsRequest.create({ Query: this.client.query(this.region), JobID: JOB_ID });
     const got = await this.client.call("jobs", "versions", request, this.#local());

@@ -17,22 +17,22 @@ import { JOB_ID, type Settings, type Spec, TASK_CPU } from "./job.ts";
 import type { Command, JobCommandName } from "./operator.ts";
 
 export interface Scenario extends Settings {
-  /** Of the first registration. */
+  /** The spec of the first registration. */
   readonly spec: Spec;
   readonly commands: readonly Command[];
 }
 
-/** That episode and nothing else, in so many regions. */
+/** Restricts a plan to one episode, without other faults or commands. `regions` defaults to 3. */
 export interface Only {
   readonly episode: EpisodeName;
   readonly regions?: number;
   readonly settings?: Partial<Settings>;
 }
 
-/** By then the job runs everywhere, also if five regions take turns. */
+/** When the first episode begins. By then the job runs everywhere, even if five regions take turns. */
 export const BEGIN_MS = 35_000;
 
-/** Seeds take the episodes in turn. */
+/** Consecutive seeds cycle through the episodes. */
 export function failoverPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`failover plan ${seed}`);
   const episode = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
@@ -81,8 +81,8 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
       seed,
       regions,
       tasks: "played",
-      // With three instances a node, some regions have no room for their share. A canary needs a place of its own,
-      // and the checks do not divide a region's room among groups.
+      // At three instances per node, some regions lack capacity for their share. Nodes are larger if a canary needs a
+      // slot, or if there are two groups, because the checks do not divide a region's capacity among groups.
       nodeCpu:
         TASK_CPU *
         (mayHaveSideGroup(failover) ? 48 : settings.rollout === "canary" || isCompared ? 16 : random.pick([3, 16])),
@@ -91,7 +91,7 @@ export function failoverPlanOf(seed: number, only?: Only): Plan {
         numSchedulers: 1,
         // Only with a journal does a simulated server have a disk, on which it remembers the known regions.
         durability: "journal",
-        // The default: after a change of leader, a dead node stays `ready` for longer than any run lasts.
+        // The production default: after a change of leader, a dead node stays `ready` for five minutes.
         failoverHeartbeatTtlMs: 300_000,
       },
       skewMs: random.pick([0, 50, 5000]),

@@ -1,9 +1,9 @@
-// Episodes are faults between regions, and commands of an operator, that belong together. These are their building blocks.
+// Building blocks for episodes. An episode is a related set of regional faults and operator commands.
 import type { SeededRandom } from "../kernel/random.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Fault } from "./faults.ts";
 
-/** The first is the victim. */
+/** The first region is the victim: the target of the episode. */
 export type Regions = readonly [RegionShape, RegionShape, RegionShape, ...RegionShape[]];
 export type When = Pick<Fault, "atMs" | "forMs">;
 export type Episode<Command = never> = (regions: Regions, when: When, random: SeededRandom) => (Fault | Command)[];
@@ -27,22 +27,22 @@ export function all<C>(...episodes: Episode<C>[]): Episode<C> {
   return (...given) => episodes.flatMap((episode) => episode(...given));
 }
 
-/** It begins later, and ends at the same time. */
+/** Delays the episode's start by `ms`, without moving its end. */
 export function later<C>(ms: number, episode: Episode<C>): Episode<C> {
   return (regions, { atMs, forMs }, random) => episode(regions, { atMs: atMs + ms, forMs: forMs - ms }, random);
 }
 
-/** It happens to the next region. */
+/** Applies the episode to the region after the victim. */
 export function next<C>(episode: Episode<C>): Episode<C> {
   return ([first, second, third, ...rest], ...given) => episode([second, third, first, ...rest], ...given);
 }
 
-/** It happens to every region but the victim. */
+/** Applies the episode to every region except the victim. */
 export function others<C>(episode: Episode<C>): Episode<C> {
   return (regions, ...given) => regions.slice(1).flatMap((region) => episode([region, ...regions], ...given));
 }
 
-/** Some cuts outlast the failover time; no pause between them lasts the failback time. */
+/** Repeats the episode. Some repeats outlast the failover time; no gap between them reaches the failback time. */
 export function flapping(episode: Episode): Episode {
   return (regions, when, random) => {
     const events: Fault[] = [];
@@ -77,10 +77,10 @@ export function oneOf<C>(...episodes: Episode<C>[]): Episode<C> {
   return (regions, when, random) => random.pick(episodes)(regions, when, random);
 }
 
-/** From an update until the fault after it is healed. */
+/** The time from an update until the fault that follows it is healed. */
 export const COMPARED_MS = 110_000;
 
-/** An update that goes wrong, then a fault that outlasts its progress deadlines. `checks/same-end.ts` judges these. */
+/** A bad update, then a fault that outlasts its progress deadlines. `checks/same-end.ts` checks these episodes. */
 export function faultAfter<C>(update: Episode<C>, fault: Episode<C>, delaysMs: readonly number[]): Episode<C> {
   return (regions, when, random) => [
     ...update(regions, when, random).map((it) => ({ ...it, isOfUpdate: true })),

@@ -1,6 +1,6 @@
 /**
- * Faults as data: what goes wrong, with whom, when and for how long. A run's faults are drawn before it starts, so that
- * a run that fails can be tried again with fewer of them.
+ * Faults as data: kind, target, start and duration. A run's faults are drawn before it starts, so that a failing run
+ * can be repeated with fewer faults.
  */
 
 import type { FileErrorCode } from "@steppe/model";
@@ -17,33 +17,36 @@ import type { Upgrade } from "./upgrades.ts";
 
 export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | { readonly kind: "crash"; readonly machine: string }
-  /** Dies at its so-and-so-many-th effect from then on, before or after it. */
+  /** The process crashes just before or after its `count`-th next side effect (a message or a disk operation). */
   | { readonly kind: "die-at-effect"; readonly machine: string; readonly count: number }
   | { readonly kind: "restart"; readonly machine: string }
   | { readonly kind: "pause"; readonly machine: string }
   | { readonly kind: "slow"; readonly machine: string; readonly byMs: number }
   | { readonly kind: "clock-jump"; readonly machine: string; readonly ms: number }
-  /** Out: what it sends does not arrive. In: it hears nothing. */
+  /** Partitions the machine. `out` blocks the messages that it sends, and `in` the messages sent to it. */
   | { readonly kind: "cut-off"; readonly machine: string; readonly way: "out" | "in" | "both" }
-  /** From the log and the bus only. */
+  /** Partitions the machine from the log and the bus only. */
   | { readonly kind: "cut-from-nats"; readonly machine: string; readonly way: "out" | "in" | "both" }
   | { readonly kind: "regions-apart"; readonly region: string; readonly way: "out" | "in" | "both" }
-  /** Between two regions only. */
+  /** Cuts only the link between two regions. */
   | { readonly kind: "link-cut"; readonly region: string; readonly other: string; readonly way: "out" | "in" | "both" }
-  /** What was not synced is gone, or something else. */
+  /** Unsynced data may be lost or corrupted. */
   | { readonly kind: "power-loss"; readonly machine: string }
-  /** All servers of a region at once. */
+  /** All servers of a region lose power at once. */
   | { readonly kind: "blackout"; readonly region: string }
-  /** All its machines return empty, or only its servers. */
+  /** All machines of the region restart without their data. With `keepsNodes`, the nodes are spared. */
   | { readonly kind: "wipe"; readonly region: string; readonly keepsNodes?: boolean }
   | { readonly kind: "bad-tasks"; readonly region: string; readonly flaw: Flaw }
-  /** It comes back with an empty one. */
+  /** The server restarts with an empty disk. */
   | { readonly kind: "disk-loss"; readonly machine: string }
   | { readonly kind: "bad-disk"; readonly machine: string; readonly failsWith: FileErrorCode }
   | { readonly kind: "slow-disk"; readonly machine: string; readonly byMs: number }
   | ({ readonly kind: "bad-network" } & Disturbance)
   | ({ readonly kind: "bad-log"; readonly region: string } & LogFault)
-  /** Of what comes meanwhile, the next one has some; for a while it tells of `lag` records fewer than it has. */
+  /**
+   * The log elects a new leader. The fraction `kept` of the appends during the election survives. The new leader
+   * briefly reports `lag` fewer records than it has.
+   */
   | { readonly kind: "leader-change"; readonly region: string; readonly kept: number; readonly lag: number }
   | NatsNodeCutOff
   | LogLoss
@@ -55,10 +58,10 @@ export type FaultKind = Fault["kind"];
 
 const WAYS = ["out", "in", "both", "both"] as const;
 
-/** Whether servers have disks: a share of what goes wrong is then with those. */
+/** With "journal", servers have disks, and some of the faults target those disks. */
 export type Durability = "journal" | "log";
 
-/** Draws what goes wrong between `fromMs` and `untilMs`. */
+/** Draws random faults between `fromMs` and `untilMs`. */
 export function drawFaults(
   random: SeededRandom,
   regions: readonly RegionShape[],
@@ -79,13 +82,11 @@ export function drawFaults(
   return faults.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Of the runs in which servers have disks. */
+/** Fractions of the runs in which servers have disks. */
 const BEHIND_SHARE = 0.12;
 const LOSS_SHARE = 0.5;
 
-/**
- * One server hears nothing for a while; before it does again, the log comes back without what the others took from it.
- */
+/** One server falls behind. Before it catches up, the log loses records that the other servers have applied. */
 function drawOneBehind(
   random: SeededRandom,
   regions: readonly RegionShape[],
@@ -141,14 +142,14 @@ function drawDiskFault(random: SeededRandom, regions: readonly RegionShape[], fr
 
 function drawFault(random: SeededRandom, regions: readonly RegionShape[], fromMs: number, untilMs: number): Fault {
   const atMs = Math.round(random.between(fromMs, untilMs));
-  // A lease lasts 3 s: half of what goes wrong is over before one runs out.
+  // A lease lasts 3 s, so half of the faults are shorter than a lease.
   const drawnMs = random.chance(0.5) ? random.between(100, 3000) : random.between(3000, 10_000);
   const forMs = Math.round(Math.min(untilMs - atMs, drawnMs));
   const when = { atMs, forMs };
   /** Longer than a lease. */
   const awhile = { forMs: Math.round(Math.min(untilMs - atMs, random.between(3000, 9000))) };
   const region = random.pick(regions);
-  // Whoever leads when it happens counts for as much as all others.
+  // The current leader gets as much weight as all named servers together.
   const servers = [...many("server", region.servers), ...many("leader", region.servers)];
   const machines = [...servers, ...many("worker", region.workers), ...many("node", region.nodes)];
   const machine = `${region.name}-${random.pick(machines)}`;
@@ -206,18 +207,18 @@ function many(kind: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => (kind === LEADER ? LEADER : `${kind}${n}`));
 }
 
-/** Stands for the server that holds the lease at that time. */
+/** A placeholder for the server that holds the lease when the fault begins. */
 const LEADER = "leader";
 
-/** How long a machine may take to be well again after a fault. */
+/** How long a machine may take to recover after a fault. */
 const AFTERMATH_MS = 2500;
-/** How long a loss may take to be noticed by all. */
+/** How long all servers may take to notice that the log has lost records. */
 const SETTLES_MS = 15_000;
 
-/** How long one that was just elected may not know all that was stored. */
+/** How long a newly elected log leader may lag behind the committed records. */
 const NEW_LEADER_MS = 1500;
 
-/** Makes the faults happen; `heal` ends all that are under way and starts what is down. */
+/** Injects the faults on schedule. `heal` ends all active faults and starts the machines that are down. */
 export class Faults {
   readonly #world: World;
   readonly #machines: ReadonlyMap<string, Machine>;
@@ -261,7 +262,7 @@ export class Faults {
     this.#world.kernel.after(fault.forMs, `end of ${fault.kind}`, end);
   }
 
-  /** What ends it, if it lasts. */
+  /** Injects the fault. Returns a function that undoes it, if it needs undoing. */
   #start(fault: Fault): (() => void) | undefined {
     const { network } = this.#world;
     switch (fault.kind) {
@@ -372,7 +373,7 @@ export class Faults {
     );
   }
 
-  /** Nothing keeps these servers from answering those that are behind, until the loss is settled. */
+  /** Whether `holders` can respond to lagging servers, free of other faults, until all have noticed the loss. */
   #mayBeAsked(loss: Fault, holders: readonly ServerMachine[]): boolean {
     const { nowMs } = this.#world.kernel;
     const names = holders.map(({ name }) => name);

@@ -1,6 +1,6 @@
 /**
- * A region's log comes back without what it had acknowledged. Servers promise to notice, and to rebuild it from the
- * journal that goes furthest; docs/operating/durability.md says what they do not promise, and only that is kept from happening.
+ * A region's log restarts without records that it had acknowledged. The servers must notice, and rebuild the log from
+ * the most advanced journal. Only the cases that docs/operating/durability.md excludes from this promise are avoided.
  */
 import type { LogIdentity } from "@steppe/log";
 import type { Backup } from "../log/store.ts";
@@ -8,32 +8,33 @@ import type { ServerMachine } from "../world/machine.ts";
 import type { Region, World } from "../world/world.ts";
 
 export type HowLost =
-  /** Of its newest records, some. */
+  /** Some of the newest records are lost. */
   | "tail"
-  /** It was made again, empty. */
+  /** The stream is recreated empty. */
   | "emptied"
-  /** All that its cluster had. */
+  /** The NATS cluster loses all its data. */
   | "gone"
-  /** All that came since a backup. */
+  /** The NATS cluster is restored from an earlier backup. */
   | "restored";
 
 export interface LogLoss {
   readonly kind: "log-loss";
   readonly region: string;
   readonly how: HowLost;
-  /** How much of the log, or of the time before, from 0 to 1. */
+  /** From 0 to 1: how much of the log is lost or, for "restored", how much of the run so far. */
   readonly share: number;
 }
 
-/** How far a log that comes back goes. */
+/** The log that remains after a loss, and its last index. */
 interface Left {
   readonly identity: LogIdentity;
   readonly last: number;
 }
 
 /**
- * Loses it now. Undefined when nothing could be lost without leaving what is promised; else what was. A server that is
- * behind what is left finds nothing wrong by itself and asks the others: `mayBeAsked` says that those answer.
+ * Makes the log lose records, and returns a description of them. Does nothing and returns undefined if Steppe does not
+ * promise to survive the loss. A lagging server cannot detect the loss by itself, and queries the servers that can;
+ * `mayBeAsked` returns whether those servers will respond.
  */
 export function loseLog(
   region: Region,
@@ -73,12 +74,12 @@ export function loseLog(
   return `records ${firstIndex} to ${lastIndex}, and all snapshots`;
 }
 
-/** Whether a server's disk may be lost: not while it may be the only one that holds what the log lost. */
+/** A server's disk must not be lost while it may hold the only copy of records that the log has lost. */
 export function mayLoseDisk({ logs }: Region): boolean {
   return !logs.isLost && !logs.isDown;
 }
 
-/** Backups for those that are to be restored, taken when their time comes. */
+/** Schedules a backup ahead of each "restored" loss. The returned map fills as the backups are taken. */
 export function scheduleBackups(world: World, losses: readonly (LogLoss & { readonly atMs: number })[]) {
   const backups = new Map<LogLoss, Backup>();
   for (const loss of losses.filter(({ how }) => how === "restored")) {
@@ -94,7 +95,7 @@ function heldOf({ held }: ServerMachine, { epoch }: LogIdentity): number {
   return held?.epoch === epoch ? held.index : 0;
 }
 
-/** That it holds what is left of the log has not, as `judge` of recovery/decide.ts says. */
+/** Whether the server holds records that the remaining log lacks. Mirrors `judge` in log/src/recovery/decide.ts. */
 function notices({ held }: ServerMachine, left: Left | undefined): boolean {
   if (held === undefined) return false;
   if (left === undefined || held.epoch > left.identity.epoch) return true;

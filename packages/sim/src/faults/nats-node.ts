@@ -1,6 +1,6 @@
 /**
- * The NATS node that a server is connected to is cut off from the other two. They go on, under another leader if need
- * be; the server is answered by a node that knows nothing of that, until it goes to another one.
+ * Partitions a server's NATS node from the other two nodes, which continue, under a new leader if necessary. The server
+ * gets stale responses from the partitioned node until it reconnects to another node.
  */
 import { ReadLeases } from "@steppe/log";
 import type { SeededRandom } from "../kernel/random.ts";
@@ -11,18 +11,21 @@ export interface NatsNodeCutOff {
   readonly kind: "nats-node-cut-off";
   readonly machine: string;
   readonly as: CutOffAs;
-  /** How long the others take to elect a leader, where they have to. */
+  /** How long the other two nodes take to elect a leader, if they need to. */
   readonly electionMs: number;
-  /** They start the election themselves, and `electionMs` counts from when their read leases have expired. */
+  /** The other servers start an early election. `electionMs` then counts from the expiry of their read leases. */
   readonly isEarly?: boolean;
 }
 
-/** From the request for an election until a node campaigns. */
+/** The delay between the request for an election and the start of a node's campaign. */
 const CAMPAIGN_MS = [100, 800] as const;
-/** Of the followers' answers in an outside NATS, where no read lease bounds the delay. */
+/** How late the followers' responses reach the leader of an outside NATS, where no read lease bounds the delay. */
 const LATE_MS = 6000;
 
-/** Servers leave a node after 10 s without word from a leader; one that was outvoted hears of it within 2 s. */
+/**
+ * The durations are realistic: a server leaves its NATS node after 10 s without hearing from a leader, and an outvoted
+ * leader learns of its successor within 2 s.
+ */
 export function drawNatsNodeCutOff(random: SeededRandom, machine: string): NatsNodeCutOff & { readonly forMs: number } {
   const as = random.pick<CutOffAs>(["leader", "leader", "follower", "outvoted"]);
   const forMs = Math.round(as === "outvoted" ? random.between(300, 2000) : random.between(5000, 12_000));
@@ -32,7 +35,7 @@ export function drawNatsNodeCutOff(random: SeededRandom, machine: string): NatsN
   return { kind: "nats-node-cut-off", machine, as, electionMs, isEarly, forMs };
 }
 
-/** Returns what ends it. */
+/** Returns a function that ends the fault. */
 export function cutOffNatsNode(
   { network, kernel }: World,
   { logs }: Region,

@@ -8,7 +8,7 @@ export interface Restore {
   readonly savedMs: number;
 }
 
-/** Nothing is restored if no server can do it at one of the two times. */
+/** Nothing is restored if no server is available at `savedMs` or at `atMs`. */
 export function scheduleRestore(region: Region, world: World, { savedMs, atMs }: Restore & { atMs: number }): void {
   const onServer = (whenMs: number, label: string, act: (server: Server) => Promise<void>) =>
     world.kernel.at(whenMs, `${region.name} ${label}`, () => {

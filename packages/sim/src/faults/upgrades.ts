@@ -2,21 +2,21 @@ import type { SeededRandom } from "../kernel/random.ts";
 import type { RegionShape } from "../world/world.ts";
 import type { Fault } from "./faults.ts";
 
-/** The machine starts the run on log version `from`, and is restarted on this one. */
+/** The machine starts the run on log version `from`, and is restarted on the current version. */
 export interface Upgrade {
   readonly kind: "upgrade";
   readonly machine: string;
   readonly from: 1 | 4;
 }
 
-/** Every server and worker is upgraded, in any order. Some are away for a while before, and return still old. */
+/** Upgrades all servers and workers in random order. Some are first down for a while, and return on the old version. */
 export function drawUpgrades(
   random: SeededRandom,
   regions: readonly RegionShape[],
   fromMs: number,
   untilMs: number,
 ): Fault[] {
-  // Clients queue writes between regions, which version 1 cannot.
+  // With several regions, clients use queued writes, which log version 1 does not support.
   const from = regions.length === 1 && random.chance(0.6) ? 1 : 4;
   const named = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}${n}`);
   return regions

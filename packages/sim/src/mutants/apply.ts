@@ -1,11 +1,11 @@
-// Broken state machines, made around the real one.
+// Mutants of the state machine. Each wraps the real `apply`.
 import { type Command, Entry } from "@steppe/proto";
 import { apply, type State } from "@steppe/state";
 import type { Parts } from "../world/parts.ts";
 
 type Apply = Parts["apply"];
 
-/** `apply` of an entry whose commands are changed first. The caller's entry stays as it is. */
+/** Returns an `apply` that first passes each command through `change`. The caller's entry is not modified. */
 function withCommands(change: (state: State, command: Command, index: number) => Command): Apply {
   return (state, index, entry) => {
     const Commands = Entry.decode(Entry.encode(entry).finish()).Commands;
@@ -13,14 +13,14 @@ function withCommands(change: (state: State, command: Command, index: number) =>
   };
 }
 
-/** A repeat is taken for a new request. */
+/** A retried request is applied again, as if it were new. */
 export const skipDeduplication: Apply = withCommands((state, command, index) =>
   state.outcomeOf(command.RequestID) === undefined
     ? command
     : { ...command, RequestID: `${command.RequestID}#${index}` },
 );
 
-/** Commands of a leader whose term has passed are done all the same. */
+/** A leader's commands are applied even after its term has ended. */
 export const ignoreFencing: Apply = (state, index, entry) => {
   const { lease } = state;
   const isClaim = entry.Commands.some(({ Kind }) => Kind?.$case === "ClaimLease" || Kind?.$case === "ReleaseLease");
@@ -35,7 +35,7 @@ export const ignoreFencing: Apply = (state, index, entry) => {
   return fenced;
 };
 
-/** Plans are committed without a look at what nodes have left. */
+/** Plans are committed without checking the nodes' free capacity. */
 export const dropPlanCheck: Apply = (state, index, entry) => {
   if (!entry.Commands.some(({ Kind }) => Kind?.$case === "ApplyPlan")) return apply(state, index, entry);
   const columns = [state.nodes.cpu, state.nodes.memory, state.nodes.disk] as Float64Array[];
@@ -50,7 +50,7 @@ export const dropPlanCheck: Apply = (state, index, entry) => {
   }
 };
 
-/** The leader's broker does not hear of evaluations that wait for room. */
+/** The leader's broker is not notified of blocked evaluations. */
 export const forgetBlocked: Apply = (state, index, entry) => {
   const applied = apply(state, index, entry);
   for (const [id, { Status }] of applied.changes.evaluations) {
@@ -59,7 +59,7 @@ export const forgetBlocked: Apply = (state, index, entry) => {
   return applied;
 };
 
-/** A launch does not record its tick. */
+/** A periodic launch does not record its scheduled time. */
 export const forgetTick: Apply = (state, index, entry) => {
   const before = new Map([...state.jobs.byKey.values()].map((job) => [job, job.lastLaunch]));
   const launches = entry.Commands.some(({ Kind }) => Kind?.$case === "LaunchPeriodic");
@@ -68,14 +68,14 @@ export const forgetTick: Apply = (state, index, entry) => {
   return applied;
 };
 
-/** One change of a job in three wakes nobody. */
+/** Job changes in every third entry wake no blocking query. */
 export const loseWakeUp: Apply = (state, index, entry) => {
   const applied = apply(state, index, entry);
   if (index % 3 === 0) applied.changes.jobs.clear();
   return applied;
 };
 
-/** An allocation that was told to stop stays as it is when its node goes down, as before log version 13. */
+/** A stopping allocation is not marked lost when its node goes down, as before log version 13. */
 export const keepAbandoned: Apply = (state, index, entry) => {
   const { logVersion } = state;
   const isOfNodes = entry.Commands.every(({ Kind }) => Kind?.$case === "UpdateNodeStatus");
@@ -86,14 +86,14 @@ export const keepAbandoned: Apply = (state, index, entry) => {
   return applied;
 };
 
-/** An index of the services keeps the names of those that are gone. */
+/** The index `checkedAt` keeps the names of deleted services. */
 export const keepServiceNames: Apply = (state, index, entry) => {
   const applied = apply(state, index, entry);
   for (const key of applied.changes.services) state.services.checkedAt.set(key, index);
   return applied;
 };
 
-/** An evaluation ends and its plan's placements are left out. */
+/** Some plans lose their placements, although their evaluations complete. */
 export const losePlacements: Apply = withCommands((_, command, index) => {
   if (command.Kind?.$case === "ApplyPlan" && index % 4 === 0) command.Kind.value.Placements = [];
   return command;

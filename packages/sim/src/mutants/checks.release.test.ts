@@ -1,4 +1,4 @@
-// With the mutants of the other two files, every check of failover and singletons is the first to catch one.
+// Every failover and singleton check must be the first to catch some mutant, here or in mutants.*.test.ts.
 import { test } from "vitest";
 import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";

@@ -1,4 +1,4 @@
-// Servers that do not keep what they acknowledge, or do not see that it was lost.
+// Mutant servers that do not persist acknowledged writes, or do not notice their loss.
 import { LogGapError, REPORTS, type RegionBus, type RegionLog } from "@steppe/log";
 import type { AppendFile, Files } from "@steppe/model";
 import { LogReport } from "@steppe/proto";
@@ -24,7 +24,7 @@ export function neverSync(real: Files): Files {
   };
 }
 
-/** Of those that find the log lost, each takes itself for the one that holds most. */
+/** After a log loss, each server believes that its own journal is the most advanced. */
 export function boast(real: RegionBus): RegionBus {
   return {
     ...real,
@@ -36,7 +36,7 @@ export function boast(real: RegionBus): RegionBus {
   };
 }
 
-/** A log that lost its tail is taken for whole. */
+/** A log that has lost its newest records is treated as intact. */
 export function overlookLoss(real: RegionLog, life: Life): RegionLog {
   return instead(real, {
     span: async (signal) => {

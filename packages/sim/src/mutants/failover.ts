@@ -1,11 +1,11 @@
-// Broken plans: the real one, given false inputs or with its result changed.
+// Mutants of `planJob`. Each calls the real function with false inputs, or changes its result.
 import { planJob } from "@steppe/federation";
 
 type Decide = typeof planJob;
 
 export const needNoMajority: Decide = (view, job) => planJob({ ...view, majority: 1 }, job);
 
-/** Without a memory of its covers, a region ends each as soon as the lost region answers. */
+/** A region forgets its covers, and so fails back as soon as the lost region responds. */
 export const failBackAtOnce: Decide = (view, job) => planJob(view, { ...job, decided: { ...job.decided, Covers: [] } });
 
 export const neverFailBack: Decide = (view, job) =>
@@ -37,7 +37,7 @@ export const ignoreMaxParallel: Decide = (view, job) =>
 export const rollBackAtOnce: Decide = (view, job) =>
   (job.rollout?.deployment.IsMultiregion ? planJob : ignoreMaxParallel)(view, job);
 
-/** A rollback elsewhere lowers the total, and this region follows. */
+/** After a rollback in another region, this region does not restore its earlier count, so the job's total falls. */
 export const restoreNoCounts: Decide = (view, job) => {
   const own = new Map(job.here.report.Groups.map(({ Name, Own }) => [Name, Own]));
   const regions = job.regions.map((it) => (it.name === view.region ? { ...it, own } : it));

@@ -1,4 +1,4 @@
-// Broken ends of the log.
+// Mutants of the log client.
 
 import type { RegionLog } from "@steppe/log";
 import { Entry } from "@steppe/proto";
@@ -6,7 +6,7 @@ import { rewriteSnapshot } from "@steppe/state/internal";
 import type { LogEnd } from "../log/log-end.ts";
 import { wholeSnapshot } from "../log/snapshots.ts";
 
-/** The real end with some of its methods replaced. */
+/** Returns the real log with some of its methods replaced. */
 export function instead(real: RegionLog, replaced: Partial<RegionLog>): RegionLog {
   return {
     identity: real.identity,
@@ -43,7 +43,7 @@ export function renameRetries(real: RegionLog): RegionLog {
   });
 }
 
-/** Where the log ends is believed of any NATS node that answers. */
+/** Any NATS node that responds is trusted to know the log's last index. */
 export function believeAnyNode(real: LogEnd): RegionLog {
   return instead(real, { lastIndex: (signal) => real.lastIndexByHearsay(signal) });
 }
@@ -80,7 +80,7 @@ export function blankRecords(real: RegionLog): RegionLog {
 
 const BLANK = Entry.encode({ Time: 0, Commands: [] }).finish();
 
-/** Entries lose the commands at which older versions stop. */
+/** Replaces the commands that make older versions stop with no-ops, so that old servers keep applying the log. */
 export function admitOldVersions(real: RegionLog): RegionLog {
   return instead(real, {
     append: (payload, ...rest) => {

@@ -1,5 +1,5 @@
-// A deliberate bug for each promise in docs/architecture.md that has one, and for the lease, garbage collection,
-// failover and singletons. The checks must find each.
+// Deliberate bugs against the promises in docs/architecture.md, the lease, garbage collection, failover and singletons.
+// The checks must catch each bug.
 import { test } from "vitest";
 import { planOf } from "../run.ts";
 import { expectCaught, type Mutant } from "../testing/expect-run.ts";

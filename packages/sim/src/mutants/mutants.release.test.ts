@@ -39,7 +39,7 @@ const MUTANTS: [string, Mutant][] = [
     "a blocked evaluation is forgotten",
     { parts: { apply: forgetBlocked }, caughtBy: ["settled"], plan: planOf, firstSeed: 3 },
   ],
-  // Workers that go on asking a former leader are given nothing.
+  // `settled` can catch this mutant too: workers that keep polling a former leader get no evaluations.
   [
     "a leader's own clock does not end its lease",
     { parts: { clock: slowLease }, caughtBy: ["lease", "settled"], plan: leadersCutOff },

@@ -1,4 +1,4 @@
-// Plans that bring about the situation in which a mutant shows.
+// Plans that create the situations in which the mutants misbehave.
 import type { EpisodeName } from "../failover/episodes.ts";
 import { failoverPlanOf } from "../failover/plan.ts";
 import type { Fault } from "../faults/faults.ts";
@@ -6,7 +6,7 @@ import { type Plan, planOf } from "../run.ts";
 import type { EpisodeName as SingletonEpisode } from "../singleton/episodes.ts";
 import { singletonPlanOf } from "../singleton/plan.ts";
 
-/** Three servers, of which the one that leads is cut off from the log for two leases, three times. */
+/** Three servers. Three times, the current leader is cut off from the log for two lease durations. */
 export function leadersCutOff(seed: number): Plan {
   const plan = planOf(seed);
   const way = (["out", "both", "in"] as const)[seed % 3] ?? "both";
@@ -19,7 +19,7 @@ export function leadersCutOff(seed: number): Plan {
   };
 }
 
-/** Two servers with journals, and what goes wrong with them. */
+/** Two servers with journals, under the given faults. */
 function withJournals(faults: readonly Fault[]): (seed: number) => Plan {
   return (seed) => {
     const plan = planOf(seed);
@@ -33,23 +33,23 @@ function withJournals(faults: readonly Fault[]): (seed: number) => Plan {
 }
 
 const tailLost: Fault = { kind: "log-loss", region: "eu", how: "tail", share: 0.3, atMs: 10_000, forMs: 500 };
-/** As when a whole site is without power. */
+/** The servers lose power while the log loses its tail, as in a power failure of the whole site. */
 export const powerLost = withJournals([{ kind: "blackout", region: "eu", atMs: 10_050, forMs: 2000 }, tailLost]);
 export const logLost = withJournals([tailLost]);
-/** One is behind when all has to be rebuilt. */
+/** One server is lagging when the log has to be rebuilt. */
 export const lostToOneBehind = withJournals([
   { kind: "cut-from-nats", machine: "eu-server1", way: "both", atMs: 8000, forMs: 3000 },
   { ...tailLost, share: 0.6 },
 ]);
 
-/** One is away while the other is upgraded and makes keys, and returns still old. */
+/** One server is down while the other is upgraded and creates keys, and then returns on the old version. */
 export const oldServerReturns = withJournals([
   { kind: "crash", machine: "eu-server1", atMs: 3000, forMs: 13_000 },
   { kind: "upgrade", machine: "eu-server0", from: 1, atMs: 4000, forMs: 500 },
   { kind: "upgrade", machine: "eu-server1", from: 1, atMs: 19_500, forMs: 400 },
 ]);
 
-/** Three servers; the NATS node of one is cut off while it leads the log. */
+/** Three servers. One server's NATS node is partitioned while that node leads the log. */
 export function leadingNodeCutOff(seed: number, hasOutsideNats = false): Plan {
   const plan = planOf(seed);
   const cut = { kind: "nats-node-cut-off", machine: "eu-server0", as: "leader", electionMs: 5000 } as const;
@@ -61,19 +61,19 @@ export function leadingNodeCutOff(seed: number, hasOutsideNats = false): Plan {
   };
 }
 
-/** The same in an outside NATS, whose leader hears its followers until after they have elected another. */
+/** `leadingNodeCutOff` in an outside NATS, where the old leader gets delayed responses until after the election. */
 export function lateAnswers(seed: number): Plan {
   return leadingNodeCutOff(seed, true);
 }
 
-/** The same again and again, and each time the other servers start an election as soon as they may. */
+/** Partitions the leading NATS node three times. The other servers start each election as early as they may. */
 export function earlyElections(seed: number): Plan {
   const cut = { kind: "nats-node-cut-off", as: "leader", isEarly: true, electionMs: 100, forMs: 3000 } as const;
   const faults = [0, 1, 2].map((n) => ({ ...cut, machine: `eu-server${n}`, atMs: 6000 + 6000 * n }));
   return { ...leadingNodeCutOff(seed), faults };
 }
 
-/** Many workers, far from the log, over little room. */
+/** Slow workers on three servers compete for two small nodes. */
 export function racingWorkers(seed: number): Plan {
   const plan = planOf(seed);
   const regions = [{ name: "eu", servers: 3, workers: 0, nodes: 2 }];

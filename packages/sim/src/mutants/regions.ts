@@ -1,4 +1,4 @@
-// Regions that disagree on what is healthy, lost or submitted, and broken rules for partial outages.
+// Mutants that misjudge health, reachability or the submitted job, or that break the rules for partial outages.
 import { planJob } from "@steppe/federation";
 import { SteppeError } from "@steppe/model";
 import type { RolloutProgress } from "@steppe/proto";
@@ -41,7 +41,7 @@ export function relayNothing(real: Implementations): Implementations {
   });
 }
 
-/** Only its indexes tell a job that was read from a job file. */
+/** Clears the indexes and the submit time, which alone distinguish a job read from the API from a job file. */
 export function takeRegionalForSubmitted(real: Implementations): Implementations {
   return withJobs(real, (jobs) => ({
     register: ({ Job, ...rest }, call) =>
@@ -49,7 +49,7 @@ export function takeRegionalForSubmitted(real: Implementations): Implementations
   }));
 }
 
-/** No region ever seems short of healthy instances, so a taker keeps a share that it cannot run. */
+/** No other region ever seems short of healthy instances, so a covering region keeps a share that it cannot run. */
 export const keepShare: Decide = (view, given) => {
   const peers = new Map(
     [...view.peers].map(([name, peer]) => {
@@ -67,7 +67,7 @@ export const keepShare: Decide = (view, given) => {
   return planJob({ ...view, peers }, given);
 };
 
-/** Each region takes the version for healthy at home, and so starts more of it for the others. */
+/** Each region believes its own instances to be healthy, and so starts more of a bad version to cover the others. */
 export const multiplyBadVersion: Decide = (view, given) => {
   const { report } = given.here;
   const Groups = report.Groups.map((it) => ({ ...it, Healthy: it.Wanted }));

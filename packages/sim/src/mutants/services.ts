@@ -1,4 +1,4 @@
-// Servers that answer what they should not.
+// Mutant servers that send wrong responses.
 import { type JobGetRequest, JobRegisterResponse } from "@steppe/proto";
 import type { Implementations } from "@steppe/regions";
 import type { Life } from "../kernel/life.ts";
@@ -11,7 +11,7 @@ export function withJobs(real: Implementations, change: (jobs: Jobs) => Partial<
   return { ...real, region: { ...real.region, jobs: { ...jobs, ...change(jobs) } } };
 }
 
-/** A consistent read is answered from the replica as it is. */
+/** A consistent read is served from the local replica, without catching up with the log. */
 export function serveStale(real: Implementations): Implementations {
   return withJobs(real, (jobs) => ({
     get: (request: JobGetRequest, call) => {
@@ -22,7 +22,7 @@ export function serveStale(real: Implementations): Implementations {
   }));
 }
 
-/** A registration that takes its time is acknowledged before the log has it. */
+/** A registration that takes over 300 ms is acknowledged before it is committed. */
 export function acknowledgeEarly(real: Implementations, life: Life): Implementations {
   return withJobs(real, (jobs) => ({
     register: (request, call) =>
@@ -52,7 +52,7 @@ export function loseAssignments(real: Implementations): Implementations {
   };
 }
 
-/** Nodes hear nothing of an allocation that was stopped while it was pending, so they never report its end. */
+/** Nodes are not sent an allocation that was stopped while it was pending, so they never report its end. */
 export function hideUnstarted(real: Implementations): Implementations {
   const { nodeAgents } = real;
   if (nodeAgents === undefined) return real;

@@ -6,7 +6,7 @@ import type { Ballot, SingletonStatus } from "@steppe/proto";
 import type { Implementations } from "@steppe/regions";
 import { withJobs } from "./services.ts";
 
-/** A promise lasts just long enough for the next renewal. */
+/** A vote expires after 3 s instead of the TTL, just long enough for the next renewal. */
 export const waitForNothing: LeaseRules = { ...LEASE_RULES, expiresAfterMs: () => 3000 };
 
 export const grantByMinority: LeaseRules = { ...LEASE_RULES, majorityOf: (voters) => Math.floor(voters / 2) };
@@ -24,7 +24,7 @@ export function countFromResponse(real: AllocationLeaseDeps): AllocationLeaseDep
   };
 }
 
-/** Its tasks get their kill signal, and then their whole `kill_timeout`. */
+/** The node does not kill tasks at the lease's deadline: they get their kill signal and their whole `kill_timeout`. */
 export function ignoreDeadline(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return {
     ...real,
@@ -41,7 +41,7 @@ export function dropEpoch(real: AllocationLeaseDeps): AllocationLeaseDeps {
   return { ...real, granted: (grant) => real.granted({ ...grant, epoch: 0 }) };
 }
 
-/** Voters keep no scheduled time that a holder has reserved, and so tell its successor of none. */
+/** Voters do not store the launch times that a holder has reserved, so its successor never learns of them. */
 export function forgetLaunches(real: Implementations): Implementations {
   if (real.region === undefined) return real;
   const { federation } = real.region;

@@ -1,4 +1,4 @@
-// What can happen in a singleton run. Alone, an episode happens to the first holder, and its successor is next in line.
+// The episodes of a singleton run. A run's first episode targets the first holder, and `next` targets its successor.
 import {
   AUTHORITATIVE,
   all,
@@ -49,25 +49,25 @@ const delays: Episode = (_, when, random) => [
   { kind: "bad-network", loss: 0, late: random.between(0.02, 0.3), lateMs: random.pick([500, 2000, 6000]), ...when },
 ];
 
-/** The other regions get their tokens back by replication. The authoritative one rejects all until its bootstrap. */
+/** A wiped region regains its ACL tokens by replication. The authoritative region needs a new bootstrap instead. */
 const wipe: Episode = ([{ name: region }], { atMs }, random) => {
   const fault: Fault = { kind: "wipe", region, keepsNodes: random.chance(0.7), atMs, forMs: random.pick([300, 3000]) };
   return region === AUTHORITATIVE ? [fault, { kind: "bootstrap", region, atMs: atMs + fault.forMs + 10 }] : [fault];
 };
-/** The snapshot has the tokens, and may be older than the job. */
+/** The snapshot is taken after the ACL tokens exist, but possibly before the job does. */
 const restore: Episode = ([{ name: region }], { atMs }, random) => [
   { kind: "restore", region, savedMs: Math.round(random.between(4000, atMs - 500)), atMs, forMs: 0 },
 ];
 const loseData: Episode = (regions, when, random) => random.pick([wipe, wipe, restore])(regions, when, random);
 
-/** The response to the last renewal that a majority grants takes nearly as long as the node waits for it. */
+/** Delays the response to the last successful renewal until just before the node's request times out. */
 const lateGrant: Episode = all<Command>(
   ([region], { atMs }) =>
     nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", atMs, forMs: 1100 })),
   later(1000, all(lasting(3600, pauseAgents), apart("both"))),
 );
 
-/** The holder stops with its own vote on the way to its log, and goes on when the successor's lease has expired too. */
+/** The holder stalls while its own vote is being appended, and resumes once its successor's lease has expired too. */
 const sleepThroughSuccessor: Episode = all<Command>(
   ([{ name }], { atMs }) => [{ kind: "bad-log", region: name, slowMs: 1500, atMs: atMs - 1500, forMs: 1500 }],
   lasting(42_000, all(oneOf(stallLog, pauseLeader, noServers), apart("both"))),
@@ -86,10 +86,10 @@ const deafNodes: Episode = ([region], when) =>
   nodesOf(region).map((machine) => ({ kind: "cut-off", machine, way: "in", ...when }));
 
 const anyFault = oneOf(powerLoss, apart("both"), drain, give("hand over"), between("drain node", "undrain node"));
-/** Before the update's progress deadline, and after it. */
+/** Delays from an update to the fault, both before and after the update's progress deadline. */
 const ANY_TIME = [4000, 9000, 55_000];
 
-/** Each is played alone, and once more without its update. */
+/** These episodes run without other faults, and then again without their update, for the `same end` check. */
 export const AFTER_UPDATE = {
   "fault after a crashing update": [faultAfter(give("bad update"), anyFault, ANY_TIME)],
   "fault after an unplaceable update": [faultAfter(give("unplaceable update"), anyFault, ANY_TIME)],
@@ -99,7 +99,7 @@ export const AFTER_UPDATE = {
   ],
 } satisfies Record<string, readonly [Episode]>;
 
-/** With what is expected of each when nothing else happens. */
+/** Each episode, with the outcome that is expected when it runs alone. */
 export const EPISODES = {
   crash: [powerLoss, "fails over"],
   "crash beside live tasks": [crash, "fails over"],
@@ -197,16 +197,16 @@ export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
 interface Needs {
   readonly ttlMs?: number;
   readonly hasSpares?: true;
-  /** In the first holder, and in its successor. */
+  /** The number of nodes in the first holder, and in its successor. */
   readonly nodes?: readonly number[];
   readonly settings?: Partial<Settings>;
 }
 
 const SERVICE = { runsMs: undefined };
-/** With `steppe_failover_unhealthy`, a crashing update may move the job, and so spare it the fault. */
+/** `movesUnhealthy` is off, because a crashing update could otherwise move the job away from the fault. */
 const UPDATED = { ...SERVICE, hasDeployments: true, movesUnhealthy: false, killTimeoutMs: 2000 };
 
-/** What an episode needs of the job to be of interest. */
+/** The settings that an episode needs in order to test anything. */
 export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
   ...Object.fromEntries(Object.keys(AFTER_UPDATE).map((name) => [name, { settings: UPDATED }])),
   "only node is drained": { nodes: [1], settings: SERVICE },
@@ -222,8 +222,8 @@ export const NEEDS: Partial<Record<EpisodeName, Needs>> = {
 };
 
 /**
- * The holder renews with a bare majority until the others' votes have expired, `afterMs` later. Then it is cut off from
- * the rest too, and they lose their data.
+ * The holder renews with a bare majority for `afterMs`, until the votes of the unreachable voters have expired. Then
+ * the holder is cut off from the remaining voters too, and those voters lose their data.
  */
 function wipeLastVoters(afterMs: number): Episode {
   return (regions, { atMs }, random) => {
@@ -237,7 +237,7 @@ function wipeLastVoters(afterMs: number): Episode {
   };
 }
 
-/** One of these commands. */
+/** The operator gives one of the commands `kinds`, chosen at random. */
 function give(...kinds: CommandName[]): Episode {
   return ([{ name: region }], { atMs }, random) => [{ kind: random.pick(kinds), region, atMs }];
 }
@@ -249,12 +249,12 @@ function between(first: CommandName, last: CommandName): Episode {
   ];
 }
 
-/** While what was begun with it is under way. */
+/** Delays the episode by up to 3 s, so that it begins while the preceding command or fault is in progress. */
 function soon(episode: Episode): Episode {
   return (regions, when, random) => later(random.below(random.pick([300, 3000])), episode)(regions, when, random);
 }
 
-/** It happens to as many of the other regions as a majority can spare. */
+/** Applies the episode to the largest possible minority of regions, excluding the victim. */
 function minority(episode: Episode): Episode {
   return (regions, ...given) =>
     regions.slice(1, Math.ceil(regions.length / 2)).flatMap((region) => episode([region, ...regions], ...given));

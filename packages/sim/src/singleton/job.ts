@@ -7,13 +7,13 @@ import { demandsOf, type Misfit } from "../workload/misfits.ts";
 export const JOB_ID = "primary";
 export const PERIOD_MS = 4000;
 
-/** What the operator edits. */
+/** The parts of the job that the operator edits. */
 export interface Spec {
   readonly revision: number;
-  /** The first holds the first lease. */
+  /** The first region gets the first lease. */
   readonly regions: readonly string[];
   readonly voters: readonly string[];
-  /** The names of its groups. One that is called `large` fits once on a node. */
+  /** The names of the task groups. A node fits only one instance of the group named `large`. */
   readonly groups: readonly string[];
   readonly crashes: boolean;
   readonly misfit?: Misfit | undefined;
@@ -21,11 +21,11 @@ export interface Spec {
   readonly ttlMs: number;
 }
 
-/** What stays the same in all versions of the job. */
+/** The settings that are the same in all versions of the job. */
 export interface Settings {
   /** How long a launch runs. Undefined for a service job. */
   readonly runsMs: number | undefined;
-  /** From its kill signal until a task exits. Undefined if it ignores the signal. */
+  /** How long a task takes to exit after its kill signal. Undefined if the task ignores the signal. */
   readonly exitsMs: number | undefined;
   readonly killTimeoutMs: number;
   readonly hasDeployments: boolean;
@@ -86,17 +86,20 @@ export function revisionOf(job: Job): number {
   return Number(job.TaskGroups[0]?.Tasks[0]?.Env.REVISION);
 }
 
-/** It crashes, or fits no node. */
+/** Whether this version of the job crashes or fits no node. */
 export function isFlawed(job: Job): boolean {
   return Boolean(job.TaskGroups[0]?.Tasks[0]?.Env.FLAW);
 }
 
-/** A version that fits no node may still have a `large` group that does. */
+/** Narrower than `isFlawed`: a version whose main group fits no node may still run its `large` group. */
 export function crashes(job: Job): boolean {
   return job.TaskGroups[0]?.Tasks[0]?.Env.FLAW === "crashes";
 }
 
-/** The time that a launch is for, since the start of the simulation. One that is made up for may have a later second in its ID. */
+/**
+ * A launch's scheduled time since the start of the simulation. Rounded down to the period, because a catch-up launch
+ * may have a later second in its ID.
+ */
 export function launchMs({ ID }: Job): number {
   const ms = Number(ID.split("-").at(-1)) * 1000 - START_NS / MILLISECOND;
   return ms - (ms % PERIOD_MS);

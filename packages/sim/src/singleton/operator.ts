@@ -1,4 +1,4 @@
-// The user of a singleton run. Commands about the job go one at a time, and so do those about each region.
+// The simulated operator of a singleton run. Job commands run one at a time, and so do the commands for each region.
 import {
   AclBootstrapRequest,
   AllocationStopRequest,
@@ -45,7 +45,7 @@ const JOB_COMMANDS = {
       groups: at.operator.spec.groups.with(0, at.operator.spec.groups[0] === "main" ? "renamed" : "main"),
     }),
   "add a large group": (at) => runFile(at, { groups: [at.operator.spec.groups[0] ?? "main", "large"] }),
-  /** What an operator does who finds that the job does not run. */
+  /** Repairs a job that does not run, by registering a good version. */
   mend: (at) =>
     runFile(at, {
       revision: at.operator.spec.revision + 1,
@@ -56,7 +56,7 @@ const JOB_COMMANDS = {
   "drop the first region": (at) =>
     runFile(at, { regions: at.operator.spec.regions.slice(at.operator.spec.regions.length > 1 ? 1 : 0) }),
 
-  /** After a global stop the job may become an ordinary one, which the checks do not expect. */
+  /** Skipped after a global stop: the job could then really become an ordinary job, which the checks do not expect. */
   async "run without steppe_singleton"({ operator, client, region }) {
     if (region.witness.state.registrations.get(jobKey("default", JOB_ID))?.Write?.Job === undefined) return;
     const Job = { ...jobOf(operator.scenario, operator.spec), Region: region.name, Meta: {} };
@@ -70,7 +70,7 @@ const JOB_COMMANDS = {
 
   "change TTL": (at) => runFile(at, { ttlMs: at.operator.spec.ttlMs === TTL_MS ? 2 * TTL_MS : TTL_MS }),
 
-  /** Also the voters, if there are more than three regions. */
+  /** Also changes the voters, if there are more than three regions. */
   "change regions"(at) {
     const all = shuffled(at.world.options.regions, at.random).toSorted(
       (a, b) => Math.sign(b.nodes) - Math.sign(a.nodes),
@@ -119,7 +119,7 @@ const REGION_COMMANDS = {
 const COMMANDS = { ...JOB_COMMANDS, ...REGION_COMMANDS };
 export type CommandName = keyof typeof COMMANDS;
 
-/** Those that need no other to undo them. */
+/** The commands that can be given at random, because they need no later command to undo them. */
 export const RANDOM_COMMANDS = [
   ...Object.keys(JOB_COMMANDS),
   "hand over",
@@ -135,13 +135,13 @@ export interface Command extends OfUpdate {
 
 export class Operator {
   readonly scenario: Scenario;
-  /** Of the last registration that was accepted. */
+  /** The spec of the last accepted registration. */
   spec: Spec;
-  /** Commands that are due and not yet done. */
+  /** The number of commands that are queued or running. */
   pending = 0;
-  /** When the last command was done. */
+  /** When the last command finished. */
   doneMs = 0;
-  /** It has sent a stop or a purge. */
+  /** Whether the operator has sent a stop or a purge. */
   hasStopped = false;
   hasFailedToChangeVoters = false;
   readonly #world: World;
@@ -180,7 +180,7 @@ export class Operator {
   }
 }
 
-/** Registers the job's file, edited. That undoes what was done in single regions. */
+/** Registers the edited job file, which overrides any local stop, scaling or revert. */
 async function runFile({ operator, client, region, world }: Session, edit: Partial<Spec>): Promise<void> {
   const spec = { ...operator.spec, ...edit };
   const Job = { ...jobOf(operator.scenario, spec), Region: region.name };

@@ -10,31 +10,31 @@ import type { Settings, Spec } from "./job.ts";
 import { type Command, type CommandName, RANDOM_COMMANDS } from "./operator.ts";
 
 export interface Scenario extends Settings {
-  /** Of the first registration. */
+  /** The spec of the first registration. */
   readonly spec: Spec;
   readonly commands: readonly Command[];
-  /** Of the first fault or command. */
+  /** The time of the first fault or command. */
   readonly beginMs: number;
-  /** Set if the run has one episode only, whose outcome is promised. */
+  /** Set if the run has a single episode, and that episode has a required outcome. */
   readonly expects: Expectation | undefined;
   readonly losesData: boolean;
 }
 
-/** That episode and nothing else, in three regions. */
+/** Restricts a plan to one episode, without other faults or commands, normally in three regions. */
 export interface Only {
   readonly episode: EpisodeName;
   readonly settings?: Partial<Settings>;
 }
 
-/** By then every region knows the management token, and has raised its log version. */
+/** When the job is first registered. By then every region has the management token and has raised its log version. */
 export const FIRST_RUN_MS = 5500;
-/** By then the job runs. */
+/** When the first episode normally begins. By then the job is running. */
 export const BEGIN_MS = 13_000;
 export const TTL_MS = 15_000;
-/** The fastest clock is then 10% faster than the slowest. */
+/** At this drift, the fastest clock is 10% faster than the slowest. */
 const DRIFT_MAX = 0.0476;
 
-/** Seeds take the episodes in turn. */
+/** Consecutive seeds cycle through the episodes. */
 export function singletonPlanOf(seed: number, only?: Only): Plan {
   const random = seededRandom(`singleton plan ${seed}`);
   const name = only?.episode ?? (EPISODE_NAMES[seed % EPISODE_NAMES.length] as EpisodeName);
@@ -62,7 +62,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
     count: random.pick([1, 1, 2]),
     ttlMs,
   };
-  // Some faults meet the first registration and the first lease.
+  // In some runs, the faults coincide with the first registration and the first lease.
   const beginMs = !isAlone && random.chance(0.15) ? FIRST_RUN_MS + random.below(2500) : BEGIN_MS + random.below(1000);
   const hasSecondNode = regions[0].nodes > 1;
   const forMs = promised === "moves" ? (hasSecondNode ? 55_000 : 40_000) : 24_000 + random.below(6000);
@@ -73,7 +73,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   const events = withinAssumption(drawn, spec, beginMs).sort((a, b) => a.atMs - b.atMs);
   const faults = events.filter((it) => "forMs" in it);
   const losesData = faults.some(isDataLoss);
-  // A node that cannot receive still sends heartbeats, so only an allocation that it does not start gives it away.
+  // A node that cannot receive still sends heartbeats, so it is detected only when it fails to start an allocation.
   const triesAgain = hasSecondNode && faults.some((it) => it.kind === "cut-off" && it.way === "in");
   const expects = isAlone ? (promised === "moves" && triesAgain ? "tries again and moves" : promised) : undefined;
   return {
@@ -109,7 +109,7 @@ export function singletonPlanOf(seed: number, only?: Only): Plan {
   };
 }
 
-/** Up to two more episodes, which mostly happen to regions that can hold the lease; commands; short faults. */
+/** Draws up to two more episodes, mostly in regions that can hold the lease, plus commands and short faults. */
 function drawMore(regions: Regions, beginMs: number, random: SeededRandom): ReturnType<Episode> {
   const events: ReturnType<Episode> = [];
   const meanwhile = () => beginMs + random.below(22_000);
@@ -148,7 +148,10 @@ function drawMore(regions: Regions, beginMs: number, random: SeededRandom): Retu
   return events;
 }
 
-/** One voter that knows the job keeps its data. Before the job runs, none may know it. After a loss, clocks matter. */
+/**
+ * Removes the events that break a singleton's assumptions. One voter that knows the job must keep its data, so no data
+ * is lost if the faults begin before the job runs. Runs with a data loss rely on wall clocks, and get no clock jumps.
+ */
 function withinAssumption(events: ReturnType<Episode>, { voters }: Spec, beginMs: number): ReturnType<Episode> {
   const losses = (voter: string) =>
     events.filter((it) => isDataLoss(it) && "region" in it && it.region === voter).length;
@@ -163,7 +166,7 @@ function isDataLoss({ kind }: Fault | Command): boolean {
   return kind === "wipe" || kind === "restore";
 }
 
-/** Wall clocks drift too. After a loss of data, epochs rise only if they differ by less than the TTL. */
+/** Limits the skew: after a data loss, epochs rise only if wall clocks, drift included, differ by less than the TTL. */
 function drawClocks(regions: Regions, losesData: boolean, random: SeededRandom) {
   const drift = random.pick([0, 0.001, DRIFT_MAX, DRIFT_MAX]);
   const isReplicated = regions.some(({ servers }) => servers > 1);

@@ -13,7 +13,7 @@ test.each<[string, EpisodeName, number | undefined]>([
   expectNoFailure(singletonPlanOf(1, { episode, settings: { runsMs } })),
 );
 
-// Its own vote is applied 40 s late, so that its lease does not seem to have lapsed.
+// The old holder's own vote is applied 40 s late, so its lease does not seem to have expired.
 test.each([3, 6])("simulator: a wiped voter does not revive an old epoch in seed %i", (seed) =>
   expectNoFailure(singletonPlanOf(seed, { episode: "old holder meets a wiped voter" })),
 );

@@ -3,20 +3,20 @@ import { expect } from "vitest";
 import { type Plan, run } from "../run.ts";
 import { type Parts, REAL_PARTS } from "../world/parts.ts";
 
-/** Seeds tried until one catches a mutant. */
+/** The maximum number of seeds tried to catch a mutant. */
 const SEEDS_MAX = 40;
 
 export interface Mutant {
-  /** In the place of the real ones. */
+  /** The broken parts that replace the real parts. */
   readonly parts: Partial<Parts>;
-  /** Any of these checks must fail. In a failover or singleton run, it must be the first to fail. */
+  /** One of these checks must fail. In a failover or singleton run, that check must be the first to fail. */
   readonly caughtBy: readonly string[];
   readonly plan: (seed: number) => Plan;
-  /** The seed that last caught the mutant. Later ones are still tried, once a change has moved it. Default: 1. */
+  /** The seed that last caught the mutant. Later seeds are tried if it no longer does. Default: 1. */
   readonly firstSeed?: number;
 }
 
-/** Runs that once failed. Their plans are recorded, since a seed draws another plan whenever an episode or a command is added. */
+/** Reads the plans of past failures. A seed is not enough: its plan changes with each new episode or command. */
 export function recordedRuns(file: URL): { name: string; plan: Plan }[] {
   return readFileSync(file, "utf8")
     .trim()
@@ -30,7 +30,7 @@ export async function expectNoFailure(plan: Plan): Promise<void> {
 
 /** A seed must fail with the mutant. As a control, that same seed must pass on the real code. */
 export async function expectCaught({ parts, caughtBy, plan, firstSeed = 1 }: Mutant): Promise<void> {
-  // Snapshots are made by the real `apply`, so a mutant's replica may fail to make one before anything else shows.
+  // Other failures do not end the search: snapshots use the real `apply`, so a mutant may fail on a snapshot first.
   const others: string[] = [];
   for (let seed = firstSeed; seed < firstSeed + SEEDS_MAX; seed++) {
     const { failures } = await run(plan(seed), { parts: { ...REAL_PARTS, ...parts } });

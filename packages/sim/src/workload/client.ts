@@ -1,6 +1,6 @@
 /**
- * A client of the API: calls one server after the other, as a tool with a list of addresses does, and knows of each
- * call whether it took effect, did not, or may have. Writes keep their request ID over all tries.
+ * An API client that tries one server after another, and classifies each call as successful, failed or of unknown
+ * outcome. A write keeps its request ID across retries.
  */
 import { HOUR, SteppeError } from "@steppe/model";
 import { QueryOptions, WriteOptions } from "@steppe/proto";
@@ -13,17 +13,17 @@ import { type Region, regionOf, type World } from "../world/world.ts";
 
 export type Result<T> =
   | { readonly kind: "ok"; readonly value: T }
-  /** Had no effect and will have none. */
+  /** The call had no effect, and never will. */
   | { readonly kind: "failed"; readonly error: Error }
   | { readonly kind: "unknown"; readonly error: Error }
-  /** The rules forbid it. */
+  /** The server rejected the request, with one of the `REFUSED` codes. */
   | { readonly kind: "refused"; readonly error: SteppeError };
 
 const CALL_TIMEOUT_MS = 8000;
 const TRIES = 3;
 const RETRY_MS = 500;
 
-/** Codes of errors that say for certain that a write had no effect. */
+/** The error codes that guarantee that a write had no effect. */
 const NO_EFFECT = new Set(["no-quorum", "no-path-to-region", "too-large", "invalid", "no-leader"]);
 const REFUSED = new Set(["refused", "not-found", "stale-term", "permission-denied"]);
 
@@ -68,12 +68,12 @@ export class Client {
     };
   }
 
-  /** One that waits for its region where that cannot be reached. */
+  /** Options for a write that is queued, for up to an hour, if its region is unreachable. */
   patientWrite(region: Region): WriteOptions {
     return { ...this.write(region), WaitUntil: this.life.clock.wallNs() + HOUR };
   }
 
-  /** An address to call: mostly of the own region. */
+  /** Picks a random server, usually in the client's own region. */
   address(): string {
     const { regions } = this.#world;
     const own = regions.find(({ name }) => name === regionOf(this.life.name)) ?? (regions[0] as Region);
@@ -102,7 +102,7 @@ export class Client {
     }
   }
 
-  /** One call, tried again elsewhere when no answer comes. */
+  /** Makes one call. After a failure, retries on a random server, or on `address` if given. */
   async call<S extends ServiceName, M extends keyof RegionServices[S] & string>(
     service: S,
     name: M,
@@ -124,9 +124,9 @@ export class Client {
         last = error as Error;
         if (error instanceof TransportFailure) mayHaveActed ||= error.reached;
         else if (!(error instanceof SteppeError)) throw error;
-        // Acknowledged: it is to be done once its region can be reached.
+        // A queued write counts as acknowledged: it will be applied once its region is reachable.
         else if (error.code === "queued") return { kind: "ok", value: undefined as Answer<S, M> };
-        // The log remembers the first outcome, so that a refusal is the answer whatever went before.
+        // Retries return the request's first outcome, so a rejection proves that no earlier try took effect.
         else if (REFUSED.has(error.code)) return { kind: "refused", error };
         else mayHaveActed ||= !NO_EFFECT.has(error.code);
       }

@@ -1,15 +1,15 @@
 import { type DeepPartial, Job } from "@steppe/proto";
 import type { SeededRandom } from "../kernel/random.ts";
 
-/** An allocation takes so little that a region's nodes have room for all jobs' counts even when one node is lost. */
+/** Small enough that all jobs fit on a region's nodes, even when one node is lost. */
 const TASK = { Name: "main", Driver: "exec", Resources: { CPU: 250, MemoryMB: 64 } };
 
 const QUICK_RESCHEDULE = { Attempts: 0, Delay: 5e9, DelayFunction: "constant", Unlimited: true };
 
-/** More than a record of the simulated log takes, so that such a job goes into it in pieces. */
+/** Job sizes in bytes that exceed one record of the simulated log, so that the command is split into chunks. */
 const LARGE = [70_000, 200_000] as const;
 
-/** A service job that carries `mark`; others differ from it in more than the mark. */
+/** A service job with `mark` in its meta. Its count, size and update strategy are random. */
 export function serviceJob(region: string, id: string, mark: string, random: SeededRandom): Job {
   const text = random.chance(0.05) ? "x".repeat(random.between(...LARGE)) : "";
   return Job.create({
@@ -37,7 +37,7 @@ export function batchJob(region: string, id: string, mark: string, random: Seede
   });
 }
 
-/** Seconds between its launches. */
+/** The seconds between two launches of the periodic job. */
 export const PERIOD_S = 5;
 
 export function periodicJob(region: string, id: string, mark: string): Job {
@@ -48,14 +48,14 @@ export function periodicJob(region: string, id: string, mark: string): Job {
   });
 }
 
-/** One job of each type, with what hangs on a job: a deployment, services, ports and evaluations that wait. */
+/** One job of each type for the teardown, which create deployments, services, ports and blocked evaluations. */
 export function lastJobs(region: string, random: SeededRandom): Job[] {
   return ["service", "batch", "system", "sysbatch"].map((Type) => {
     const ID = `last-${Type}`;
     const isLong = Type === "service" || Type === "system";
     const group = {
       Name: "last",
-      // Some have no room, or take that of others.
+      // Some of these allocations do not fit, or preempt others.
       Count: Type.startsWith("sys") ? 1 : 1 + random.below(6),
       Networks: [{ Mode: "host", DynamicPorts: [{ Label: "http" }] }],
       Services: [{ Name: ID, PortLabel: "http", Provider: "nomad" }],

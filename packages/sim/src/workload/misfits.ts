@@ -4,7 +4,7 @@ import type { Task } from "@steppe/proto";
 export const MISFITS = ["misspelt constraint", "too much memory"] as const;
 export type Misfit = (typeof MISFITS)[number];
 
-/** What a task with that flaw, or with another or none, asks of a node. */
+/** A task's constraints and resources. No node satisfies them if `flaw` is one of `MISFITS`. */
 export function demandsOf(
   flaw: string,
   CPU: number,

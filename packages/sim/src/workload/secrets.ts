@@ -7,7 +7,7 @@ import type { Life } from "../kernel/life.ts";
 
 const PERIOD_MS = 3000;
 
-/** While the server leads and knows of nobody without a keyring: a first key, then encrypted variables. */
+/** Writes a first key and then encrypted variables, while this server leads and all members support the keyring. */
 export async function writeSecrets({ leadership, directory, opened }: Server, { clock, random }: Life): Promise<void> {
   const { view, proposer } = opened.replica;
   for (;;) {
@@ -21,7 +21,7 @@ export async function writeSecrets({ leadership, directory, opened }: Server, { 
     const value = WriteVariable.create({ Variable: { Namespace: "default", Path: "db", Items: blanks(1), Sealed } });
     await proposer
       .propose(KeyID === "" ? { $case: "Barrier", value: { Keys } } : { $case: "WriteVariable", value })
-      // Whether or not it took effect, all replicas must agree.
+      // The outcome does not matter: all replicas must agree whether or not the write took effect.
       .catch(() => undefined);
   }
 }

@@ -1,5 +1,5 @@
-// Tokens under faults. In the region that wrote it, a token holds at every server from the moment its making is
-// acknowledged, gives no more than its policy, and holds at none once its deletion is.
+// Checks ACL tokens under faults. In the region that wrote it, a token works on every server once its creation is
+// acknowledged, grants no more than its policy, and works on no server once its deletion is acknowledged.
 import { AclNames, AclObjects } from "@steppe/proto";
 import { MANAGEMENT } from "../world/machine.ts";
 import type { Region, World } from "../world/world.ts";
@@ -33,7 +33,7 @@ export async function setUpAccess(client: Client, world: World): Promise<void> {
   }
 }
 
-/** Makes a token, reads with it, and mostly deletes it and tries again. */
+/** Creates a token and reads with it. Usually then deletes the token, and checks that it is rejected. */
 export async function tryToken(client: Client, region: Region, world: World): Promise<void> {
   const Global = region === world.authoritative && client.random.chance(0.5);
   const Put = AclObjects.create({ Tokens: [{ Type: "client", Policies: [READER.Name], Global }] });

@@ -1,4 +1,4 @@
-// What clients do while faults come and go, and the history that the checkers read.
+// The clients that run during the faults, and the history of their operations for the checkers.
 import type { JobCall, JobResult, Operation } from "@steppe/checkers";
 import type { Job, WriteOptions } from "@steppe/proto";
 import type { Region, World } from "../world/world.ts";
@@ -7,13 +7,13 @@ import { batchJob, periodicJob, serviceJob } from "./jobs.ts";
 import { setUpAccess, tryToken } from "./tokens.ts";
 
 const JOBS = 2;
-/** Between two operations of a client. */
+/** The pause between two operations of a client. */
 const THINK_MS = [10, 500] as const;
 
 export class Workload {
   readonly history: Operation<JobCall, JobResult>[] = [];
   readonly #world: World;
-  /** Largest index that a write was acknowledged with, by region. */
+  /** The highest index of an acknowledged write, by region. */
   readonly #indexes: Map<Region, number> = new Map();
   #untilMs = 0;
   #open = 0;
@@ -23,7 +23,7 @@ export class Workload {
     this.#world = world;
   }
 
-  /** Nobody waits for an answer any more. */
+  /** Whether all clients have finished. */
   get isDone(): boolean {
     return this.#open === 0;
   }
@@ -47,7 +47,7 @@ export class Workload {
     }
   }
 
-  /** Undoes what operators did to nodes, so that jobs can reach their counts. */
+  /** Ends all drains and makes all nodes eligible again, so that jobs can reach their counts. */
   restoreNodes(): void {
     for (const region of this.#world.regions) {
       this.#once(region, "restorer", async (client) => {
@@ -108,7 +108,7 @@ export class Workload {
     return result?.index ?? 0;
   }
 
-  /** With an `index`, it is a compare-and-set. It must get a higher index than any that was acknowledged before. */
+  /** Registers a job, as a compare-and-set if `index` is given. The new index must exceed all acknowledged indexes. */
   async #register(client: Client, region: Region, id: string, index?: number): Promise<void> {
     const value = this.#uniqueValue(client);
     const call: JobCall = index === undefined ? { op: "register", value } : { op: "cas", value, index };
@@ -120,7 +120,7 @@ export class Workload {
     this.#indexes.set(region, Math.max(result.index, this.#indexes.get(region) ?? 0));
   }
 
-  /** On what it read just before, as tools do; sometimes on nothing being there. */
+  /** Usually expects the index that it has just read, as real tools do. Sometimes expects that the job is absent. */
   async #compareAndSet(client: Client, region: Region, id: string): Promise<void> {
     await this.#register(client, region, id, client.random.chance(0.2) ? 0 : await this.#read(client, region, id));
   }
