@@ -4,7 +4,7 @@ import { judgeLinks } from "./bad-links.ts";
 /** Nodes are letters; `a` is the server's own. */
 type Reached = Readonly<Record<string, string>>;
 
-/** The candidates of the first transfer. */
+/** Runs the rounds, and returns the candidates of the first transfer, if any. */
 function candidatesAfter(all: readonly Reached[]): string | undefined {
   let before = 0;
   for (const round of all) {

@@ -6,7 +6,7 @@
  * both. The follower's server then serves again too, which it cannot without a direct route to the leader.
  */
 
-/** A server that is lost to all must not look like a bad link, although the others notice the loss a moment apart. */
+/** Rounds before a link counts as bad. Servers notice a crash at different times, which briefly looks like one. */
 const CONFIRMING_ROUNDS = 5;
 
 export interface Transfer {
@@ -16,8 +16,9 @@ export interface Transfer {
 }
 
 /**
- * One round. `before`: the `rounds` of the last. `reached`: has each node that this server reaches, its own included; for the
- * others, also whom they reach. A candidate reaches all of the first and more, so leadership never moves back.
+ * Evaluates one round. `before` is the `rounds` that the previous call returned. The keys of `reached` are the nodes
+ * that this server reaches, including its own; each other node's value lists the nodes that it reaches.
+ * A candidate reaches every node that this server does and at least one more, so leadership never moves back.
  */
 export function judgeLinks(
   before: number,
@@ -26,7 +27,7 @@ export function judgeLinks(
   const own = [...reached.keys()];
   const isBetter = (its: readonly string[]): boolean => its.length > own.length && own.every((it) => its.includes(it));
   const candidates = own.filter((node) => isBetter(reached.get(node) ?? []));
-  // Counted down and not reset: on a busy machine, some rounds have no answers at all.
+  // The count is decremented, not reset, because on a busy machine some rounds get no responses at all.
   const rounds = candidates.length > 0 ? Math.min(before + 1, CONFIRMING_ROUNDS) : Math.max(before - 1, 0);
   if (rounds < CONFIRMING_ROUNDS) return { rounds };
   const unreached = reached.get(candidates[0] ?? "")?.filter((node) => !reached.has(node)) ?? [];

@@ -18,10 +18,10 @@ const SEQUENCE_BITS = 62;
 
 export type BlockPart =
   | { readonly kind: "record"; readonly sequence: number; readonly content: Buffer }
-  /** It reaches to the next record, or to the end. */
+  /** Damaged bytes, from offset `at` to the next valid record or the end of the block. */
   | { readonly kind: "damage"; readonly at: number };
 
-/** A block that is gone has no parts. */
+/** A missing file is treated as an empty block. */
 export async function readBlock(path: string): Promise<Iterable<BlockPart>> {
   const [, name, index] = BLOCK.exec(path) ?? [];
   const key = hash("sha256", `${name}-${index}`, "buffer");

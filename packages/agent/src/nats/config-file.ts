@@ -1,10 +1,10 @@
-// The configuration file of the nats-server that an agent runs. Pure. NATS reads JSON.
+// Generates the configuration file, in JSON, of the nats-server that an agent runs. Pure.
 import { nodeOfServer } from "@steppe/log";
 import type { Endpoint } from "@steppe/server";
 import { formatEndpoint } from "../config/index.ts";
 import type { NodeIdentity } from "./store.ts";
 
-/** How the nodes of a region's NATS cluster know each other. */
+/** How the nodes of a region's NATS cluster authenticate each other. */
 export type RouteCredential =
   | { readonly kind: "password"; readonly password: string }
   | {
@@ -12,7 +12,7 @@ export type RouteCredential =
       readonly caFile: string;
       readonly certFile: string;
       readonly keyFile: string;
-      /** The DNS name that both ends' certificates must have. Undefined: they are checked against the address. */
+      /** The DNS name that both ends' certificates must have. If undefined, certificates must match the address. */
       readonly name: string | undefined;
     };
 
@@ -22,32 +22,35 @@ export interface NodeSettings {
   readonly storeDir: string;
   /** Whether NATS syncs each record before it confirms it. */
   readonly syncs: boolean;
-  /** Whether the server keeps a journal, without which the store must never be discarded unasked. */
+  /** Whether the server keeps a journal. Without a journal, the store must never be discarded automatically. */
   readonly hasJournal: boolean;
-  /** Of all users. */
+  /** The password that all users of the client port share. */
   readonly clientPassword: string;
   readonly listen: Endpoint;
   readonly advertise: Endpoint;
   readonly credential: RouteCredential;
 }
 
-/** Users of the client port: of the account with the region's streams, of the system account, and for announcements. */
+/** The NATS users on the client port: for the region's streams, for the system account, and for announcements. */
 export const USER = "steppe";
 export const SYSTEM_USER = "system";
 export const PEER_USER = "peer";
 
-/** Servers announce themselves here in every generation. It is also the system account of the first. */
+/** The account for the servers' announcements, in every generation. In generation 0 it is also the system account. */
 const PEER_ACCOUNT = "SYSTEM";
 /** Without a limit, NATS derives one from the space that is free when it starts, and keeps it. */
 const STORE_BYTES_MAX = 2 ** 50;
 
-/** Raft runs in the system account, so accounts of their own keep a node with an old store out of a reset cluster. */
+/**
+ * Each generation has its own accounts. Raft runs in the system account, so a node with an old store cannot take part
+ * in a cluster that has been reset.
+ */
 export function accountsOf(generation: number): [system: string, streams: string] {
   const suffix = generation === 0 ? "" : `-${generation}`;
   return [PEER_ACCOUNT + suffix, `STEPPE${suffix}`];
 }
 
-/** `clientPort`: on loopback; -1 for any. */
+/** `clientPort` is the loopback port for clients; -1 lets NATS choose. */
 export function configFile(
   settings: NodeSettings,
   { generation, suffix }: NodeIdentity,
@@ -77,9 +80,9 @@ export function configFile(
       name: region,
       listen: formatEndpoint(settings.listen),
       advertise: formatEndpoint(settings.advertise),
-      // The others' client ports are on their own loopback.
+      // Client ports are bound to loopback, so other machines could not use an advertised one.
       no_advertise: true,
-      // One connection for deliveries and snapshots. Raft's heartbeats have another, as the system account always does.
+      // One connection carries messages and snapshots. Raft's heartbeats use the system account's own connection.
       pool_size: 1,
       accounts: [PEER_ACCOUNT],
       // By default a route that drops packets stays for a minute, and then resumes only after TCP's backoff.
@@ -104,12 +107,12 @@ export function routeTo(address: string, credential: RouteCredential): string {
 }
 
 /**
- * A route that leads nowhere: without a port, NATS neither resolves nor dials it. It has two uses.
+ * A dummy route: it has no port, so NATS neither resolves nor dials it. It works around two missing NATS options.
  *
- * 1. NATS has no option for the name in its peers' certificates. It takes that from the routes' host names: for those who
- *    call, and for those that it calls by IP address. It forgets the name when a certificate has lacked it, until a route
- *    is added; so each reload has another `serial`.
- * 2. NATS has no option for the size of a new cluster either. It counts the routes that it first starts with.
+ * 1. The name required in peers' certificates. NATS takes it from the routes' host names, both for incoming
+ *    connections and for peers that it dials by IP address. After a certificate without that name, NATS forgets the
+ *    name until a route is added, so each reload uses a new `serial`.
+ * 2. The size of a new cluster. NATS counts the routes that it first starts with.
  */
 export function placeholderRoute(serial: number, credential: RouteCredential): string {
   const name = credential.kind === "certificate" ? credential.name : undefined;

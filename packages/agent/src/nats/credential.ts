@@ -1,11 +1,11 @@
 /**
- * What a server shows to join its region's NATS cluster, whose log holds every token. There is always something, and
- * all servers of a region come to the same kind without asking each other:
+ * The credential with which a server joins its region's NATS cluster. One is always required, because the log holds
+ * every token. All servers of a region choose the same kind without coordinating:
  *
  * 1. With `tls { rpc = true }`, the agent's certificate.
  * 2. Else with `server.encrypt`, a password derived from that key.
  * 3. Else on loopback, a password derived from a file that only this user can read.
- * 4. Else a certificate of its own. It trusts those that the servers at its join addresses show, as `ssh` trusts hosts.
+ * 4. Else a generated certificate. The server trusts the certificates at its join addresses, as `ssh` trusts hosts.
  */
 import { createHmac, randomBytes, X509Certificate } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -17,22 +17,22 @@ import { stateFolder } from "@steppe/runtime/user-folders";
 import type { ManagedNatsConfig, TlsConfig } from "../config/index.ts";
 import type { RouteCredential } from "./config-file.ts";
 
-/** Nobody renews it: it is replaced with the data directory. */
+/** A generated certificate is never renewed, so it must last as long as the data directory. */
 const OWN_CERTIFICATE_DAYS = 36_500;
 
 export interface CredentialSource {
   readonly region: string;
   readonly tls: TlsConfig | undefined;
   readonly managed: ManagedNatsConfig;
-  /** Private to this server. */
+  /** A directory that is private to this server. */
   readonly folder: string;
 }
 
 export interface Credential {
   readonly route: RouteCredential;
-  /** What to check when a server is reached but does not join. */
+  /** A hint for the operator, logged when another server is reachable but does not join. */
   readonly advice: string;
-  /** Kind 4: replaces the certificates that are trusted besides this server's own. */
+  /** Only for a generated certificate (kind 4): replaces the list of other servers' certificates to trust. */
   trust?(certificates: readonly string[]): Promise<void>;
 }
 
@@ -54,12 +54,12 @@ async function ofAgent({ caFile, certFile, keyFile }: TlsConfig, region: string)
 }
 
 function ofKey(key: string, region: string, advice: string): Credential {
-  // NATS takes a password that begins with a digit for a number.
+  // The prefix is needed because NATS parses a password that begins with a digit as a number.
   const password = `k${createHmac("sha256", key).update(`NATS routes of ${region}`).digest("hex")}`;
   return { route: { kind: "password", password }, advice };
 }
 
-/** Made by the first server that needs it; a link appears whole or not at all. */
+/** Reads the key that this user's loopback servers share. The first server creates it, atomically by a hard link. */
 async function loopbackKey(): Promise<string> {
   const path = join(stateFolder(), "loopback.key");
   const draft = `${path}.${randomBytes(8).toString("hex")}`;
@@ -80,7 +80,7 @@ async function loopbackKey(): Promise<string> {
 }
 
 async function ofItsOwn(folder: string, region: string): Promise<Credential> {
-  // A region's name need not be a valid DNS name.
+  // Hex-encoded, because a region's name may not be a valid DNS label.
   const name = `server.${Buffer.from(region).toString("hex").slice(0, 62)}.steppe`;
   const [ownFile, caFile] = [join(folder, "identity.pem"), join(folder, "trusted.pem")];
   const write = (path: string, text: string) => replaceFile(createFiles(), path, Buffer.from(text));
@@ -93,7 +93,10 @@ async function ofItsOwn(folder: string, region: string): Promise<Credential> {
   };
 }
 
-/** Certificate and key. The issuer has the subject's name, since Go offers a certificate only to who trusts that name. */
+/**
+ * Returns a new certificate and key in PEM. The issuer gets the same name as the subject, because Go presents a
+ * certificate only to a peer that trusts the issuer's name.
+ */
 async function newIdentity(name: string): Promise<string> {
   const { createAuthority } = await import("@steppe/certificates");
   const authority = await createAuthority(name, OWN_CERTIFICATE_DAYS);

@@ -21,7 +21,7 @@ const group = (name: string, names: string) => ({
   members: [...names].map((it) => ({ name: it, leader: false, current: true, offline: false, lag: 0, silentMs: 1 })),
 });
 
-/** Of node a, with the reports of b, c and so on. */
+/** Builds the view of node a. `others` are the reports of nodes b, c and d. */
 function view(own: NodeReport, others: (NodeReport | undefined)[], more: Partial<RepairView> = {}): RepairView {
   return {
     name: "a",

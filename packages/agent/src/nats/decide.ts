@@ -16,36 +16,36 @@ import { majorityOf, REPLICAS_MAX } from "@steppe/server";
 import type { KnownReplica } from "./replica-record.ts";
 import { hasWitnesses } from "./witnesses.ts";
 
-/** What a node announces of itself. */
+/** The status that a NATS node's server announces to the other servers. */
 export interface NodeReport {
   readonly generation: number;
   readonly isHealthy: boolean;
   readonly needsReset: boolean;
   readonly hasRoom: boolean;
-  /** Whether its server has one. */
+  /** Whether the node's server has a journal. */
   readonly hasJournal: boolean;
-  /** By stream, the last sequence in its own replica. */
+  /** The last sequence in this node's replica of each stream, by stream name. */
   readonly streams: Readonly<Record<string, number>>;
-  /** Of the log. Absent from a spare, and from servers of an earlier release. */
+  /** The node's replica of the log. Spares and servers of an earlier release report none. */
   readonly replica?: KnownReplica | undefined;
 }
 
 export interface RepairView {
-  /** Of this node. */
+  /** The name of this server's NATS node. */
   readonly name: string;
   readonly own: NodeReport;
   /** The connected nodes by name. Servers of an earlier release announce no report. */
   readonly others: ReadonlyMap<string, NodeReport | undefined>;
-  /** The metadata group, then those of the log and its snapshots. Undefined while NATS does not answer for them. */
+  /** The Raft groups: metadata first, then the log and its snapshots. Undefined while NATS cannot report them. */
   readonly groups: readonly RaftGroup[] | undefined;
-  /** `bootstrap_expect`. */
+  /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
-  /** Of the metadata group. */
+  /** The number of members of the metadata group. */
   readonly clusterSize: number;
   readonly needsRestart: boolean;
-  /** Since the node was last healthy or reset. */
+  /** Restarts of nats-server since the node was last healthy or reset. */
   readonly restarts: number;
-  /** The others have had time to hear that this node needs a reset. */
+  /** Whether the other servers have had time to learn that this node needs a reset. */
   readonly isResetAnnounced: boolean;
   /** The cluster has removed this node. */
   readonly isRemoved: boolean;
@@ -56,7 +56,7 @@ export interface RepairView {
 export type Repair =
   | { readonly kind: "none" | "restart" | "step-down" | "reset-node" | "rejoin" }
   | { readonly kind: "follow-reset"; readonly generation: number }
-  /** `isLossless`: the servers rebuild the log by themselves. */
+  /** `isLossless`: all journals are present, so the servers rebuild the log without an operator. */
   | { readonly kind: "reset-cluster"; readonly isLossless: boolean };
 
 const RESTARTS_MAX = 3;
@@ -69,7 +69,7 @@ export function decideRepair(view: RepairView): Repair {
   if (view.isRemoved) return { kind: "rejoin" };
   const reset = clusterReset(view);
   if (reset !== undefined) return reset;
-  // A node whose JetStream keeps stopping cannot see the groups, so this relies on the journals.
+  // A node whose JetStream keeps stopping cannot check that its peers are healthy, so its reset requires a journal.
   if (view.needsRestart) return { kind: view.restarts >= RESTARTS_MAX && own.hasJournal ? "reset-node" : "restart" };
   if (!own.needsReset) return { kind: "none" };
   if (view.isResetAnnounced && view.groups?.every((group) => worksWithoutThisNode(group, view))) {
@@ -98,7 +98,8 @@ function clusterReset(view: RepairView): Repair | undefined {
   const isEmpty =
     nodes.length >= needed && nodes.every((it) => Object.values(it?.streams ?? {}).every((last) => last === 0));
   const isBeyondRepair = nodes.filter((it) => !it?.needsReset).length < majorityOf(nodes.length);
-  // A log that works has entries on their way to the journals, and the rebuild would wait for those.
+  // Witnesses count only if the log is down. A working log has entries that no journal has yet, for which the rebuild
+  // would wait.
   const isWitnessed = view.groups === undefined && hasWitnesses(new Map(others).set(view.name, own), expected);
   const isSafe = hasAllJournals || isEmpty || isWitnessed;
   const isDue = own.needsReset && view.isResetAnnounced && isBeyondRepair && isSafe;

@@ -28,19 +28,19 @@ const INSPECT_MS = 100;
 export interface EarlyElectionsDeps {
   /** False: this server grants leases, but starts no election and agrees to none. */
   readonly isEnabled: boolean;
-  /** `bootstrap_expect`. */
+  /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
   readonly leases: ReadLeases;
   readonly system: NatsConnection;
-  /** To the account in which the servers talk to each other. */
+  /** A connection to the NATS account in which the servers message each other. */
   readonly peers: NatsConnection;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Those with Raft groups. */
+  /** The NATS accounts that have Raft groups. */
   accounts(): readonly string[];
-  /** Restarts the node as one that is new. */
+  /** Restarts nats-server as a new node, so that it campaigns again. */
   bootstrapAgain(): Promise<void>;
-  /** Of each group that this server's node leads. Resolves with the names of the groups that had such a member. */
+  /** Hands each group that this node leads to a candidate, if possible. Resolves with the transferred groups. */
   transferLeadership(candidates: readonly string[]): Promise<string[]>;
 }
 
@@ -57,7 +57,7 @@ export class EarlyElections {
     this.#signal = signal;
   }
 
-  /** For a node whose server is of an earlier release. It may have asked for leases before it was rolled back. */
+  /** Forgets a node whose server runs an earlier release. That server may have requested leases before a rollback. */
   forget(node: string): void {
     void this.#observe({ kind: "earlier release", node });
   }
@@ -70,7 +70,7 @@ export class EarlyElections {
       const why = `they require nats-server ${EARLY_ELECTIONS_VERSION}, and this is ${system.info?.version}`;
       logger.warn({}, earlyElectionsOff(why));
     }
-    // Unique to this process, because the times in the answers mean nothing to another.
+    // The inbox is unique to this process, because responses carry times of its monotonic clock.
     const inbox = `${REQUESTS}.${crypto.randomUUID()}`;
     peers.subscribe(REQUESTS, {
       callback: (error, message) => {
@@ -80,7 +80,7 @@ export class EarlyElections {
     });
     peers.subscribe(inbox, {
       callback: (error, message) => {
-        // Without data, it is NATS's notice that nobody has subscribed.
+        // An empty message is NATS's "no responders" notice.
         if (!error && message.data.length > 0) void this.#observe({ kind: "answer", answer: message.json() });
       },
     });
@@ -95,7 +95,7 @@ export class EarlyElections {
 
   #round(inbox: string): void {
     const { peers, clock } = this.#deps;
-    // While it reconnects, and once it is closed.
+    // `info` is undefined while the connection is reconnecting or closed.
     if (peers.info === undefined) return;
     const { server_name: node, server_id: serverId } = peers.info;
     const request: LeaseRequest = { node, serverId, askedMs: clock.monotonicMs() };
@@ -117,7 +117,7 @@ export class EarlyElections {
     const { peers, system, clock, leases, logger, bootstrapAgain } = this.#deps;
     switch (action.kind) {
       case "ping":
-        // The node answers by itself, so a server that is busy or stopped is not taken for a lost node.
+        // nats-server replies to the ping itself, so a busy or paused Steppe server is not mistaken for a lost node.
         return pingNode(system, action.serverId, ROUND_MS).then((result) => this.#observe({ ...action, result }));
       case "answer": {
         const isGranted = action.answer.isGranted && leases.grant(clock.monotonicMs());
@@ -157,7 +157,7 @@ export class EarlyElections {
   async #elect(views: readonly RaftView[]): Promise<void> {
     const { system, clock, leases, logger } = this.#deps;
     logger.info({ groups: views.map(({ group }) => group) }, "NATS has lost a leader; starting an election");
-    // A request that fails may have arrived all the same.
+    // Even a failed request may have reached NATS, so the election counts as started either way.
     await Promise.allSettled(views.map((view) => startElection(system, view)));
     leases.startedElection(clock.monotonicMs());
   }

@@ -3,7 +3,7 @@ import { METADATA_GROUP, type RaftView } from "@steppe/log/nats";
 import { expect, test } from "vitest";
 import { type Action, AT_START, decideElections, type LeaseAnswer, type Observation } from "./election-rules.ts";
 
-/** A number is a time that passes, in milliseconds. */
+/** A number advances the clock by that many milliseconds. */
 type Step = number | ((nowMs: number) => Observation);
 
 /** The actions of the last step. */
@@ -39,7 +39,7 @@ function silent(rounds: number): Step[] {
   return Array(rounds).fill(ping("c", "silent"));
 }
 
-/** One change of the view for each group. */
+/** A step that observes Raft groups. Each argument is one group, given as overrides of the default view. */
 function sees(...changes: Partial<RaftView>[]): Step {
   const view = { group: "log", peerId: "A", term: 1, leader: "c", members: [..."abc"], quorum: 2, hasEntries: true };
   return () => ({ kind: "groups", views: changes.map((it) => ({ ...view, ...it })) });
@@ -168,7 +168,7 @@ test("one bad link: the leadership moves in the fifth round after the last answe
   expect(transfersAfter(7)).toEqual([{ kind: "transfer", candidates: ["b"], unreached: ["c"] }]);
 });
 
-/** A new cluster's first election has had no winner for `ms`, and `nodes` say so. */
+/** Steps in which a new cluster's first election has no winner for `ms`, and `nodes` report that. */
 function failsFor(ms: number, change: Partial<RaftView> = {}, nodes = "abc"): Step[] {
   const view = { group: METADATA_GROUP, leader: undefined, hasEntries: false, ...change };
   return [sees(view), ms, ...agree(nodes, view.group), sees(view)];

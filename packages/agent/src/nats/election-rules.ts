@@ -20,51 +20,54 @@ import { METADATA_GROUP, type RaftView } from "@steppe/log/nats";
 import { judgeLinks, type Transfer } from "./bad-links.ts";
 
 export const ROUND_MS = 200;
-/** Rounds rather than a time, since this machine may be the one that stalls. With rule 1, a leader may stall for 1.5 s. */
+/**
+ * A node is lost after this many unanswered pings. Rounds are counted, not time, because this machine itself may stall.
+ * Together with rule 1, this lets a leader stall for 1.5 s.
+ */
 const SILENT_ROUNDS = 6;
-/** Groups are inspected for so long after a node was lost or has returned. Then NATS's timeout applies. */
+/** How long Raft groups are polled after a node is lost or returns. After that, elections are left to NATS. */
 const ALERT_MS = 5000;
-/** A node campaigns within 800 ms of being made to. */
+/** The time allowed for a campaign. A node campaigns within 800 ms after an election is triggered. */
 const CAMPAIGN_MS = 1000;
-/** No server trusts a leader for so long, since NATS may then campaign by itself. */
+/** NATS's shortest election timeout. No server, of any release, trusts a leader for this long without confirmation. */
 const TIMEOUT_MIN_MS = 4000;
-/** An older answer says nothing about the present. */
+/** A response older than this is stale, and is ignored. */
 const ANSWER_MS = 3 * ROUND_MS;
-/** A restart also disturbs the election that NATS's timeout would bring. */
+/** Limits the restarts that repeat a first election, because each also disrupts NATS's own next election. */
 const BOOTSTRAPS_MAX = 3;
 
 export interface LeaseRequest {
   readonly node: string;
-  /** New at each start of its nats-server. */
+  /** The ID of the sender's nats-server, which changes at each start. */
   readonly serverId: string;
-  /** On the sender's monotonic clock. */
+  /** When the request was sent, on the sender's monotonic clock. */
   readonly askedMs: number;
 }
 
 export interface LeaseAnswer {
   readonly node: string;
-  /** Of the request. */
+  /** Copied from the request. */
   readonly askedMs: number;
   readonly isGranted: boolean;
-  /** The names of groups. */
+  /** The Raft groups that the responder finds leaderless. */
   readonly leaderless: readonly string[];
-  /** Its own node, and those whose servers have answered within `ANSWER_MS`. Absent from servers of an earlier release. */
+  /** The responder's node, and the nodes whose servers answered it within `ANSWER_MS`. Earlier releases omit this. */
   readonly reached?: readonly string[];
 }
 
 /** A node whose server has asked for a lease. */
 interface Peer {
   readonly serverId: string;
-  /** Rounds since it was last heard; infinite while there is no route to it. */
+  /** Rounds since the node last responded; infinite while NATS has no route to it. */
   readonly silentRounds: number;
   readonly answer?: LeaseAnswer;
 }
 
-/** A group without a working leader, and since when its term and its supposed leader have been the same. */
+/** A group without a working leader. `sinceMs` is when it was first seen so, with this term and nominal leader. */
 type Leaderless = RaftView & { readonly sinceMs: number };
 
 export interface ElectionState {
-  /** By name, this server's own node included. */
+  /** Keyed by node name. Includes this server's own node. */
   readonly peers: ReadonlyMap<string, Peer>;
   readonly leaderless: readonly Leaderless[];
   readonly bootstraps: number;
@@ -79,7 +82,7 @@ export interface Self {
   readonly nowMs: number;
   /** When the last lease that the server granted expires. */
   readonly grantedUntilMs: number;
-  /** `bootstrap_expect`. */
+  /** The expected number of servers (`bootstrap_expect`). */
   readonly expected: number;
 }
 
@@ -168,7 +171,7 @@ function onAnswer(state: ElectionState, answer: LeaseAnswer): Decision {
   };
 }
 
-/** A node that is new, restarted, lost or back may have changed who leads. */
+/** Starts an inspection if the node is new, restarted, lost or back, because leadership may then have changed. */
 function updatePeer(state: ElectionState, node: string, peer: Peer, { nowMs }: Self): Decision {
   const known = state.peers.get(node);
   const hasChanged = known?.serverId !== peer.serverId || isLost(known) !== isLost(peer);
@@ -186,12 +189,12 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
   const state = { ...before, leaderless: views.filter((view) => !hasLeader(before, view, self)).map(timed) };
   if (state.leaderless.some((view) => needsBootstrap(state, view, self)))
     return { state: { ...state, leaderless: [], bootstraps: state.bootstraps + 1 }, actions: [{ kind: "bootstrap" }] };
-  // Every node is a member of the metadata group.
+  // Rule 2. This covers all nodes, because every node is a member of the metadata group.
   const haveAllAsked = views.every(({ members }) => members.every((node) => state.peers.has(node)));
   if (self.nowMs < self.grantedUntilMs) return { state, actions: [] };
   const isAllowed = ({ leader, sinceMs }: Leaderless) =>
     haveAllAsked || (leader === undefined && self.nowMs - sinceMs >= TIMEOUT_MIN_MS);
-  // Nodes without entries would grant the vote, instead of campaigning.
+  // Groups without entries are skipped: their nodes would grant the triggering vote request instead of campaigning.
   const due = state.leaderless.filter((view) => view.hasEntries && isAllowed(view) && isDue(state, view, self));
   return { state, actions: due.length > 0 ? [{ kind: "elect", views: due }] : [] };
 }
@@ -199,7 +202,7 @@ function onGroups(before: ElectionState, views: readonly RaftView[], self: Self)
 function hasLeader({ peers }: ElectionState, { group, leader }: RaftView, self: Self): boolean {
   if (leader === undefined) return false;
   const peer = leader === self.node ? undefined : peers.get(leader);
-  // Followers do not notice that their leader has restarted, but its own server does.
+  // Followers do not notice that their leader has restarted, but the leader's own server reports it.
   return !isLost(peer) && !findsLeaderless(peer, group, self);
 }
 
@@ -211,13 +214,13 @@ function needsBootstrap({ peers, bootstraps }: ElectionState, view: Leaderless, 
   return waiting.length >= self.expected && waiting.sort()[0] === self.node && hasWaited;
 }
 
-/** Rules 3 and 4. */
+/** Checks rules 3 and 4: a quorum agrees, and the leader is lost or any campaign has had time to end. */
 function isDue({ peers }: ElectionState, { group, leader, members, quorum, sinceMs }: Leaderless, self: Self): boolean {
   const agreeing = members.filter((node) => findsLeaderless(peers.get(node), group, self));
   return agreeing.length >= quorum && (isLost(peers.get(leader ?? "")) || self.nowMs - sinceMs >= CAMPAIGN_MS);
 }
 
-/** As `judgeLinks` takes it. A busy server's answer to itself is the slowest, so that one is not needed. */
+/** The input for `judgeLinks`. This node always counts as reached, because a busy server answers itself slowest. */
 function reachedBy({ peers }: ElectionState, self: Self): Map<string, readonly string[]> {
   const answers = [...peers.values()].flatMap((peer) => recentAnswerOf(peer, self) ?? []);
   return new Map(answers.map(({ node, reached = [] }) => [node, reached])).set(self.node, []);

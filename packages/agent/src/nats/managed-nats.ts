@@ -1,10 +1,10 @@
 /**
- * The nats-server that a server runs beside itself when it expects peers and has no `nats` block. Those of a region form
- * a cluster over the gossip port; each takes clients only on loopback, with a password that is new at each start.
+ * The nats-server that a server runs as a child process if it expects peers and has no `nats` block. A region's NATS
+ * nodes form a cluster over the gossip port. Each accepts clients only on loopback, with a new password at each start.
  *
- * Owns the rounds in which servers announce themselves and look for the others (`peers.ts`), and what an operator or
- * autopilot asks of the cluster. The process is `supervisor.ts`'s, repairs are `watchdog.ts`'s, and elections are
- * `early-elections.ts`'s.
+ * This file runs the loops in which servers announce themselves and discover each other (`peers.ts`), and handles
+ * requests from operators and autopilot. See `supervisor.ts` for the process, `watchdog.ts` for repairs, and
+ * `early-elections.ts` for elections.
  */
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
@@ -47,26 +47,29 @@ import { journalsNeeded } from "./witnesses.ts";
 
 const ANNOUNCEMENTS = "steppe.peers";
 const ANNOUNCE_MS = 1000;
-/** A nats-server that has not echoed so many announcements hangs. Not a time: the whole machine may have been paused. */
+/**
+ * nats-server counts as hung once it has failed to echo this many of this server's announcements. This is a count, not
+ * a duration, because the whole machine may have been paused.
+ */
 const UNECHOED_MAX = 20;
 const CONNECT_AGAIN_MS = 1000;
-/** Between two surveys: while servers are missing, and while none is. */
+/** How often join addresses are probed: `SEARCH_MS` while servers are missing, otherwise `SURVEY_MS`. */
 const SEARCH_MS = 500;
 const SURVEY_MS = 5000;
-/** Servers that start together find each other sooner. */
+/** The delay before warning of missing servers. Servers that start together find each other within this time. */
 const QUIET_MS = 5000;
 
 interface Announcement {
-  /** Of the node. */
+  /** The name of the sender's NATS node. */
   readonly name: string;
-  /** Its gossip address. */
+  /** The sender's gossip address. */
   readonly address: string;
   /** Absent from servers of an earlier release, as are the fields below. */
   readonly report?: NodeReport;
   readonly datacenter?: string;
-  /** The gossip addresses of the nodes that it is connected to. */
+  /** The gossip addresses of the nodes that the sender is connected to. */
   readonly connected?: readonly string[];
-  /** Its last announcement. */
+  /** True in the sender's final announcement before it stops. */
   readonly isStopping?: boolean;
   readonly usesReadLeases?: true;
 }
@@ -82,13 +85,13 @@ export interface ManagedNatsDeps {
   readonly managed: ManagedNatsConfig;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Ends a download of nats-server. */
+  /** Aborts the download of the nats-server binary. */
   readonly signal?: AbortSignal;
-  /** Whether the server is in touch with the region's log. */
+  /** Whether this server is in contact with the region's log. */
   isServing(): boolean;
 }
 
-/** Resolves when this node takes connections; the cluster may still be incomplete. */
+/** Resolves when this node accepts connections; the cluster may still be incomplete. */
 export async function startManagedNats(deps: ManagedNatsDeps): Promise<ManagedNats> {
   const { config, managed, clock, logger } = deps;
   const { region } = config;
@@ -143,12 +146,12 @@ export class ManagedNats implements LogPeers {
   #join: readonly string[];
   readonly #supervisor: Supervisor;
   readonly #leases: ReadLeases;
-  /** Addresses that an operator has joined since the start. */
+  /** Addresses added with `server join` since this process started. */
   readonly #joined: Set<string> = new Set();
-  /** The last of each node, by name. */
+  /** The latest announcement of each node, by node name. */
   readonly #announcements: Map<string, Announcement> = new Map();
   readonly #opened: NatsConnection[] = [];
-  /** These are there once `start` has resolved. */
+  /** The next three fields are set by `start`. */
   #connections!: Connections;
   #watchdog!: Watchdog;
   #elections!: EarlyElections;
@@ -166,7 +169,7 @@ export class ManagedNats implements LogPeers {
     this.#supervisor = new Supervisor({ ...deps, expected: managed.expected, prepare });
   }
 
-  /** In place of a `nats` block. */
+  /** The settings for connecting to this node, which the server uses in place of a `nats` block. */
   get config(): NatsConfig {
     const { settings, managed } = this.#deps;
     return {
@@ -183,7 +186,7 @@ export class ManagedNats implements LogPeers {
     return this.#watchdog.fault;
   }
 
-  /** This server has no data yet, and only one with a certificate of the operator's authority can become its peer. */
+  /** Whether a join needs no token: this server has no data, and peers need a certificate from the operator's CA. */
   get isSafeToJoin(): boolean {
     return this.#deps.config.tls?.rpc === true && !this.#watchdog.report.hasJournal;
   }
@@ -224,13 +227,13 @@ export class ManagedNats implements LogPeers {
     ]);
   }
 
-  /** Reads the certificates again, and takes another join list. */
+  /** Reloads the certificates, and replaces the join list. */
   async reload(join: readonly string[] = this.#join): Promise<void> {
     this.#join = join;
     await this.#supervisor.reload();
   }
 
-  /** Makes a route to the server at a gossip address. Resolves with why not, if it is no server of this region. */
+  /** Adds a route to a gossip address. Resolves with an error message if no server of this region is there. */
   async join(address: string): Promise<string | undefined> {
     const { settings, credential } = this.#deps;
     const seen = await probe(address, settings.region, credential.route);
@@ -249,13 +252,14 @@ export class ManagedNats implements LogPeers {
   }
 
   /**
-   * Has other nodes lead, so that stopping this one causes no election. Never rejects. `write` appends to the log: once it
-   * has, the servers have compared the new leader's log with what this one holds, for which they would wait if it were gone.
+   * Transfers NATS leadership to other nodes, so that stopping this node causes no election. Never rejects.
+   * `write` appends to the log. Once it succeeds, the servers have compared the new leader's log with this node's
+   * replica. If this node stopped earlier, that comparison would wait for it.
    */
   async handOver(write: () => Promise<unknown> | undefined): Promise<void> {
     const { settings, logger } = this.#deps;
     try {
-      // The log first: that comparison needs the cluster to have a leader.
+      // Hand over the log before the metadata group, because comparing the replicas needs a metadata leader.
       const leader = await stepDownFromStreams(this.#connections.streams, settings.region);
       if (leader !== undefined) {
         logger.info({ leader: serverOfNode(leader) }, "transferred leadership of the log");
@@ -299,7 +303,7 @@ export class ManagedNats implements LogPeers {
     return problem ?? (unrouted && `has no lasting route to ${unrouted}`);
   }
 
-  /** For a machine that is gone for good: its replica moves to a server that has none. */
+  /** Removes the node of a permanently lost machine. Its log replica moves to a spare. */
   async removePeer(name: string): Promise<boolean> {
     const { system } = this.#connections;
     const live = this.live();
@@ -339,11 +343,11 @@ export class ManagedNats implements LogPeers {
     const { settings, clock, logger } = this.#deps;
     const { signal } = this.#closing;
     const login = { user, pass: settings.clientPassword, name: `${settings.name}.${user}` };
-    // The server's own connection logs the same events.
+    // Silent, because the server's own NATS connection logs the same events.
     const connect = () => connectNats({ servers: this.config.servers, ...login, logger: silentLogger });
     const connection = await retry(clock, signal, connect, (err) => {
       logger.error({ err }, "cannot connect to nats-server; restarting it");
-      // Nothing else notices a hang before there are connections.
+      // Kill it here: the regular check for a hung nats-server starts only once the connections are open.
       if (this.#supervisor.isReady) this.#supervisor.kill();
       return CONNECT_AGAIN_MS;
     });
@@ -362,7 +366,10 @@ export class ManagedNats implements LogPeers {
     return new Map(this.#others().map(({ name, report }) => [name, report]));
   }
 
-  /** A message crosses only one route, and NATS dials a node that it was told of only once. So servers tell each other. */
+  /**
+   * The addresses that the other servers report being connected to. They are needed because a NATS message crosses only
+   * one route, and NATS dials a node that it discovered through another only once.
+   */
   #relayed(): string[] {
     return this.#others().flatMap(({ connected = [] }) => connected);
   }

@@ -6,23 +6,26 @@ import type { Logger } from "@steppe/model";
 import { checkSpawn } from "@steppe/runtime/spawn";
 
 /**
- * nats-server takes the shell's place, and a subshell ends it when the pipe on descriptor 3 closes without a word, which
- * is when the agent has died.
+ * A shell script that execs nats-server, and leaves a subshell reading the pipe on descriptor 3. If the agent dies, the
+ * pipe closes without data, and the subshell kills nats-server.
  */
 const TIED_TO_PARENT = '(read -r _ <&3 || kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
 const STOP_MS = 10_000;
-/** Routes are tried every second, and probes look like failed ones. The agent itself says which servers are missing. */
+/**
+ * Matches log lines about routes, which are noise: NATS retries routes every second, and logs probes as failed routes.
+ * The agent itself reports which servers are missing.
+ */
 const ABOUT_ROUTES = /\broute|rid:\d/i;
 
-/** How nats-server ends when it cannot make sense of its store. */
+/** Matches the lines that nats-server logs when it exits because it cannot read its store. */
 const STORE_FAILURE = /^(Can't start JetStream|panic: )/;
 /** A lack of descriptors, threads or memory, for which a good store must not be discarded. */
 const EXHAUSTION = /too many open files|resource temporarily unavailable|cannot allocate memory/i;
 
 export class NatsProcess {
-  /** Resolves with the client port. Rejects, with its last words, when it ends before it takes connections. */
+  /** Resolves with the client port. Rejects with the last log line if the process exits before it is ready. */
   readonly ready: Promise<number>;
-  /** Resolves with how it ended. */
+  /** Resolves when the process has exited, with the signal, exit code or spawn error as text. */
   readonly ended: Promise<string>;
   readonly #child: ChildProcess;
   #storeFailure: string | undefined;
@@ -31,7 +34,7 @@ export class NatsProcess {
   #reloaded: (failure?: string) => void = () => undefined;
 
   constructor(binary: string, configFile: string, logger: Logger) {
-    // In a group of its own: Ctrl-C must not stop it before the agent has handed its leadership over.
+    // A separate process group, so that Ctrl-C does not stop nats-server before the agent has transferred leadership.
     const child = checkSpawn(
       spawn("/bin/sh", ["-c", TIED_TO_PARENT, "sh", binary, "-c", configFile], {
         detached: true,
@@ -69,22 +72,22 @@ export class NatsProcess {
     return this.#child.pid;
   }
 
-  /** Why it ended, if the reason may be in its store. */
+  /** Why the process exited, if its store may be the cause. */
   get storeFailure(): string | undefined {
     return this.#storeFailure;
   }
 
-  /** Whether JetStream has stopped in order, and so has written out its streams. */
+  /** Whether JetStream has shut down cleanly, and so has flushed its streams. */
   get hasShutDown(): boolean {
     return this.#hasShutDown;
   }
 
-  /** Whether a signal has ended it, and not a fault of its configuration or store. */
+  /** Whether a signal ended the process, as opposed to a problem with its configuration or store. */
   get wasKilled(): boolean {
     return this.#child.signalCode !== null && this.#storeFailure === undefined;
   }
 
-  /** Has it read its configuration and certificates again. One at a time, and only once it is ready. */
+  /** Makes nats-server reread its configuration and certificates. Call it only after `ready`, and not concurrently. */
   async reload(): Promise<void> {
     const failure = await new Promise<string | undefined>((resolve) => {
       this.#reloaded = resolve;
@@ -93,7 +96,7 @@ export class NatsProcess {
     if (failure !== undefined) throw new Error(failure);
   }
 
-  /** Kills it, as having failed on its store, unless it is ready in time. */
+  /** Kills the process and records a store failure, unless it is ready within `limitMs`. */
   limitStart(limitMs: number): void {
     const late = setTimeout(() => {
       this.#storeFailure ??= `it was not ready after ${Math.round(limitMs / 1000)} s`;
@@ -117,7 +120,7 @@ export class NatsProcess {
 
 function levelOf(level: string, text: string): "debug" | "info" | "warn" | "error" {
   if (level === "FTL" || text.startsWith("Failed to reload")) return "error";
-  // The password is new at each start, and its file is private.
+  // The warning about plaintext passwords is harmless: the password is new at each start, and its file is private.
   if (ABOUT_ROUTES.test(text) || text.startsWith("Plaintext passwords")) return "debug";
   if (level === "INF") return /leader/i.test(text) ? "info" : "debug";
   return "warn";

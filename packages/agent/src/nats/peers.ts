@@ -13,7 +13,7 @@ import { type Clock, type Files, joinAddress } from "@steppe/model";
 import { splitAddress } from "@steppe/regions";
 import type { Sighting } from "./probe.ts";
 
-/** Servers announce themselves once a second. */
+/** A server counts as live for this long after an announcement. Servers announce themselves once a second. */
 const HEARD_MS = 3000;
 const FORMAT = 1;
 
@@ -30,7 +30,7 @@ export interface PeersDeps {
 export class Peers {
   readonly #deps: PeersDeps;
   readonly #heard: Map<string, { readonly address: string; readonly atMs: number }> = new Map();
-  /** By address, the certificate that was last seen there. */
+  /** Maps each route's address to the certificate last seen there. */
   #routes: Map<string, string> = new Map();
   #stored: string = fileText(this.#routes);
 
@@ -64,12 +64,12 @@ export class Peers {
     this.#heard.set(name, { address, atMs: this.#deps.clock.monotonicMs() });
   }
 
-  /** It has said that it stops. */
+  /** Called when a server announces that it is stopping. */
   forget(name: string): void {
     this.#heard.delete(name);
   }
 
-  /** Addresses by name, of the servers that are in the cluster now, this one included. */
+  /** Maps node name to address for the servers that are in the cluster now, including this one. */
   live(): Map<string, string> {
     const sinceMs = this.#deps.clock.monotonicMs() - HEARD_MS;
     for (const [name, { atMs }] of this.#heard) if (atMs < sinceMs) this.#heard.delete(name);
@@ -81,13 +81,13 @@ export class Peers {
     return this.live().size >= this.#deps.expected && this.unrouted([]) === undefined;
   }
 
-  /** An address, of a live server or among `others`, that is not connected or would be forgotten at a restart. */
+  /** Finds an address, among the live servers and `others`, that is not connected or has no stored route. */
   unrouted(others: readonly string[]): string | undefined {
     const live = [...this.live().values()];
     return [...live, ...others].find((it) => it !== this.#deps.self && !(live.includes(it) && this.#routes.has(it)));
   }
 
-  /** Looks at each address that has no live server. Resolves with what it saw, and whether the routes changed. */
+  /** Probes each address that lacks a live server or a route, and updates the stored routes from the results. */
   async survey(join: readonly string[]): Promise<{ seen: Map<string, Sighting>; changed: boolean }> {
     const { self, expected, probe, files, path } = this.#deps;
     const listed = (await Promise.all(join.map(resolve))).flat();
@@ -114,7 +114,7 @@ function fileText(routes: ReadonlyMap<string, string>): string {
   return JSON.stringify({ format: FORMAT, routes: Object.fromEntries(routes) });
 }
 
-/** A name that does not resolve stays as it is, and the probe says so. */
+/** Resolves a host name to all its addresses. An unresolvable name is kept, so that the probe reports the error. */
 async function resolve(address: string): Promise<string[]> {
   const { host, port } = splitAddress(address);
   const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);

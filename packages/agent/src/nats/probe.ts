@@ -1,4 +1,4 @@
-// Who is at a gossip address. Join lists also name servers of other regions, which must not become routes.
+// Identifies the server at a gossip address. Join lists may name other regions' servers, which must get no route.
 import { once } from "node:events";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 2000;
 type Target = ReturnType<typeof splitAddress>;
 
 export type Sighting =
-  /** It claims to be of this region; NATS checks its credential. `certificate`: PEM, or empty without TLS. */
+  /** A server that claims to be in this region, which NATS verifies. `certificate` is PEM, or empty without TLS. */
   | { readonly kind: "peer"; readonly certificate: string }
   | { readonly kind: "stranger"; readonly why: string }
   | { readonly kind: "silent"; readonly why: string };

@@ -12,7 +12,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { readBlock } from "./blocks.ts";
 
-/** The end of a replica whose last record cannot be read. No journal reaches it. */
+/** The end reported for a replica whose last record is unreadable. It is so high that no journal can cover it. */
 export const UNKNOWN_END: number = Number.MAX_SAFE_INTEGER;
 
 const ENTRIES_AT = 42;
@@ -28,8 +28,8 @@ const PEER_ID_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrst
 /**
  * Resolves with a sequence beyond which the replica has neither confirmed nor committed a message.
  *
- * `shutDown`: the node's name, if nats-server has shut down in order. The stream then has all that the node committed as the
- * leader, so the node's last proposals do not count. A leader that loses its majority always leaves some.
+ * `shutDown` is the node's name if nats-server shut down cleanly. The stream then holds everything that the node
+ * committed as leader, so its trailing proposals are ignored. A leader that loses its majority always leaves some.
  */
 export async function replicaEnd(stream: string, raftLog: string, shutDown?: string): Promise<number> {
   try {
@@ -48,12 +48,12 @@ async function raftLogEnd(folder: string, shutDown: string | undefined): Promise
   let self = shutDown && peerIdOf(shutDown);
   for await (const { content } of newestFirst(folder)) {
     if (content.toString("latin1", 0, PEER_ID_BYTES) === self) continue;
-    // A later leader may have committed the earlier proposals.
+    // This record is another leader's, which may have committed this node's earlier proposals. Stop skipping them.
     self = undefined;
     const last = lastMessageIn(content);
     if (last > 0) return last;
   }
-  // A replica that is sent a snapshot drops its Raft log before its stream has the snapshot's messages.
+  // Check the snapshots: a replica that receives one drops its Raft log before its stream has those messages.
   const names = (await readdir(join(folder, "snapshots"))).filter((name) => SNAPSHOT.test(name));
   const snapshots = await Promise.all(names.map((name) => readFile(join(folder, "snapshots", name))));
   return Math.max(0, ...snapshots.map(lastSequenceIn));
@@ -101,7 +101,7 @@ function lastMessageIn(content: Buffer): number {
   return last;
 }
 
-/** The first bytes of a block in S2, which extends Snappy: its length as a varint, then literals and copies. */
+/** Decompresses the start of an S2 block. S2 extends Snappy: the length as a varint, then literals and copies. */
 function startOfS2(block: Buffer): Buffer {
   const bytes: number[] = [];
   let at = block.findIndex((byte) => byte < 0x80) + 1;

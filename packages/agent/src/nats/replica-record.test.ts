@@ -8,7 +8,7 @@ import { ReplicaRecord } from "./replica-record.ts";
 const LOG = { stream: "STEPPE_eu", epoch: 0, group: "S-1", members: ["a", "b", "c"] };
 const NODE = { isEnabled: true, clusterSize: 3, failure: undefined, streams: [], log: LOG };
 
-/** Of a node with an empty replica. */
+/** Creates the store and the record of a node with an empty replica. */
 function setUp() {
   const folder = mkdtempSync(join(tmpdir(), "steppe-replica-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

@@ -17,11 +17,11 @@ import { replicaEnd, UNKNOWN_END } from "./replica-end.ts";
 const FORMAT = 1;
 
 export interface KnownReplica extends LogReplicaState {
-  /** Of the cluster that had the replica. */
+  /** The generation of the NATS cluster that the replica belonged to. */
   readonly generation: number;
-  /** Members of its metadata group. The server of each may acknowledge writes. */
+  /** The size of that cluster's metadata group. Any member's server may have acknowledged writes. */
   readonly clusterSize: number;
-  /** The highest sequence that the replica had at any stop of nats-server. Absent if it has been healthy since. */
+  /** The highest sequence that the replica had at any stop of nats-server. Cleared when the node is healthy again. */
   readonly end?: number | undefined;
 }
 
@@ -40,7 +40,7 @@ export class ReplicaRecord {
     return this.#known;
   }
 
-  /** A file that cannot be read counts as none: the node then vouches for nothing. */
+  /** An unreadable file is treated as missing, so the node cannot be a witness. */
   async load(): Promise<void> {
     const { format, replica } = await readFile(this.#path, "utf8")
       .then(JSON.parse)
@@ -48,23 +48,29 @@ export class ReplicaRecord {
     if (format === FORMAT) this.#known = replica;
   }
 
-  /** While nats-server runs. Only a healthy node starts a record: one that catches up may lack what it once confirmed. */
+  /**
+   * Updates the record while nats-server runs. Only a healthy node starts a new record, because a node that is catching
+   * up may lack entries that it once confirmed.
+   */
   note({ log, clusterSize }: NodeState, generation: number, isHealthy: boolean): Promise<void> {
     return this.#update(async (known) => {
       if (isHealthy && log !== undefined) return { ...log, generation, clusterSize };
       if (known?.generation !== generation) return known;
       if (log?.group === known.group) return { ...known, members: log.members, clusterSize };
-      // A node with an empty store only assumes the cluster's size.
+      // Never lower the size: a node with an empty store reports only an assumed cluster size.
       return { ...known, clusterSize: Math.max(clusterSize, known.clusterSize) };
     });
   }
 
-  /** Once the log's leader has the node as a spare. */
+  /** Deletes the record. Called once the log's leader no longer lists this node as a replica. */
   forget(): Promise<void> {
     return this.#update(async () => undefined);
   }
 
-  /** While nats-server is stopped, and before it or a reset changes the store. `shutDown`: see `replicaEnd`. */
+  /**
+   * Records where the replica ends. Call it while nats-server is stopped, before a start or reset changes the store.
+   * For `shutDown`, see `replicaEnd`.
+   */
   measure(store: string, generation: number, shutDown?: string): Promise<void> {
     return this.#update(async (known) => {
       if (known === undefined) return undefined;

@@ -1,5 +1,5 @@
-// Which log a server uses that expects peers and has no `nats` block: that of the nats-server beside it, or, if it has run
-// alone before, its embedded log until new servers have joined (`server/src/replica/grow.ts`).
+// Chooses the log of a server that expects peers and has no `nats` block. Normally the log is in the server's own
+// nats-server. A server that has run alone keeps its embedded log until others join (`server/src/replica/grow.ts`).
 import { createFiles } from "@steppe/runtime";
 import { hasEmbeddedLog, keepsJournal, serverFolder } from "@steppe/server";
 import { leaveEmbeddedLog, untilNewServersWait } from "@steppe/server/grow";
@@ -21,7 +21,7 @@ export class Replication {
     return this.#nats;
   }
 
-  /** For the server, and for what the agent tells of itself. */
+  /** The effective configuration, which points at the managed NATS node once the log is replicated. */
   get config(): AgentConfig {
     const { config, managed } = this.#deps;
     if (this.#stage !== "replicated") return config;
@@ -34,7 +34,7 @@ export class Replication {
     else this.#nats = await startManagedNats(this.#deps);
   }
 
-  /** To be called once the server serves. `restart` closes it, and starts it with `prepare`. */
+  /** Starts moving an embedded log to NATS. Call it once the server runs. `restart` must go through `prepare`. */
   grow(restart: (why: string) => Promise<void>): void {
     if (this.#stage !== "alone") return;
     this.#growing = this.#grow(restart).catch((err: unknown) => {
@@ -45,7 +45,7 @@ export class Replication {
     });
   }
 
-  /** Before each start of the server. Resolves with its configuration. */
+  /** Call before each start of the server. Completes a pending move to NATS, and returns the configuration to use. */
   async prepare(): Promise<AgentConfig> {
     if (this.#stage !== "moving") return this.config;
     await leaveEmbeddedLog(this.#deps).catch((err: unknown) => {

@@ -29,7 +29,7 @@ test("a flipped bit is found in any byte of a record that NATS protects", async 
   const { store, path, block } = recordedStore();
   const firstRecordBytes = block.readUInt32LE(0);
   for (let at = 0; at < firstRecordBytes; at += at < 24 ? 1 : 7) {
-    // The subject's length only divides the hashed bytes.
+    // Skip the subject length, which the checksum does not cover.
     if (at === 20 || at === 21) continue;
     writeFileSync(path, block.with(at, block.readUInt8(at) ^ 0x10));
     expect(await findDamage(store), `byte ${at}`).toBe(`${path} is damaged at byte 0`);

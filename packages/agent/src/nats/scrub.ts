@@ -6,10 +6,13 @@ import { join } from "node:path";
 import { isExhaustion } from "@steppe/runtime/spawn";
 import { BLOCK, orIfGone, readBlock } from "./blocks.ts";
 
-/** NATS puts a dot before a directory's name to delete it. A power loss can leave it there, under the wrong checksum key. */
+/**
+ * Matches directories that NATS renamed with a leading dot in order to delete them. One can survive a power loss, and
+ * its checksums then fail, because their key derives from the name.
+ */
 const DELETED = /(^|\/)\./;
 
-/** Resolves with where the first damage is, or with undefined. Rejects if descriptors or memory do not suffice. */
+/** Resolves with a description of the first damage, if any. Rejects when out of file descriptors or memory. */
 export async function findDamage(folder: string): Promise<string | undefined> {
   let damage: string | undefined;
   let isKnownFormat = false;
@@ -31,6 +34,6 @@ export async function findDamage(folder: string): Promise<string | undefined> {
     // NATS also rewrites blocks in place, so damage counts only if a second read finds it too.
     if (found !== undefined && found === (await verify().catch(unreadable))) damage ??= found;
   }
-  // A later nats-server may store records in another format, and must not be reset for that.
+  // If no record is valid, a newer nats-server may be using another format. That must not cause a reset.
   return isKnownFormat ? damage : undefined;
 }

@@ -11,14 +11,14 @@ import { ReplicaRecord } from "./replica-record.ts";
 import { findDamage } from "./scrub.ts";
 
 const FORMAT = 1;
-/** Enough for nats-server to start and to append. */
+/** The free disk space that nats-server needs to start and to append. */
 const ROOM_BYTES = 1024 * 1024;
 
-/** Who a node is to NATS. */
+/** Determines a node's name and accounts in NATS. */
 export interface NodeIdentity {
   /** Counts the resets of the whole cluster. Nodes of different generations share no JetStream. */
   readonly generation: number;
-  /** Follows the server's name in the node's name; empty at first. NATS does not take back a name that it has removed. */
+  /** Appended to the server's name to form the node's name; initially empty. NATS never readmits a removed name. */
   readonly suffix: string;
 }
 
@@ -42,7 +42,7 @@ export class NodeStore {
     return this.#identity;
   }
 
-  /** What a scrub has found since the last reset. It stays, since NATS may have cut the block meanwhile. */
+  /** Damage that a scrub has found. It is kept until a reset, because NATS may hide it by truncating the block. */
   get damage(): string | undefined {
     return this.#damage;
   }
@@ -72,7 +72,7 @@ export class NodeStore {
     if (identity === this.#identity) this.#damage ??= damage;
   }
 
-  /** Makes all that nats-server has written so far durable. It may be running. */
+  /** Syncs everything that nats-server has written so far. Safe to call while nats-server runs. */
   async sync(): Promise<void> {
     const names = await readdir(this.#path, { recursive: true }).catch(orIfGone([]));
     for (const name of [...names, "."]) {
@@ -98,8 +98,8 @@ export class NodeStore {
   }
 
   /**
-   * While nats-server is stopped, and its cluster has never had a leader. Without its list of peers, it starts as a new node
-   * does, by campaigning. It keeps its term and its vote, which are in another file.
+   * Deletes the node's peer list, so that it campaigns like a new node at its next start. Its term and vote are in
+   * another file, and are kept. Call this only while nats-server is stopped, and if its cluster has never had a leader.
    */
   async forgetBootstrap(): Promise<void> {
     const [system] = accountsOf(this.#identity.generation);

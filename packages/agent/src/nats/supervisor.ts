@@ -1,4 +1,4 @@
-// Keeps one nats-server running, on a configuration file that it writes for it.
+// Keeps one nats-server running, and writes its configuration file.
 
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -12,19 +12,19 @@ import { NatsProcess } from "./nats-process.ts";
 import type { NodeStore } from "./store.ts";
 
 const RESTART_MS = 1000;
-/** The nats-server of an agent that was just killed stops within this time. */
+/** How long to wait for the gossip port. The nats-server of a just-killed agent releases it within this time. */
 const PORT_WAIT_MS = 10_000;
 const PORT_LOOK_MS = 50;
 /** A nats-server that panics this often in a row, each time within a minute of its start, has a store that it cannot replay. */
 const CRASHES_MAX = 3;
 const CRASH_WITHIN_MS = 60_000;
 /**
- * A damaged sequence number has nats-server note billions of records as deleted. So its start on a damaged store is limited
- * to this time, plus a multiple of what it took to read the whole store.
+ * A damaged sequence number can make nats-server mark billions of records as deleted. So a start on a damaged store is
+ * limited to `DAMAGED_START_MS`, plus `START_SCRUBS` times the duration of a scrub.
  */
 const DAMAGED_START_MS = 10_000;
 const START_SCRUBS = 10;
-/** The limit for any other start, and for a reload. It doubles with each hang in a row, in case it was too short. */
+/** Timeout for a normal start and for a reload. It doubles with each consecutive hang, in case it was too short. */
 const HUNG_MS = 20_000;
 const REMIND_MS = 5000;
 
@@ -32,11 +32,11 @@ export interface SupervisorDeps {
   readonly binary: string;
   readonly settings: NodeSettings;
   readonly store: NodeStore;
-  /** The size of the cluster, should it be new. */
+  /** The size with which a new cluster is bootstrapped. */
   readonly expected: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called before each start and reload. Resolves with the other nodes' addresses, once the files that it reads are ready. */
+  /** Called before each start and reload. Writes the trusted certificates, and returns the other nodes' addresses. */
   prepare(): Promise<readonly string[]>;
 }
 
@@ -45,36 +45,36 @@ export class Supervisor {
   readonly #closing: AbortController = new AbortController();
   #process: NatsProcess | undefined;
   #supervising: Promise<void> | undefined;
-  /** Starts and reloads share the file, so they take turns. */
+  /** Serializes starts and reloads, which write the same configuration file. */
   readonly #inOrder = createMutex();
   #placeholders = 0;
-  /** Since nats-server last started. */
+  /** Hangs since the last successful start of nats-server. */
   #hangs = 0;
   #clientPort = -1;
   #isReady = false;
-  /** Of a restart that was asked for: what to do while nats-server is stopped. */
+  /** Set during a requested restart: the action to run while nats-server is stopped. */
   #whileStopped: (() => Promise<void>) | undefined;
 
   constructor(deps: SupervisorDeps) {
     this.#deps = deps;
   }
 
-  /** Chosen by the first nats-server, and kept: clients connect to it again. */
+  /** The port that the first nats-server chose. Restarts reuse it, so that clients can reconnect. */
   get clientPort(): number {
     return this.#clientPort;
   }
 
-  /** False while it starts, which may take long with a large store. */
+  /** False while nats-server is starting, which can take long with a large store. */
   get isReady(): boolean {
     return this.#isReady;
   }
 
-  /** What NATS calls this node. */
+  /** This node's `server_name` in NATS. */
   get nodeName(): string {
     return nodeOfServer(this.#deps.settings.name, this.#deps.store.identity.suffix);
   }
 
-  /** Rejects only for what another attempt would not change, such as a port that is in use. */
+  /** Rejects only on errors that a retry would not fix, such as a port that is in use. */
   async start(): Promise<void> {
     const spawn = () => this.#spawn();
     await retry(this.#deps.clock, this.#closing.signal, spawn, (err) => {
@@ -88,14 +88,14 @@ export class Supervisor {
     return this.#inOrder(() => this.#applyRoutes());
   }
 
-  /** Resolves once it has stopped. */
+  /** Resolves once nats-server has stopped. The supervisor then runs `whileStopped` and starts it again. */
   async restart(whileStopped: () => Promise<void> = async () => undefined): Promise<void> {
     this.#isReady = false;
     this.#whileStopped = whileStopped;
     await this.#process?.stop();
   }
 
-  /** It is then started again. */
+  /** Kills nats-server, which the supervisor then restarts. */
   kill(): void {
     this.#process?.kill();
   }
@@ -104,7 +104,7 @@ export class Supervisor {
     this.#closing.abort();
     await this.#process?.stop();
     await this.#supervising;
-    // A restart may have been under way.
+    // A restart that was in progress may have spawned a new process.
     await this.#process?.stop();
   }
 
@@ -148,7 +148,7 @@ export class Supervisor {
       // A node that was killed between a write and its sync would confirm that entry without ever syncing it.
       await store.sync().catch((err: unknown) => logger.warn({ err }, "cannot sync the NATS store"));
       const scrubbingMs = clock.monotonicMs();
-      // Before nats-server gets to cut a damaged block.
+      // Scrub before the start, because nats-server would silently truncate a damaged block.
       await store.scrub();
       await this.#launch(START_SCRUBS * (clock.monotonicMs() - scrubbingMs)).catch(async (error: unknown) => {
         const failure = this.#process?.storeFailure;
@@ -163,18 +163,19 @@ export class Supervisor {
     });
   }
 
-  /** `storeMs`: the time that it gets for reading its store. */
+  /** `storeMs` is added to the start timeout, to give nats-server time to read its store. */
   async #launch(storeMs: number): Promise<void> {
     const { binary, store, expected, logger, prepare } = this.#deps;
     this.#process = undefined;
-    // A new cluster takes its size from the number of routes. The node needs the real ones before its first campaign.
+    // A new cluster takes its size from the number of routes, so placeholders pad the list to `expected`. The known
+    // addresses are included because the node needs them for its first campaign.
     const routes = (await prepare()).slice(0, expected - 1);
     this.#process = new NatsProcess(binary, await this.#write(expected - routes.length, routes), logger);
     if (store.damage !== undefined) this.#process.limitStart(DAMAGED_START_MS + storeMs);
     this.#clientPort = await this.#waitFor(this.#process.ready, "start", HUNG_MS + storeMs);
   }
 
-  /** Kills a nats-server that takes too long, which rejects `step`. Counts rounds, since the machine may have been paused. */
+  /** Awaits `step`, and kills nats-server on timeout. Counts ticks, not elapsed time, as the machine may be paused. */
   async #waitFor<T>(step: Promise<T>, verb: string, limitMs: number): Promise<T> {
     const { clock, logger } = this.#deps;
     const done = new AbortController();
@@ -191,7 +192,7 @@ export class Supervisor {
     return await step.finally(() => done.abort());
   }
 
-  /** A node that does not run cannot ask the others whether it is safe to, so this relies on the journals. */
+  /** Requires a journal, because a node that cannot start cannot check that its peers still have the log. */
   async #discardStore(failure: string): Promise<void> {
     const { settings, store, logger } = this.#deps;
     if (!settings.hasJournal) {
@@ -215,7 +216,7 @@ export class Supervisor {
     if (this.#process !== undefined) await this.#waitFor(this.#process.reload(), "reload", HUNG_MS);
   }
 
-  /** Resolves with the file's path. */
+  /** Writes the configuration file, and resolves with its path. */
   async #write(placeholders: number, addresses: readonly string[]): Promise<string> {
     const { settings, store } = this.#deps;
     const routes = [
@@ -227,7 +228,7 @@ export class Supervisor {
     return path;
   }
 
-  /** nats-server opens its store before its ports, so a second one would get at the files of the first. */
+  /** Waits for any earlier nats-server to exit. NATS opens its store before its ports, so both would use the files. */
   async #untilPortIsFree(): Promise<void> {
     const { settings, clock } = this.#deps;
     const deadlineMs = clock.monotonicMs() + PORT_WAIT_MS;

@@ -28,15 +28,18 @@ import type { NodeStore } from "./store.ts";
 import type { Supervisor } from "./supervisor.ts";
 
 const ROUND_MS = 1000;
-/** Two rounds of a NATS election, of up to 9 s each. It doubles with each reset that does not help. */
+/**
+ * A lagging node is stalled after this long without progress: two NATS election rounds of up to 9 s each.
+ * The limit doubles with each reset that does not help.
+ */
 const STALL_MS = 20_000;
 const ELECTION_MS = 10_000;
-/** Three announcements. */
+/** How long a node announces that it needs a reset before it acts: three announcements. */
 const ANNOUNCED_MS = 3000;
-/** The metadata leader adds a new node at its first heartbeat. */
+/** A node missing from the metadata group for this long was removed: the leader adds a new node within a heartbeat. */
 const JOIN_MS = 10_000;
 const SCRUB_EVERY_MS = 10_000;
-/** A larger store is scrubbed less often, so that it takes at most this share of the time. */
+/** Scrubbing takes at most this fraction of the time, so a larger store is scrubbed less often. */
 const SCRUB_SHARE = 0.005;
 
 export interface WatchdogDeps {
@@ -45,22 +48,22 @@ export interface WatchdogDeps {
   readonly store: NodeStore;
   readonly supervisor: Supervisor;
   readonly system: NatsConnection;
-  /** To the account that has the region's streams. */
+  /** A connection to the NATS account that holds the region's streams. */
   readonly connection: NatsConnection;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The other connected nodes, by name. */
   others(): ReadonlyMap<string, NodeReport | undefined>;
-  /** Whether this server is in touch with the region's log. */
+  /** Whether this server is in contact with the region's log. */
   isServing(): boolean;
 }
 
-/** For how long something has been true without a break, and without a change of its key. */
+/** Measures how long a condition has held continuously with the same key. */
 class Stopwatch {
   #key: string | undefined;
   #sinceMs = 0;
 
-  /** `key`: undefined while it is not true. */
+  /** Returns the elapsed milliseconds. Pass an undefined `key` while the condition is false. */
   read(key: string | undefined, nowMs: number): number {
     if (key === undefined || key !== this.#key) this.#sinceMs = nowMs;
     this.#key = key;
@@ -68,10 +71,10 @@ class Stopwatch {
   }
 }
 
-/** How a node is behind its cluster. */
+/** Describes how a node lags behind its cluster. */
 interface Lag {
   readonly text: string;
-  /** Of the replica in question; it moves while that catches up. */
+  /** The last sequence of the lagging replica. It advances while the replica catches up. */
   readonly last: number;
 }
 
@@ -87,7 +90,7 @@ export class Watchdog {
   };
   #report: NodeReport;
   #fault: string | undefined;
-  /** Since the node was last healthy. */
+  /** The repairs attempted since the node was last healthy. */
   #tried: { readonly restarts: number; readonly resets: number } = { restarts: 0, resets: 0 };
 
   constructor(deps: WatchdogDeps) {
@@ -100,7 +103,7 @@ export class Watchdog {
     return this.#report;
   }
 
-  /** What is wrong on this machine, as of the last round. An election is not: that would fail all servers at once. */
+  /** The local fault found by the last inspection. An election is not a fault, or all servers would fail at once. */
   get fault(): string | undefined {
     return this.#deps.supervisor.isReady ? this.#fault : (this.#fault ?? "nats-server is not running");
   }
@@ -113,7 +116,7 @@ export class Watchdog {
     const node = await inspectNode(system, config.region).catch(() => undefined);
     if (node === undefined) return "nats-server does not answer";
     const problem = faultOf(node, await store.hasRoom(), store.damage) ?? lagOf(node, others)?.text;
-    // Before the region is called healthy, and not only in the next round: a machine may be taken away at once.
+    // Record the replica now, not in the next round: once the region reports healthy, a machine may be removed.
     if (problem === undefined) await this.#noteReplica(node, true);
     return problem;
   }
@@ -146,7 +149,7 @@ export class Watchdog {
 
   async #inspect(): Promise<Repair> {
     const { config, expected, store, supervisor, system, connection, clock, logger } = this.#deps;
-    // Taken first: what the others held before must be in this node's replicas afterwards.
+    // Read the peers' reports before inspecting this node, so that newer writes do not make it seem to lag.
     const others = this.#deps.others();
     const [node, metadata, streams, hasRoom] = await Promise.all([
       inspectNode(system, config.region),
@@ -161,7 +164,8 @@ export class Watchdog {
 
     const lag = lagOf(node, others) ?? (await this.#obstacleToWrites(groups));
     const able = [...others].filter(([, report]) => report?.hasRoom !== false).map(([other]) => other);
-    // Without a majority nothing is wrong with this node. And a log that works without a metadata leader ends at a restart.
+    // Without a majority, lag is not this node's fault. Nor does lag count while the log works without a metadata
+    // leader, because a restart would then stop the log.
     const couldWork =
       metadata !== undefined || (able.length + 1 >= majorityOf(node.clusterSize) && !this.#deps.isServing());
     const progress = `${lag?.last} ${able.sort()}`;
@@ -207,7 +211,7 @@ export class Watchdog {
 
   async #noteReplica(node: NodeState, isHealthy: boolean): Promise<void> {
     const { store, supervisor, logger } = this.#deps;
-    // What was seen before a restart must not replace what is measured during it.
+    // An observation from before a restart must not overwrite the replica end that the restart measures.
     if (!supervisor.isReady) return;
     await store.replica
       .note(node, store.identity.generation, isHealthy)
@@ -244,9 +248,9 @@ export class Watchdog {
       case "reset-cluster": {
         const status = "resetting the region's NATS cluster, in order to rebuild the log from the journals";
         logger.warn({ why }, status);
-        // The automatic rebuild picks the most advanced journal, which need not be this server's.
+        // Drop any operator's request: the automatic rebuild picks the most advanced journal, on whichever server.
         if (repair.isLossless) await takeRebuildRequest(createFiles(), config.dataDir);
-        // For `operator log rebuild`. A server that waits for a log keeps this file current itself.
+        // `operator log rebuild` reads this status. A server that is waiting for a log updates the file itself.
         if ((await readLogStatus(createFiles(), config.dataDir).catch(() => undefined))?.status === "following") {
           await writeLogStatus(createFiles(), config.dataDir, { status, time: clock.wallNs() });
         }
@@ -286,7 +290,7 @@ function lagOf({ failure, streams }: NodeState, others: ReadonlyMap<string, Node
   if (failure !== undefined) {
     return { text: failure.text, last: streams.find(({ name }) => name === failure.stream)?.last ?? 0 };
   }
-  // A replica whose last block was cut short is still current to Raft.
+  // Compare sequences too, because Raft still considers a replica current after its last block was truncated.
   const reports = [...others.values()].filter((it) => it?.isHealthy);
   const short = streams.find(({ name, last }) => reports.some((it) => (own(it?.streams ?? {}, name) ?? 0) > last));
   return short && { text: `the replica of ${short.name} is behind the others`, last: short.last };

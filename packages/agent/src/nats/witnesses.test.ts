@@ -13,7 +13,7 @@ const NEW: NodeReport = {
   streams: {},
 };
 
-/** A node that has been reset. */
+/** The report of a node that held a log replica and has been reset. */
 function holder(
   end: number | undefined,
   replica: Partial<KnownReplica> = {},

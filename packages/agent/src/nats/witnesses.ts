@@ -30,7 +30,7 @@ export function journalsNeeded(nodes: Nodes, expected: number, { identity, last 
   if (identity === undefined || !replicas.some(isReset)) return undefined;
   const end = witnessedEnd(replicas, expected, isReset) ?? UNKNOWN_END;
   const isComplete = identity.epoch === replicas[0]?.epoch && last - identity.base >= end;
-  // After a power loss a journal may reach further than all replicas, so those that are present are heard.
+  // Wait for the journals of all connected nodes: after a power loss, a journal may be ahead of every replica.
   if (isComplete) return [...nodes.values()].filter((it) => it?.hasJournal !== false).length;
   return Math.max(expected, ...replicas.map(({ clusterSize }) => clusterSize));
 }
@@ -41,7 +41,10 @@ function newestReplicas(nodes: Nodes): Replica[] {
   return replicas.filter((it) => it.epoch === epoch);
 }
 
-/** The replicas may have been moving, so the witnesses must be a majority of the members that each node knew. */
+/**
+ * The highest end among the witnesses, or undefined if they are not a majority. Membership may have been changing, so
+ * they must be a majority of every member list that a node recorded.
+ */
 function witnessedEnd(
   replicas: readonly Replica[],
   expected: number,
