@@ -1,4 +1,4 @@
-// What others ask of this agent, by the name that servers pass on.
+// Handles the calls that servers forward to this agent by method name, such as `agent.monitor`.
 import type { AgentAnswerer } from "@steppe/api";
 import { type AgentArguments, type AgentControls, answerOfAgent } from "@steppe/http";
 

@@ -1,4 +1,4 @@
-// What can be done to a running agent from outside, beside its API proper.
+// The operations on a running agent that are not API methods: joining, reloading, profiling and the like.
 import type { NodeAgent } from "@steppe/client";
 import type { AgentControls, ClientControls, MetricsSnapshot, ServerControls } from "@steppe/http";
 import { type Clock, SteppeError } from "@steppe/model";
@@ -17,7 +17,7 @@ export interface ControlDeps {
   readonly config: AgentConfig;
   readonly clock: Clock;
   readonly tap: LogTap;
-  /** As far as they are there yet. */
+  /** `server`, `client` and `nats` return undefined until that part has started. */
   server(): Server | undefined;
   client(): NodeAgent | undefined;
   nats(): ManagedNats | undefined;
@@ -26,7 +26,7 @@ export interface ControlDeps {
   metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
 }
 
-/** Servers that users name before there is a node agent to tell. */
+/** Server addresses that a user set through the API before the node agent was created. */
 export interface EarlyServers {
   addresses?: readonly string[];
 }
@@ -43,7 +43,7 @@ export function agentControls({
   metrics,
 }: ControlDeps): AgentControls {
   return {
-    // With access control on, the token decides.
+    // With ACLs enabled, the debug routes are always served, and the caller's token controls access.
     debug: config.enableDebug || config.acl.enabled,
     commandLine: process.argv.join("\0"),
     version: STEPPE_VERSION,

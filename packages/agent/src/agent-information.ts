@@ -6,9 +6,9 @@ import type { Member } from "@steppe/proto";
 import type { Figures } from "@steppe/server";
 import { type AgentConfig, formatEndpoint } from "./config/index.ts";
 
-/** A figure of one part of the process, read when it is asked for. */
+/** The current value of one gauge. */
 export interface Reading {
-  /** In full: Nomad's name where it has one (`nomad.nomad.` for servers), else `steppe.`. */
+  /** The full metric name: Nomad's where it has the metric (`nomad.nomad.*` for servers), otherwise `steppe.*`. */
   readonly name: string;
   readonly value: number;
   readonly labels?: Readonly<Record<string, string>>;
@@ -18,17 +18,17 @@ export interface InformationSources {
   readonly config: AgentConfig;
   readonly clock: Clock;
   member(): Member;
-  /** Undefined where this process is no server, or no client. */
+  /** Each health check returns undefined if this agent does not have that role. */
   serverHealth(): Promise<{ ok: boolean; message: string }> | undefined;
   clientHealth(): { ok: boolean; message: string } | undefined;
-  /** By section, as /v1/agent/self shows them. */
+  /** The `stats` of /v1/agent/self, by section. */
   stats(): Readonly<Record<string, Readonly<Record<string, string>>>>;
   readings(): Promise<readonly Reading[]>;
   jobGauges(): GaugeTable;
   readonly figures: Pick<Figures, "counters" | "samples">;
 }
 
-/** What an agent tells of itself. */
+/** Builds the responses of /v1/agent/self, /v1/agent/health and /v1/metrics. */
 export function agentInformation(sources: InformationSources): AgentInformation {
   return {
     self: () => selfBody(sources),
@@ -118,7 +118,7 @@ async function metricsBody({
   return { Timestamp: goTime(clock.wallNs()), Gauges: gauges, Table: jobGauges(), Points: [], ...sampled };
 }
 
-/** As Nomad prints it: `2006-01-02 15:04:05 +0000 UTC`. */
+/** Formats a time as Nomad does: `2006-01-02 15:04:05 +0000 UTC`. */
 function goTime(ns: number): string {
   return `${formatTime(Math.floor(ns / 1e9) * 1e9)
     .replace("T", " ")

@@ -1,4 +1,4 @@
-// What an agent's figures are read from, at the moment they are asked for.
+// Collects an agent's health, statistics and gauges on demand.
 
 import type { NodeAgent } from "@steppe/client";
 import type { BrokerStats } from "@steppe/control";
@@ -11,12 +11,12 @@ import type { StateView } from "@steppe/state";
 import type { Reading } from "./agent-information.ts";
 import type { Server } from "./server/server.ts";
 
-/** Without word from the log for so long, a server can take no writes. */
+/** A server that has had no contact with the log for this long cannot accept writes, and is unhealthy. */
 const SILENCE_MAX_MS = 10_000;
-/** A scrape must not wait for an election. */
+/** Timeout for inspecting the region's health. It is short because a scrape must not wait for an election. */
 const INSPECT_MS = 500;
 
-/** `natsFault`: of the NATS node that it runs. */
+/** `natsFault` describes the problem, if any, of the NATS node that this server runs. */
 export async function serverHealth(
   server: Server | undefined,
   natsFault: string | undefined,
@@ -28,18 +28,18 @@ export async function serverHealth(
   if (log.silenceMs() > SILENCE_MAX_MS) return { ok: false, message: "the region's log is unreachable" };
   if (view.lease === undefined || view.lease.Expires < clock.wallNs())
     return { ok: false, message: "No cluster leader" };
-  // Single unreadable variables are no reason for a load balancer to drop every server of the region.
+  // A few unreadable variables do not fail the check, or a load balancer would drop every server of the region.
   const { Writable = true, Problem = "" } = server.keys?.monitor.status() ?? {};
-  // Nor is a server with another log: each side sees the other, so both would be dropped.
+  // A rival (a server with another log) does not fail the check: both sides see a rival, so both would be dropped.
   const { directory } = server;
   const rival = directory.rivals(clock.monotonicMs()).find(({ Region }) => Region === directory.self().Region);
-  // Nor are lost entries, which every server may report at once.
+  // Lost log entries do not fail the check either, because every server may report them at once.
   const losses = (await server.opened.local?.store?.lostEntries.unacknowledged()) ?? [];
   const problems = [Problem, rival && describeRival(rival), ...losses.map(describeLoss)].filter(Boolean);
   return { ok: Writable, message: problems.join("; ") || "ok" };
 }
 
-/** By section, all values as text, as clients of /v1/agent/self expect. */
+/** The `stats` of /v1/agent/self, by section. Clients expect all values to be strings. */
 export function stats(
   server: Server | undefined,
   client: NodeAgent | undefined,
@@ -56,7 +56,7 @@ export function stats(
       applied_index: String(view.index),
       blocking_queries: String(watches.waiting),
     };
-    // `nomad check` reads it.
+    // `nomad check` reads the `raft` section.
     sections.raft = { num_peers: String(ownRegion(server, clock).length - 1), applied_index: String(view.index) };
   }
   if (client !== undefined) {
@@ -115,7 +115,7 @@ function serverReadings({ opened, directory, leadership, duties, workers, keys }
   ];
 }
 
-/** Nothing while another server leads. A log that does not answer in time counts as unhealthy. */
+/** Only the leader reports these gauges. If the log does not respond in time, the region counts as unhealthy. */
 async function autopilotReadings({ leadership, inspector, opened }: Server): Promise<Reading[]> {
   if (leadership.term === undefined) return [];
   const inspected = await inspector.inspect(true, AbortSignal.timeout(INSPECT_MS)).catch(() => undefined);
@@ -126,7 +126,7 @@ async function autopilotReadings({ leadership, inspector, opened }: Server): Pro
   ];
 }
 
-/** Nothing while another server leads. */
+/** Only the leader has a broker; other servers report none of these gauges. */
 function brokerReadings(broker: BrokerStats | undefined): Reading[] {
   if (broker === undefined) return [];
   const byType = Object.entries(broker.byType).flatMap(([type, { ready, unacked }]) => [
@@ -139,7 +139,7 @@ function brokerReadings(broker: BrokerStats | undefined): Reading[] {
     { name: "nomad.nomad.broker.total_pending", value: broker.waiting },
     { name: "nomad.nomad.broker.total_waiting", value: broker.delayed },
     { name: "nomad.nomad.blocked_evals.total_blocked", value: broker.blocked },
-    // Plans wait in no queue of their own: each is checked as its log entry is applied.
+    // Steppe has no plan queue: each plan is checked when its log entry is applied.
     { name: "nomad.nomad.plan.queue_depth", value: 0 },
     ...byType,
   ];
@@ -164,11 +164,11 @@ function stateReadings(view: StateView): Reading[] {
 
 const COUNTS = ["Queued", "Complete", "Failed", "Running", "Starting", "Lost", "Unknown"] as const;
 
-/** How many allocations of each group of each job there are, by what became of them. */
+/** The allocation counts of each task group of each job, by status. */
 export function jobGauges(server: Server | undefined, host: string): GaugeTable {
   const rows: GaugeRow[] = [];
   for (const { job, summary } of server?.opened.replica.view.jobs.byKey.values() ?? []) {
-    // Children come by the thousand and are gone soon; their parent tells how many there are.
+    // Child jobs are skipped: they are short-lived, there can be thousands, and their parent's summary counts them.
     if (job.ParentID !== "") continue;
     for (const [group, counts] of Object.entries(summary.Summary)) {
       const Labels = { host, job: job.ID, task_group: group, namespace: job.Namespace };
@@ -184,7 +184,7 @@ async function clientReadings(client: NodeAgent, ofTasks: boolean): Promise<Read
   return [...(await client.gauges(ofTasks)), own];
 }
 
-/** The label is `peer`, because `region=*` labels every figure with the region that reports it. */
+/** Other regions go in the label `peer`, because a `region=*` request puts the reporting region in `region`. */
 function failoverReadings({ regions, failovers, singletons }: StateView, known: readonly string[]): Reading[] {
   const decisions = [...failovers.values()];
   const extras = decisions.flatMap(({ Extra }) => Extra.map(({ Count }) => Count));

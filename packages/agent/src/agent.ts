@@ -55,24 +55,24 @@ export interface Agent {
   readonly client: NodeAgent | undefined;
   /** `host:port` of the HTTP API. */
   readonly http: string;
-  /** `host:port` of gRPC; empty when this is no server. */
+  /** `host:port` of the gRPC listener; empty if this agent is not a server. */
   readonly rpc: string;
-  /** Reads again what may change while the agent runs: certificates, log level, and of the HTTP API headers, CORS and limits. */
+  /** Reloads the certificates, the log level, and the HTTP API's headers, CORS settings and limits. */
   reload(): Promise<void>;
-  /** Tells the region that this server will not come back. To be called before `close`. */
+  /** Notifies the region that this server is leaving permanently. Call it before `close`. */
   leave(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** How long a server that stops waits for the log under its new leader. */
+/** How long a stopping server waits for a write to commit after it has transferred the log's leadership. */
 const HAND_OVER_MS = 2000;
 
-/** Of loggers that can be told so. */
+/** Does nothing if the logger has no adjustable level. */
 function setLevel(logger: Logger, level: string): void {
   if ("level" in logger) (logger as { level: string }).level = level;
 }
 
-/** Tasks that run as other users have to get to theirs, and to nothing else. */
+/** Creates a temporary data directory, in which tasks of other users can reach only their own directories. */
 async function makeTemporary(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "steppe-dev-"));
   await mkdir(join(folder, "server"), { mode: 0o700 });
@@ -80,7 +80,7 @@ async function makeTemporary(): Promise<string> {
   return folder;
 }
 
-/** What the parts of a running agent are, as far as they are there yet. */
+/** The parts of a running agent. The optional parts are set as they start. */
 interface Running {
   readonly config: AgentConfig;
   readonly channels: Channels;
@@ -94,23 +94,26 @@ interface Running {
   readonly controls: AgentControls;
   readonly answer: AgentAnswerer;
   readonly meter: Figures;
-  /** Requests of HTTP clients. */
+  /** The number of HTTP requests that are waiting for a response. */
   readonly waiting: { requests: number };
   readonly regions: RegionOpener;
   readonly replication: Replication | undefined;
   readonly jobFiles: JobFileReader;
   httpPort: number;
-  /** For the addresses of the HTTP API beyond the first. */
+  /** Listeners for `config.moreHttpAddresses`. */
   readonly moreListeners: NetServer[];
   rpcListener?: GrpcListener;
   keeper?: ServerKeeper;
   readReplicas?: ReadReplicas;
   client?: NodeAgent;
-  /** Until it has registered: it may have to be told of other servers first. */
+  /** The node agent before it has registered, when a user may still have to correct its server list. */
   startingClient?: NodeAgent;
 }
 
-/** Starts everything and resolves when requests are answered. `onFatal` is called when the agent must end; `read` reads the configuration again. */
+/**
+ * Starts an agent, and resolves once it serves requests. `onFatal` is called when the agent must exit.
+ * `read` rereads the configuration for a reload.
+ */
 export async function startAgent(
   given: AgentConfig,
   log: Logger,
@@ -123,23 +126,23 @@ export async function startAgent(
   const temporary = given.dataDir === "" ? await makeTemporary() : undefined;
   const config = temporary === undefined ? given : { ...given, dataDir: temporary };
   const identity = await openTls(config);
-  // The watchdog of NATS asks before there is a server.
+  // A placeholder, replaced below: the NATS watchdog calls `isServing` before the server exists.
   let server = (): Server | undefined => undefined;
   const isServing = () => server()?.opened.replica.log.silenceMs() === 0;
   const replication = await startReplication({ config, clock, logger, isServing });
   const regions = new RegionOpener(replication?.config ?? config, logger);
-  // The log's thread then starts while fastify registers its routes.
+  // Once launched, the log's thread starts up in parallel with fastify's route registration below.
   await regions.launched;
   const rpcTls = config.tls?.rpc ? identity : undefined;
   const channels = createChannels({ clock, logger, ...(rpcTls && { tls: rpcTls }) });
   const random = createRandom();
   const listeners: ((changed: ChangeableOptions) => void)[] = [];
   const reload = async () => {
-    // All of it is read before any of it counts.
+    // Read the whole configuration first, so that an invalid file changes nothing.
     const fresh = await read?.();
     if (identity !== undefined) await reloadTls(config, identity, logger);
     running.readReplicas?.reload();
-    // Its failure, as over a bad certificate, must not keep the rest from counting.
+    // If nats-server fails to reload, as with a bad certificate, the rest of the reload must still apply.
     await replication?.nats?.reload(fresh?.managedNats?.join).catch((err: unknown) => {
       logger.error({ err }, "cannot reload nats-server; it keeps its previous configuration");
     });
@@ -199,7 +202,7 @@ export async function startAgent(
   };
 
   async function close(): Promise<void> {
-    // First of all: another server is to lead while this one finishes what it was asked.
+    // Hand over leadership first, so that another server leads while this one finishes its requests.
     const write = () => running.keeper?.server?.opened.replica.proposer.barrier(AbortSignal.timeout(HAND_OVER_MS));
     const handedOver = running.keeper?.handOver().then(() => replication?.nats?.handOver(write));
     await running.client?.stop();
@@ -225,7 +228,7 @@ async function startReplication(deps: Omit<ManagedNatsDeps, "managed">): Promise
     deps.logger.info({}, earlyElectionsOff("the NATS cluster is an outside one"));
   }
   if (managed === undefined) return undefined;
-  // A process without NATS need not load what speaks to it.
+  // Imported lazily, so that a process without NATS does not load the NATS client.
   const { Replication } = await import("./nats/replication.ts");
   const replication = new Replication({ ...deps, managed });
   await replication.start();
@@ -239,7 +242,7 @@ interface Starting {
   readonly onFatal: (error: Error) => void;
 }
 
-/** Resolves with the address of the HTTP API. What was started before a failure is in `running`. */
+/** Resolves with the address of the HTTP API. Records each part in `running`, so that a failed start can close it. */
 async function startParts({ running, app, taskApi, onFatal }: Starting): Promise<string> {
   const { config } = running;
   await app.listen({ host: config.addresses.http, port: config.ports.http, backlog: LISTEN_BACKLOG });
@@ -253,14 +256,14 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   const port = config.advertise.http.port || running.httpPort;
   const http = formatEndpoint({ host: config.advertise.http.host, port });
   if (config.server.enabled) {
-    // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
+    // The entry point has the same extension as this file: `.ts` in a checkout, `.js` in a build.
     const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
     running.readReplicas = keepReadReplicas({
       ...running,
       entry: new URL(`./copies-process.${extension}`, import.meta.url),
       members: () => {
         const server = running.keeper?.server;
-        // Clients wait for the own region's replay, so other regions must not compete with it for the processor.
+        // Follow no other region during this region's log replay: clients are waiting for it, and it needs the CPU.
         if (server === undefined || server.opened.isReplaying()) return [];
         return server.directory.members(running.clock.monotonicMs());
       },
@@ -276,7 +279,7 @@ async function startParts({ running, app, taskApi, onFatal }: Starting): Promise
   return http;
 }
 
-/** Takes the gRPC port, which stays this process's while its server is started again. */
+/** Binds the gRPC port, which stays bound across server restarts. Returns a function that starts the server. */
 async function serverStart(running: Running): Promise<(deps: StartDeps) => Promise<Server>> {
   const { config, rpcTls, clock, logger, regions, replication, httpPort } = running;
   const tls = rpcTls && { tls: rpcTls };
@@ -300,7 +303,7 @@ async function serverStart(running: Running): Promise<(deps: StartDeps) => Promi
 }
 
 async function startClient(running: Running, taskApi: TaskApi, httpAddress: string): Promise<NodeAgent> {
-  // A process that is only a server starts sooner without the drivers.
+  // Imported lazily, so that an agent that is only a server starts faster, without loading the task drivers.
   const { createClient } = await import("./client.ts");
   const client = createClient({ ...running, taskApi, ownServer: running.keeper?.server?.rpcAddress, httpAddress });
   if (running.early.addresses !== undefined) client.setServers(running.early.addresses);
@@ -359,7 +362,10 @@ function httpDeps(running: Running): HttpDeps {
   };
 }
 
-/** Of a server that waits for its region: itself, and those whose NATS nodes it is connected to, at their gossip addresses. */
+/**
+ * The member list while the server is waiting for its region: this server, and the servers whose NATS nodes are
+ * connected, at their gossip addresses. Undefined once the server runs, or if it does not run NATS itself.
+ */
 function waitingMembers({ config, keeper, replication, startedNs, httpPort }: Running): Member[] | undefined {
   if (keeper?.server !== undefined || replication?.nats === undefined) return undefined;
   const self = ownMember(config, "", startedNs, { http: httpPort, rpc: config.ports.rpc });
@@ -370,7 +376,7 @@ function waitingMembers({ config, keeper, replication, startedNs, httpPort }: Ru
   return [self, ...others.sort((a, b) => (a.Name < b.Name ? -1 : 1))];
 }
 
-/** Members and regions are known to servers only. */
+/** Returns the running server. Throws on any other agent, because only servers know the members and regions. */
 function serving({ config, keeper }: Running): Server {
   if (!config.server.enabled)
     throw new SteppeError("refused", "this agent is not a server; ask a server for members and regions");

@@ -8,7 +8,7 @@ import type { TaskApi } from "./task-api.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
 
-/** How node agents reach a server: gRPC. */
+/** Returns the function with which a node agent connects to a server. */
 export function connectOverGrpc(region: string, channels: Channels): (address: string) => NodeAgentServer {
   return (address) => {
     const client = connectNodeAgents(address, region, channels);
@@ -30,7 +30,7 @@ export function connectOverGrpc(region: string, channels: Channels): (address: s
 export interface ClientDeps {
   readonly config: AgentConfig;
   readonly channels: Channels;
-  /** Where this process serves gRPC itself, if it does: its agent then talks to it. */
+  /** The gRPC address of the server in this process, if any. It goes first in the node agent's server list. */
   readonly ownServer: string | undefined;
   readonly httpAddress: string;
   readonly answer: AgentAnswerer;
@@ -40,7 +40,6 @@ export interface ClientDeps {
   readonly logger: Logger;
 }
 
-/** The node agent of this process. */
 export function createClient(deps: ClientDeps): NodeAgent {
   const { config, channels, clock, random, logger } = deps;
   const servers = deps.ownServer === undefined ? config.client.servers : [deps.ownServer, ...config.client.servers];
@@ -88,7 +87,7 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
     maxKillTimeoutMs: client.maxKillTimeoutMs,
     networkInterface: client.networkInterface,
     hostEnv: hostEnvironment(),
-    // What -dev started is gone with it, as with Nomad.
+    // As in Nomad, the tasks of a `-dev` agent stop when the agent does.
     killTasksOnStop: config.dev,
     secretsTmpfs:
       process.platform === "linux" && process.geteuid?.() === 0 && process.env.STEPPE_SECRETS_TMPFS !== "off",
@@ -105,7 +104,7 @@ function clientParams(config: AgentConfig, servers: readonly string[], httpAddre
   };
 }
 
-/** What tasks inherit, as with Nomad: the agent's own environment. */
+/** The agent's own environment, which tasks inherit, as in Nomad. */
 function hostEnvironment(): Record<string, string> {
   return Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),

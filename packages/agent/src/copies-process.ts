@@ -1,4 +1,4 @@
-// The read-replica process. Its code is imported only once the heap is held small.
+// Entry point of the read-replica process. It limits heap growth first, and only then imports the real code.
 import { saveCodeCache } from "@steppe/runtime/code-cache";
 import { holdHeap, letHeapGrow } from "@steppe/runtime/heap";
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startAgent } from "./agent.ts";
 import { devConfig } from "./config/index.ts";
 
-/** Resolves with the base URL of its agent routes. */
+/** Starts a single server, and resolves with the base URL of its agent routes. */
 async function startLoneServer(name: string): Promise<string> {
   const { config } = devConfig({ ports: { http: 0, rpc: 0 } });
   const client = { ...config.client, enabled: false };

@@ -3,10 +3,7 @@ import { arch, networkInterfaces, platform, release, version } from "node:os";
 
 const MIB = 1024 * 1024;
 
-/**
- * What an operator asks of a machine from afar. The environment is left out: whatever secrets a process has are
- * there.
- */
+/** The body of /v1/agent/host. The environment is left out, because it may contain secrets. */
 export async function hostFacts(agentId: string, dataDir: string): Promise<object> {
   return {
     AgentID: agentId,
@@ -24,7 +21,7 @@ export async function hostFacts(agentId: string, dataDir: string): Promise<objec
   };
 }
 
-/** Empty where there is no such file, as on other systems. */
+/** Returns "" if the file cannot be read; not every operating system has it. */
 async function textOf(file: string): Promise<string> {
   return await readFile(file, "utf8").catch(() => "");
 }

@@ -1,4 +1,4 @@
-// For tests, here and in test/. Nothing that ships imports this.
+// Exports for tests, in packages and in test/. Production code does not import this file.
 
 export { type GuardedRegion, openGuardedRegion } from "./testing/guarded-region.ts";
 export { type HttpAnswer, type HttpRegion, openHttpRegion } from "./testing/http-region.ts";

@@ -1,4 +1,4 @@
-// `server join`. An address is the gossip address of a server of this region, or the gRPC address of any server.
+// Implements `server join`. Accepts gossip addresses of this region's servers, and gRPC addresses of any server.
 import { SteppeError } from "@steppe/model";
 import { type MemberGossip, withPort } from "@steppe/regions";
 import { atPort, DEFAULTS } from "./config/index.ts";

@@ -2,10 +2,10 @@ import type { Call, Clock, Logger } from "@steppe/model";
 import { type Member, StatusRequest } from "@steppe/proto";
 import { ALIVE, type RegionServices } from "@steppe/regions";
 
-/** What was learnt longer ago is asked for again, beside the request that needs it. */
+/** An older member list is refreshed in the background when a request reads it. */
 const AGE_MAX_MS = 10_000;
 
-/** The members that an agent which is no server has been told of by one. */
+/** Caches the member list on an agent that is not a server, and so has to fetch the list from one. */
 export class KnownMembers {
   readonly #servers: RegionServices;
   readonly #clock: Clock;
@@ -19,7 +19,7 @@ export class KnownMembers {
     this.#logger = logger;
   }
 
-  /** As last told; asks again when that is long ago. */
+  /** Returns the cached list, and starts a refresh if the list is stale. */
   all(): readonly Member[] {
     if (this.#clock.monotonicMs() - this.#atMs > AGE_MAX_MS) {
       const call = { signal: new AbortController().signal, timeoutMs: AGE_MAX_MS };

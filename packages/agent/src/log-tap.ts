@@ -1,13 +1,13 @@
 import type { LogLevel, LogLine } from "@steppe/http";
 import type { Clock, Logger } from "@steppe/model";
 
-/** Lines kept for a reader that is slow; then the oldest are dropped, and it is told how many. */
+/** Buffer limits for a slow reader. Beyond them the oldest lines are dropped, and a warning gives their number. */
 const LINES_MAX = 512;
 const BYTES_MAX = 2 ** 20;
 
 const RANK: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
 
-/** Lets others read along what is logged, at any level, whatever the log itself keeps. */
+/** Streams log lines to readers such as /v1/agent/monitor, at any level, regardless of the logger's own level. */
 export class LogTap {
   readonly #clock: Clock;
   readonly #readers: Set<Reader> = new Set();
@@ -17,7 +17,8 @@ export class LogTap {
   }
 
   /**
-   * The same logger, read along. `bindings`: what its every line has. Children write to it too, so its level is theirs.
+   * Returns a logger that writes to both `logger` and the readers, adding `bindings` to every line. Child loggers also
+   * write directly to `logger`, so a change of its level applies to them.
    */
   wrap(logger: Logger, bindings?: Readonly<Record<string, unknown>>): Logger {
     const at = (level: "debug" | "info" | "warn" | "error") => (given: object, message: string) => {
@@ -34,7 +35,7 @@ export class LogTap {
     };
   }
 
-  /** Lines from now on, of that level or above, until the signal aborts. */
+  /** Streams new log lines at `level` or above, until the signal aborts. */
   async *read(level: LogLevel, signal: AbortSignal): AsyncGenerator<LogLine> {
     const reader = new Reader(RANK[level]);
     this.#readers.add(reader);
@@ -111,7 +112,7 @@ function sizeOf(line: LogLine): number {
   }
 }
 
-/** Errors as their chain of messages: their stacks are in the log itself. */
+/** Replaces each error with its message and those of its causes. Stack traces appear only in the regular log. */
 function shown(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(fields).map(([name, value]) => [name, value instanceof Error ? chainOf(value) : value]),

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-/** Where the web page was built to: beside the joined command, and in a checkout in its package. */
+/** The directory of the built web UI: next to the bundled CLI, or in packages/ui in a checkout. */
 export function pageFolder(): string {
   const here = import.meta.dirname;
   const joined = join(here, "ui");

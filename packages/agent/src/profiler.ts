@@ -3,7 +3,7 @@ import { type Clock, SteppeError } from "@steppe/model";
 
 let busy = false;
 
-/** Takes one profile at a time of this process, in the form that Chrome's tools open. */
+/** Profiles this process, in Chrome DevTools format. Only one profile can run at a time. */
 export async function takeProfile(
   kind: "cpu" | "heap",
   seconds: number,
@@ -12,7 +12,7 @@ export async function takeProfile(
 ): Promise<string> {
   if (busy) throw new SteppeError("refused", "another profile is in progress; try again when it has finished");
   busy = true;
-  // Few processes are ever profiled.
+  // Imported lazily, because few processes are ever profiled.
   const inspector = await import("node:inspector/promises");
   const session = new inspector.Session();
   session.connect();
@@ -31,7 +31,7 @@ async function cpu(session: Session, wait: () => Promise<void>): Promise<object>
   return (await session.post("Profiler.stop")).profile;
 }
 
-/** Sampled by allocation: a whole snapshot would stop the process for as long as it takes to write. */
+/** Samples allocations, because a full heap snapshot would block the process while it is written. */
 async function heap(session: Session, wait: () => Promise<void>): Promise<object> {
   await session.post("HeapProfiler.enable");
   await session.post("HeapProfiler.startSampling");

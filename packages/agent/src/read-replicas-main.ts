@@ -27,7 +27,7 @@ let reload = async (): Promise<void> => undefined;
 
 // A terminal signals the whole process group, but the server decides when this process exits.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
-// The server has exited.
+// The IPC channel disconnects when the parent server exits.
 process.on("disconnect", () => process.exit(0));
 process.on("message", (message: ToReplicaProcess<AgentConfig>) => {
   if (message.kind === "begin") void begin(message);
@@ -58,7 +58,7 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
     run();
   }
   restored.resolve();
-  // Only now, because a read may have been waiting for this process to start.
+  // Lower the priority only after restoring, because a read may be waiting for this process to start.
   lowerPriority();
   for (;;) {
     regions = new Map([...regions].filter(([region]) => !removed.includes(region)));
@@ -71,7 +71,7 @@ async function begin({ config, recordings }: ToReplicaProcess<AgentConfig> & { k
   }
 }
 
-/** How soon a region that has come up is followed. */
+/** How often the process checks for regions to start or stop following. */
 const LOOK_MS = 250;
 
 async function read(id: number, asked: ReplicaRead): Promise<void> {
@@ -93,7 +93,7 @@ async function read(id: number, asked: ReplicaRead): Promise<void> {
   }
 }
 
-/** Undefined: there is no replica, or it is older than the caller accepts. */
+/** Returns undefined if the region has no read replica, or the replica is staler than the caller accepts. */
 async function answer(asked: ReplicaRead, signal: AbortSignal): Promise<Uint8Array | undefined> {
   await restored.promise;
   const readReplica = readReplicas.get(asked.region)?.readReplica;

@@ -1,4 +1,4 @@
-// What a running agent reads again: `reload` and SIGHUP come to the same.
+// Reloading a running agent's configuration. SIGHUP calls the same `reload`.
 import { type Logger, silentLogger } from "@steppe/model";
 import { expect, onTestFinished, test } from "vitest";
 import { startAgent } from "./agent.ts";

@@ -9,11 +9,11 @@ import { onHangup, untilSignalled } from "./signals.ts";
 import { warmUp } from "./warm-up.ts";
 
 /**
- * Runs an agent until SIGINT, SIGTERM or until it cannot go on. Resolves with the exit code. `read`: reads the
- * configuration, now and at each reload.
+ * Runs an agent until SIGINT, SIGTERM or a fatal error, and resolves with the exit code.
+ * `read` loads the configuration, at startup and at each reload.
  */
 export async function runAgent(read: () => Promise<LoadedConfig>): Promise<number> {
-  // The files may change right after they were read.
+  // Remember a SIGHUP that arrives during startup: the files may have changed just after they were read.
   let owesReload = false;
   process.once("SIGHUP", () => {
     owesReload = true;
@@ -37,11 +37,11 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
     return await startAgent(config, logger, fatal.resolve, reread);
   };
   const started = start();
-  // A server may wait long for the others; a reload meanwhile takes effect once it serves.
+  // Startup can wait long for other servers. A reload requested meanwhile runs once the agent has started.
   onHangup(logger, async () => await (await started).reload(), owesReload);
   const agent = await Promise.race([started, signalled]);
   if (typeof agent === "string") {
-    // It waits for its region's log and serves nothing, so there is nothing to give back.
+    // Signalled during startup. The agent is still waiting for its region's log, so it has nothing to hand over.
     logger.info("agent stopped");
     return 0;
   }
@@ -60,7 +60,7 @@ export async function runAgent(read: () => Promise<LoadedConfig>): Promise<numbe
 
 const LOADING_MAX_MS = 60_000;
 
-/** A server answers before it has applied all that its log holds. Never rejects. */
+/** Waits until the server has applied its whole log, which may be after it starts serving. Never rejects. */
 async function caughtUp({ server }: Agent): Promise<void> {
   if (server === undefined) return;
   const { applier, freshness } = server.opened.replica;
@@ -68,6 +68,6 @@ async function caughtUp({ server }: Agent): Promise<void> {
   try {
     await applier.waitFor(await freshness.lastIndex(signal), signal);
   } catch {
-    // It stops, or its log does not answer: there is nothing left to wait for.
+    // The server is stopping, or its log is not responding, so there is nothing to wait for.
   }
 }

@@ -9,7 +9,7 @@ import type { LoadedConfig } from "./config/index.ts";
 import { createLogger } from "./logger.ts";
 import { onHangup, untilSignalled } from "./signals.ts";
 
-/** Runs a scheduling worker until SIGINT, SIGTERM or until it cannot go on. Resolves with the exit code. */
+/** Runs a scheduling worker until SIGINT, SIGTERM or a fatal error. Resolves with the exit code. */
 export async function runWorker({ config, warnings }: LoadedConfig): Promise<number> {
   if (config.nats === undefined) {
     throw new SteppeError("invalid", "a worker process requires NATS: set nats { servers = [...] } or -nats");
@@ -19,12 +19,12 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
   for (const warning of warnings) logger.warn(warning);
   const [clock, random] = [createClock(), createRandom()];
   const signalled = untilSignalled(logger);
-  // The NATS client reads its certificates for each new connection.
+  // There is nothing to reload: the NATS client rereads its certificates for each new connection.
   onHangup(logger, async () => undefined);
   for (;;) {
     const end = await runOnce({ config, clock, random, logger }, signalled);
-    // A worker keeps nothing, so that beginning again is all it takes. Its state differs from a server's when NATS came
-    // back with an older log and was written to before the servers noticed: until they have rebuilt it.
+    // A worker stores nothing, so a restart recovers from both errors. Digests differ if NATS came back with an older
+    // log and accepted writes before the servers noticed. That lasts until the servers have rebuilt the log.
     if (end instanceof LogGapError || end instanceof DigestMismatchError) {
       logger.warn({ err: end }, "restarting the worker on the region's current log");
       await clock.after(RESTART_MS);
@@ -36,10 +36,10 @@ export async function runWorker({ config, warnings }: LoadedConfig): Promise<num
   }
 }
 
-/** Between the end of a log and the next attempt: the region needs a moment to rebuild it. */
+/** The delay before a worker restarts, which gives the region time to rebuild its log. */
 const RESTART_MS = 1000;
 
-/** Until it is signalled (the signal's name) or its replica cannot go on (why). */
+/** Runs one worker. Resolves with the name of the signal, or the fatal replica error, that ended it. */
 async function runOnce(
   deps: Pick<ReplicaDeps, "config" | "clock" | "random" | "logger">,
   signalled: Promise<string>,

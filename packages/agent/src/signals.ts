@@ -1,6 +1,6 @@
 import type { Logger } from "@steppe/model";
 
-/** SIGHUP: what was configured by files is read again. `isOwed`: the signal came before there was a logger. */
+/** Calls `reload` on each SIGHUP. `isOwed`: a SIGHUP arrived before this call, so reload at once. */
 export function onHangup(logger: Logger, reload: () => Promise<void>, isOwed = false): void {
   const take = (): void => {
     logger.info({ signal: "SIGHUP" }, "reloading");

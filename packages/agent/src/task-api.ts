@@ -1,5 +1,5 @@
-// The HTTP API as tasks have it, by a socket in their secrets. Tasks of strangers may run here, so whoever asks has to show
-// an identity or a token, for every request and also where access control is off.
+// The HTTP API for tasks, served on a Unix socket in each task's secrets directory. Tasks may be untrusted, so every
+// request needs a workload identity or a token, even if ACLs are disabled.
 
 import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
@@ -14,14 +14,14 @@ const TIMEOUT_MS = 5_000;
 export class TaskApi {
   readonly #deps: HttpDeps;
   readonly #sockets = new Set<Duplex>();
-  /** Made with the first connection: most tasks never ask. */
+  /** Created on the first connection, because most tasks never use the API. */
   #app: Promise<FastifyInstance> | undefined;
 
   constructor(deps: HttpDeps) {
     this.#deps = deps;
   }
 
-  /** Answers what comes on a task's connection. */
+  /** Serves HTTP on a connection from a task. */
   readonly serve = (socket: Duplex): void => {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
@@ -47,7 +47,7 @@ export class TaskApi {
     return app;
   }
 
-  /** The status for one that may not ask at all. */
+  /** The HTTP status with which to reject the request, or undefined if the token is valid. */
   async #refusal(token: string): Promise<number | undefined> {
     if (token === "") return 401;
     try {
@@ -67,7 +67,7 @@ export class TaskApi {
       await this.#deps.access(token, call);
       return;
     }
-    // Without access control there are no tokens but identities.
+    // With ACLs disabled, the only valid tokens are workload identities.
     const Query = QueryOptions.create({ AllowStale: true });
     const { Keys } = await this.#deps.services.keyring.listPublic({ Query }, call);
     await jwtVerify(token, createLocalJWKSet({ keys: Keys } as unknown as JSONWebKeySet));

@@ -57,7 +57,7 @@ async function start(tls: Partial<NonNullable<AgentConfig["tls"]>> = {}): Promis
   return agent;
 }
 
-/** The HTTP status, or the code of what went wrong. */
+/** Sends an HTTPS request, and resolves with its status or the connection's error code. */
 function ask({ http }: Agent, options: RequestOptions): Promise<number | string> {
   return new Promise((resolve) => {
     const request = get(`https://${http}/v1/status/leader`, { agent: false, ...options }, (response) => {

@@ -1,4 +1,4 @@
-// Certificates from files, and what must be in them for this agent to be let in by others.
+// Loads the agent's TLS files, and checks that other agents will accept its certificate.
 
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -8,7 +8,7 @@ import { certificateNames, describeNames, hasRole, TlsIdentity, type TlsMaterial
 import { fileProblem } from "@steppe/runtime/unreadable";
 import type { AgentConfig, TlsConfig } from "./config/index.ts";
 
-/** Undefined where the configuration has no TLS. Rejects with what is wrong with the files. */
+/** Returns undefined if TLS is not configured. Rejects if the files are unreadable or invalid. */
 export async function openTls(config: AgentConfig): Promise<TlsIdentity | undefined> {
   const { tls } = config;
   if (tls === undefined) return undefined;
@@ -17,9 +17,7 @@ export async function openTls(config: AgentConfig): Promise<TlsIdentity | undefi
   return new TlsIdentity(material, { verifyNames: tls.verifyServerHostname, minVersion: tls.minVersion });
 }
 
-/**
- * Reads the files again. New connections use what is there now; a set that is wrong is refused and the old one stays.
- */
+/** Rereads the TLS files for new connections. If they are invalid, logs an error and keeps the old certificates. */
 export async function reloadTls(config: AgentConfig, identity: TlsIdentity, logger: Logger): Promise<void> {
   if (config.tls === undefined) return;
   try {
@@ -34,7 +32,7 @@ export async function reloadTls(config: AgentConfig, identity: TlsIdentity, logg
 }
 
 async function readMaterial({ caFile, certFile, keyFile }: TlsConfig): Promise<TlsMaterial> {
-  // One after the other, so that of several that are missing the same one is named each time.
+  // Read sequentially, so that the error always names the same file if several are missing.
   const ca = await read("tls.ca_file", caFile);
   const cert = await read("tls.cert_file", certFile);
   const key = await read("tls.key_file", keyFile);
@@ -66,7 +64,7 @@ function checkPair({ ca, cert, key }: TlsMaterial, certFile: string, keyFile: st
   }
 }
 
-/** Others would refuse this agent later, each with a line in its own log; better said here, once. */
+/** Fails early if the certificate lacks this agent's role and region. Otherwise only its peers would log errors. */
 function checkNames({ server, region }: AgentConfig, tls: TlsConfig, { cert }: TlsMaterial): void {
   if (!tls.rpc || !tls.verifyServerHostname) return;
   const role = server.enabled ? "server" : "client";

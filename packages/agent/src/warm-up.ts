@@ -4,7 +4,7 @@ import { type Clock, silentLogger } from "@steppe/model";
 import { startAgent } from "./agent.ts";
 import { devConfig } from "./config/index.ts";
 
-/** Requests at one time: enough that they share log entries, as under load. */
+/** Concurrent requests: enough that writes share log entries, as they do under load. */
 const AT_ONCE = 32;
 
 const JOB = {
@@ -13,9 +13,9 @@ const JOB = {
 };
 
 /**
- * Registers and reads jobs for so long, at a server of this process that nobody else knows and that is gone afterwards.
- * V8 compiles what serves requests only once it has run for a while; until then a request takes about five times as
- * long. Clients of a server that died should not meet that at the next one. Resolves with the number of jobs.
+ * Registers and reads jobs for `forMs` on a throwaway in-process server. Resolves with the number of jobs.
+ * V8 optimizes the request path only after it has run for a while; until then a request takes about five times as long.
+ * Warming up spares that delay to clients that fail over from another server.
  */
 export async function warmUp(forMs: number, clock: Clock): Promise<number> {
   const { config } = devConfig();

@@ -1,14 +1,14 @@
 import { joinAddress } from "@steppe/model";
 import type { Endpoint } from "@steppe/server";
-/** A network address of this machine, as `os.networkInterfaces` tells it. */
+/** A network address of this machine, as returned by `os.networkInterfaces`. */
 export interface InterfaceAddress {
   readonly address: string;
   readonly family: "IPv4" | "IPv6";
-  /** Loopback. */
+  /** True for a loopback address. */
   readonly internal: boolean;
 }
 
-/** `host:port`, with brackets round IPv6. */
+/** Returns `host:port`, with brackets around an IPv6 host. */
 export function formatEndpoint({ host, port }: Endpoint): string {
   return joinAddress(host, port);
 }
@@ -22,7 +22,7 @@ export function parseEndpoint(text: string, defaultPort: number): Endpoint | und
   return port > 65_535 ? undefined : { host: found[1] ?? found[2] ?? "", port };
 }
 
-/** Why a text is no address, in words that follow the option's name. */
+/** Explains why `text` is not a valid address. The caller puts the option's name in front. */
 export function describeBadAddress(text: string): string {
   if (text.includes("provider="))
     return `asks for cloud discovery, which is not supported: list the addresses instead of ${text}`;
@@ -32,7 +32,7 @@ export function describeBadAddress(text: string): string {
 
 const PRIVATE_IPV4 = /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
-/** What to advertise for a listener on `bind`: itself, or where it listens everywhere, the first private IPv4. */
+/** The host to advertise for a listener: `bind` itself or, for a wildcard, the first private IPv4 address. */
 export function advertisedHost(bind: string, interfaces: readonly InterfaceAddress[]): string {
   if (bind !== "0.0.0.0" && bind !== "::") return bind;
   const found = interfaces.find((each) => each.family === "IPv4" && !each.internal && PRIVATE_IPV4.test(each.address));

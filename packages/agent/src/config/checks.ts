@@ -5,7 +5,7 @@ import type { Endpoint } from "@steppe/server";
 import { describeBadAddress, parseEndpoint } from "./addresses.ts";
 import { type Settings, settingError } from "./settings.ts";
 
-/** Checks of single values. Each returns the value, or throws with the place where it was given. */
+/** Validates single options. Each check returns the value, or throws an error that says where the value was set. */
 export class Checks {
   readonly #settings: Settings;
 
@@ -17,7 +17,7 @@ export class Checks {
     throw settingError(this.#settings, path, message);
   }
 
-  /** Both ends are allowed. */
+  /** Both bounds are inclusive. */
   between(path: string, value: number, least: number, most: number): number {
     if (value >= least && value <= most) return value;
     const wanted = most === Number.MAX_SAFE_INTEGER ? `at least ${least}` : `between ${least} and ${most}`;
@@ -39,7 +39,7 @@ export class Checks {
     );
   }
 
-  /** Names that end up in headers, file names and NATS subjects. */
+  /** Checks a name that ends up in headers, file names and NATS subjects. */
   name(path: string, value: string): string {
     if (value !== "" && value.length <= 128 && !/[\s*/\\\p{Cc}]/u.test(value)) return value;
     return this.refuse(
@@ -48,7 +48,7 @@ export class Checks {
     );
   }
 
-  /** Names that are only shown and compared. */
+  /** Checks a name that is only displayed and compared, and so may contain spaces. */
   label(path: string, value: string): string {
     if (value.trim() === value && /^(?:[^\s*/\\\p{Cc}]| ){1,128}$/u.test(value)) return value;
     return this.refuse(
@@ -66,7 +66,7 @@ export class Checks {
     return parseEndpoint(text, defaultPort) ?? this.refuse(path, describeBadAddress(text));
   }
 
-  /** What an address template such as `{{ GetPrivateIP }}` gives on this machine; any other text as it is. */
+  /** Renders an address template such as `{{ GetPrivateIP }}`. Returns any other text unchanged. */
   rendered(path: string, value: string): string {
     if (!value.includes("{{")) return value;
     let text: string;

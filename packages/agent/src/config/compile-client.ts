@@ -21,7 +21,7 @@ export function compileClient(options: ClientOptions, context: ClientContext, ch
   const base = DEFAULTS.client;
   const size = (name: "cpu_total_compute" | "memory_total_mb" | "disk_total_mb" | "disk_free_mb") =>
     checks.atLeast(`client.${name}`, options[name] ?? 0, 0);
-  // Tasks of `-dev` stay on loopback for as long as the agent does.
+  // If a `-dev` agent binds to loopback, its tasks default to loopback too.
   const usualInterface = context.dev && /^(127\.|::1$|localhost$)/.test(context.bindAddr) ? DEV_DEFAULTS.bindAddr : "";
   return {
     enabled: context.enabled,
@@ -92,7 +92,7 @@ function reserved({ reserved: options = {} }: ClientOptions, checks: Checks): Re
   };
 }
 
-/** "22,80,8500-8600" */
+/** Parses a list such as "22,80,8500-8600". */
 function ports(text: string | undefined, checks: Checks, path = "client.reserved.reserved_ports"): number[] {
   if (text === undefined) return [];
   const numbers = text.split(",").flatMap((part) => {

@@ -4,7 +4,7 @@ import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
-/** Below it a process of Node has no room for a state. */
+/** With less memory, the read-replica process has no room for a region's state. */
 const MEMORY_MIN = 64 * 2 ** 20;
 
 export function compileFederation({ federation = {} }: FileOptions, checks: Checks): FederationConfig {

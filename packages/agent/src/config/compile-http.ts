@@ -3,11 +3,11 @@ import type { CorsConfig, HttpConfig } from "./config.ts";
 import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
-// What HTTP allows in a header's name, and what cannot be split into two headers.
+// The characters that HTTP allows in a header. Values exclude line breaks, which would start a second header.
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const HEADER_VALUE = /^[\t\x20-\x7e]*$/;
 
-/** `ownNames`: what this agent is called elsewhere in its configuration. */
+/** `ownNames`: the agent's name and advertised host, which are accepted as host names too. */
 export function compileHttp(
   options: FileOptions,
   connsPerClientMax: number,
@@ -26,7 +26,7 @@ export function compileHttp(
 
 function page({ enabled = true, controls, label }: FileOptions["ui"] = {}, checks: Checks): HttpConfig["page"] {
   if (!enabled) return undefined;
-  // It becomes part of the page's security policy, where a semicolon would begin another rule.
+  // The address goes into the web UI's Content-Security-Policy, where a semicolon would start another directive.
   if (controls !== undefined && !/^http:\/\/[\w.[\]:-]+$/.test(controls)) {
     checks.refuse("ui.controls", `must be http://host:port, not ${JSON.stringify(controls)}`);
   }

@@ -4,7 +4,7 @@ import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
 const KEY_BYTES = 32;
-/** The next key is shown for half of that time before it is used. */
+/** The shortest rotation period. The next key is published for half of the period before it is used. */
 const ROTATION_MS_MIN = 60_000;
 
 export function compileKeyring({ keyring = {}, server = {} }: FileOptions, checks: Checks): KeyringConfig {
@@ -29,7 +29,7 @@ export function compileKeyring({ keyring = {}, server = {} }: FileOptions, check
   };
 }
 
-/** Nomad has these wrap keys; here a key of the servers' own does. */
+/** Warns about external key management services. Nomad wraps keys with them; Steppe uses the servers' own key. */
 export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
   return Object.keys(keyring)
     .map(providerOf)
@@ -40,7 +40,7 @@ export function warnOfKeyServices({ keyring = {} }: FileOptions): string[] {
     );
 }
 
-/** `aead` of `aead.old`. */
+/** The provider in a keyring label: `aead.old` gives `aead`. */
 function providerOf(label: string): string {
   return label.replace(/\..*/s, "");
 }

@@ -5,10 +5,10 @@ import { DEFAULTS } from "./defaults.ts";
 import { joinAddresses } from "./join.ts";
 import type { FileOptions } from "./options.ts";
 
-/** Nomad's keys are for AES. */
+/** Valid lengths of `server.encrypt`, which is an AES key in Nomad. */
 const KEY_BYTES = [16, 24, 32];
 
-/** Undefined where the agent runs no nats-server; the options for gossip then have no effect. */
+/** Returns undefined if the agent runs no nats-server. The gossip options then have no effect. */
 export function compileManagedNats(
   options: FileOptions,
   { server, bindAddr, ports, advertise }: Pick<AgentConfig, "server" | "bindAddr" | "ports" | "advertise">,
@@ -42,7 +42,7 @@ export function compileManagedNats(
   };
 }
 
-/** Files brought from Nomad have these on single servers and beside a `nats` block, too. */
+/** Warns about unused gossip options. Files written for Nomad set them even where Steppe runs no nats-server. */
 export function warnOfGossipOptions({ ports, addresses, advertise, server }: FileOptions): string[] {
   const given = {
     "ports.serf": ports?.serf,
@@ -57,7 +57,10 @@ export function warnOfGossipOptions({ ports, addresses, advertise, server }: Fil
   );
 }
 
-/** A server at one of the default ports has the other one, too. Undefined for any other port. */
+/**
+ * Replaces the default RPC or gossip port in `address` with `port`: a server that uses one default is assumed to use
+ * both. Returns undefined if the address has any other port.
+ */
 export function atPort(address: string, port: number): string | undefined {
   const endpoint = parseEndpoint(address, port);
   const isDefault = endpoint?.port === DEFAULTS.rpcPort || endpoint?.port === DEFAULTS.serfPort;

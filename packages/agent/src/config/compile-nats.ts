@@ -10,7 +10,7 @@ export function compileNats(options: NatsOptions | undefined, checks: Checks): N
   const { servers = [], monitoring = [], replicas = DEFAULTS.nats.replicas } = options;
   if (servers.length === 0) checks.refuse("nats", 'needs servers, such as servers = ["nats://127.0.0.1:4222"]');
   for (const server of servers) checkUrl(server, checks);
-  // An even number of copies survives no more losses than one fewer, and costs one more.
+  // An even number of replicas tolerates no more failures than the odd number below it.
   if (![1, 3, 5].includes(replicas)) checks.refuse("nats.replicas", `must be 1, 3 or 5, not ${replicas}`);
   for (const url of monitoring) {
     if (/^https?:$/.test(URL.parse(url)?.protocol ?? "")) continue;

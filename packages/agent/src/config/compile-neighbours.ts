@@ -4,7 +4,7 @@ import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
-/** Undefined: there is no Consul, and Steppe answers for it. */
+/** Returns undefined without a `consul` block. Steppe then stands in for Consul. */
 export function compileConsul({ consul: options }: FileOptions, checks: Checks): ConsulConfig | undefined {
   if (options === undefined) return undefined;
   return {
@@ -36,13 +36,13 @@ export function compileVault({ vault: options }: FileOptions, checks: Checks): V
   };
 }
 
-/** Of tasks that use Vault; undefined: only those that their job names. */
+/** The default workload identity for Vault. If undefined, tasks have only the identities that their job declares. */
 export function compileVaultIdentity({ vault }: FileOptions): VaultIdentity | undefined {
   const { aud, ttl = 0, extra_claims: extraClaims } = vault?.default_identity ?? {};
   return vault?.enabled === true && aud !== undefined ? { audience: aud, ttlMs: ttl, extraClaims } : undefined;
 }
 
-/** With `scheme` where none is written. */
+/** Returns the address as a URL, adding `scheme` if the text has none. */
 function address(path: string, text: string, scheme: string, checks: Checks): string {
   const rendered = checks.rendered(path, text);
   const full = rendered.includes("://") ? rendered : `${scheme}://${rendered}`;

@@ -8,7 +8,7 @@ import type { FileOptions } from "./options.ts";
 
 type ServerOptions = NonNullable<FileOptions["server"]>;
 
-// The nearest a lease may be cut: below it a slow append would be taken for a dead leader.
+// With a shorter lease, a slow log append would be mistaken for a dead leader.
 const LEASE_TTL_MS_MIN = 200;
 const PRIORITY_MAX = 32_766;
 
@@ -84,7 +84,7 @@ export function compileAutopilot(options: FileOptions["autopilot"], checks: Chec
   };
 }
 
-/** More than fits beside the job is taken as what fits: files written for Nomad may say so. */
+/** Caps the size at what fits in a log entry. A larger value is not an error: files written for Nomad may set one. */
 function sourceBytes(size: string | undefined, checks: Checks): number {
   const most = DEFAULTS.server.jobMaxSourceBytes;
   if (size === undefined) return most;
@@ -133,7 +133,7 @@ function positive(path: string, value: number, checks: Checks): number {
 function enabledSchedulers(options: ServerOptions, checks: Checks): ServerConfig["enabledSchedulers"] {
   const all = DEFAULTS.server.enabledSchedulers;
   const path = "server.enabled_schedulers";
-  // Nomad's own garbage collection scheduler may be listed; here that work is no evaluation.
+  // `_core` is Nomad's garbage collection scheduler. It is ignored, because Steppe's GC uses no evaluations.
   const listed = (options.enabled_schedulers ?? all).filter((type) => type !== "_core");
   return [...new Set(listed.map((type) => checks.oneOf(path, type, all)))];
 }

@@ -16,7 +16,7 @@ import { warnOfGossipPorts } from "./join.ts";
 import type { FileOptions } from "./options.ts";
 import type { Settings } from "./settings.ts";
 
-/** What the configuration needs to know of the machine. */
+/** The facts about the machine from which defaults are derived. */
 export interface Machine {
   readonly hostname: string;
   readonly interfaces: readonly InterfaceAddress[];
@@ -24,13 +24,13 @@ export interface Machine {
 
 export interface CompiledConfig {
   readonly config: AgentConfig;
-  /** One line each: what was written and has no effect, with file and line. */
+  /** One line for each warning, such as an ignored option with its file and line. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Fills in the defaults and checks every value and every pair of values.
- * @throws SteppeError `invalid` with the place of the value that cannot be
+ * Fills in the defaults, and validates each value and their combinations.
+ * @throws SteppeError `invalid` with the location of the invalid value
  */
 export function compileConfig(settings: Settings, dev: boolean, machine: Machine): CompiledConfig {
   const { options } = settings;
@@ -45,7 +45,7 @@ export function compileConfig(settings: Settings, dev: boolean, machine: Machine
     dev,
     hasAccessControl: options.acl?.enabled ?? false,
   });
-  // Of `-dev` both are a part, whatever the files say: as in Nomad, where `false` is the same as saying nothing.
+  // `-dev` enables both server and client even if a file disables them, as in Nomad, where `false` means unset.
   const server = compileServer(options.server ?? {}, dev || (options.server?.enabled ?? false), checks);
   const config: AgentConfig = {
     dev,
@@ -190,10 +190,10 @@ function compileAcl({ acl = {}, server = {} }: FileOptions, region: string, chec
 
 type TlsFileOptions = NonNullable<FileOptions["tls"]>;
 
-/** Nomad's spelling; TLS 1.0 and 1.1 are broken and not offered. */
+/** TLS versions by their names in Nomad. TLS 1.0 and 1.1 are insecure and not supported. */
 const VERSIONS = { tls12: "TLSv1.2", tls13: "TLSv1.3" } as const;
 
-/** Undefined: both HTTP and gRPC in clear text. */
+/** Returns undefined if neither HTTP nor gRPC uses TLS. */
 function compileTls(options: TlsFileOptions | undefined, checks: Checks): TlsConfig | undefined {
   const { http = false, rpc = false, verify_https_client: verifyHttpsClient = false } = options ?? {};
   if (verifyHttpsClient && !http) checks.refuse("tls.verify_https_client", "needs tls.http = true");

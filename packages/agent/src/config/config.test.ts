@@ -18,7 +18,7 @@ const machine = {
 
 const MINIMAL = 'data_dir = "/d"\nserver { enabled = true }\n';
 
-/** Several HCL texts as files a.hcl, b.hcl, … */
+/** Compiles the HCL texts as the files a.hcl, b.hcl and so on. */
 function compile(texts: string | string[], overrides: ConfigOverrides = {}) {
   const settings = [texts].flat().map((text, i) => parseSettings(text, `${"abc"[i]}.hcl`));
   return compileSettings(settings, overrides, machine);

@@ -1,12 +1,12 @@
 import type { ConsulConfig, DriverChoice, ClientConfig as NodeAgentConfig, VaultConfig } from "@steppe/client";
 import type { Endpoint, ServerSettings } from "@steppe/server";
 
-/** trace … error as in Nomad's files (any case); `silent` is Nomad's `off`. */
+/** Nomad's log levels, which files may write in any case. `silent` is Nomad's `off`. */
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "silent";
 
-/** How this process runs: everything filled in and checked. Durations are in milliseconds. */
+/** An agent's validated configuration, with all defaults filled in. Durations are in milliseconds. */
 export interface AgentConfig extends ServerSettings {
-  /** `-dev`: server and client in one process that keeps nothing. */
+  /** `-dev`: server and client in one process, with no persistent state. */
   readonly dev: boolean;
   /** Default "0.0.0.0", with `dev` "127.0.0.1". */
   readonly bindAddr: string;
@@ -14,64 +14,67 @@ export interface AgentConfig extends ServerSettings {
   readonly ports: { readonly http: number; readonly rpc: number };
   /** Hosts to listen on. Default: `bindAddr`. */
   readonly addresses: { readonly http: string; readonly rpc: string };
-  /** The HTTP API listens on these too. */
+  /** Further hosts on which the HTTP API listens. */
   readonly moreHttpAddresses: readonly string[];
-  /** What each task uses is among the metrics. Default false, with `dev` true. */
+  /** Whether the metrics include each task's resource usage. Default false, with `dev` true. */
   readonly publishesAllocationMetrics: boolean;
   /** Default "info", with `dev` "debug". */
   readonly logLevel: LogLevel;
   /** Default false: pretty on a terminal, JSON otherwise. True: JSON always. */
   readonly logJson: boolean;
   readonly http: HttpConfig;
-  /** Profiles and facts of the host are served. Default false, with `dev` true. */
+  /** Whether runtime profiles and host information are served. Default false, with `dev` true. */
   readonly enableDebug: boolean;
   /** The signals on which a server leaves its region for good. Default: none. */
   readonly leavesOn: readonly NodeJS.Signals[];
   readonly client: ClientConfig;
   /** A process that only schedules. Default false. */
   readonly worker: { readonly enabled: boolean };
-  /** Of a server that expects peers and has no `nats` block. */
+  /** Set only for a server with `bootstrap_expect` above 1 and no `nats` block. */
   readonly managedNats: ManagedNatsConfig | undefined;
   /** Undefined: HTTP and gRPC in clear text. */
   readonly tls: TlsConfig | undefined;
-  /** Where services and templates' keys are. Undefined: Steppe answers for it. */
+  /** The Consul that holds services and the keys that templates read. If undefined, Steppe stands in for Consul. */
   readonly consul: ConsulConfig | undefined;
-  /** Where tasks' tokens and secrets come from. Undefined: they have none. */
+  /** The Vault that provides tasks with tokens and secrets. If undefined, tasks cannot use Vault. */
   readonly vault: VaultConfig | undefined;
 }
 
-/** The nats-server that a server runs beside itself. */
+/** The nats-server that a server runs as a child process. */
 export interface ManagedNatsConfig {
-  /** Servers of the region: 2 or more. */
+  /** The number of servers in the region (`bootstrap_expect`): 2 or more. */
   readonly expected: number;
-  /** For the other servers, on the port that Nomad uses for gossip. Default: `bindAddr` and 4648. */
+  /** Where the other NATS nodes connect: Nomad's gossip port. Default: `bindAddr` and 4648. */
   readonly listen: Endpoint;
   readonly advertise: Endpoint;
   /** Gossip addresses `host:port`, of this region and perhaps of others. */
   readonly join: readonly string[];
-  /** Takes the place of `server.join`: without the addresses that only Nomad's options name, at other ports than 4648. */
+  /**
+   * The gRPC addresses to join, used in place of `server.join`. Addresses from Nomad's options, such as `retry_join`,
+   * are included only if they have a default port, because their gRPC port is otherwise unknown.
+   */
   readonly rpcJoin: readonly string[];
-  /** `server.encrypt`. */
+  /** The shared key from `server.encrypt`. */
   readonly key: string | undefined;
-  /** Whether this server cuts NATS's election timeout short. */
+  /** Whether this server starts an election when a NATS leader is lost, without waiting for NATS's timeout. */
   readonly earlyElections: boolean;
 }
 
 export interface HttpConfig {
-  /** Sent with every reply, by name as written. */
+  /** Headers added to every response. Their names keep the configured case. */
   readonly responseHeaders: Readonly<Record<string, string>>;
-  /** Connections from one address; 0: any number. Default 100, with `dev` 0. */
+  /** The most concurrent connections from one address; 0 means unlimited. Default 100, with `dev` 0. */
   readonly connsPerClientMax: number;
-  /** Undefined: pages of other origins may read nothing and change nothing. */
+  /** If undefined, web pages of other origins can neither read nor write. */
   readonly cors: CorsConfig | undefined;
-  /** Names in lower case that requests over loopback may call this agent by, beside `localhost` and its addresses. */
+  /** Lower-case names that a request over loopback may have as its `Host`, besides `localhost` and IP addresses. */
   readonly hostNames: readonly string[];
-  /** Undefined: the web page is not served. */
+  /** Undefined if the web UI is disabled. */
   readonly page: PageConfig | undefined;
 }
 
 export interface PageConfig {
-  /** Address of the controls of `steppe cluster`, when this agent is part of one. */
+  /** The URL of the fault-injection API of `steppe cluster`, if this agent is part of a local cluster. */
   readonly controls: string | undefined;
   readonly label: string | undefined;
 }
@@ -79,16 +82,16 @@ export interface PageConfig {
 export interface CorsConfig {
   /** `scheme://host:port`, or "*" for all. */
   readonly allowedOrigins: readonly string[];
-  /** Beside those of the API itself. */
+  /** Request headers to allow in addition to the API's own. */
   readonly allowedHeaders: readonly string[];
   readonly allowCredentials: boolean;
-  /** How long a browser may keep what it was allowed. Default 10 minutes. */
+  /** How long a browser may cache a preflight response. Default 10 minutes. */
   readonly maxAgeMs: number;
 }
 
 export interface ClientConfig {
   readonly enabled: boolean;
-  /** gRPC addresses `host:port` of servers of this region. Empty where this process is a server: then itself. */
+  /** gRPC addresses (`host:port`) of this region's servers. May be empty if this agent is a server itself. */
   readonly servers: readonly string[];
   /** Default "". */
   readonly nodeClass: string;
@@ -97,46 +100,46 @@ export interface ClientConfig {
   readonly meta: Readonly<Record<string, string>>;
   /** Driver and fingerprint options, `driver.raw_exec.enable` and the like. */
   readonly options: Readonly<Record<string, string>>;
-  /** What tasks may use, with what the agent says of it. */
+  /** The enabled task drivers and their plugin options. */
   readonly drivers: Pick<DriverChoice, "drivers" | "driverOptions">;
-  /** Absolute. Default: `alloc` under `dataDir`; empty when that is. */
+  /** An absolute path. Default: `alloc` under `dataDir`, or empty if `dataDir` is empty. */
   readonly allocDir: string;
-  /** Absolute. Default: `client` under `dataDir`; empty when that is. */
+  /** An absolute path. Default: `client` under `dataDir`, or empty if `dataDir` is empty. */
   readonly stateDir: string;
-  /** Kept from jobs. Default: nothing. */
+  /** Resources that are not available to jobs. Default: none. */
   readonly reserved: ReservedResources;
-  /** MHz; 0: as measured. */
+  /** In MHz. 0 means the detected value. */
   readonly cpuTotalCompute: number;
-  /** 0: as measured. */
+  /** 0 means the detected value. */
   readonly memoryTotalMb: number;
-  /** 0: as measured. */
+  /** 0 means the detected value. */
   readonly diskTotalMb: number;
-  /** 0: as measured. */
+  /** 0 means the detected value. */
   readonly diskFreeMb: number;
-  /** Empty: the one with the default route. */
+  /** If empty, the interface with the default route is used. */
   readonly networkInterface: string;
-  /** No task may ask for longer. Default 30 s. */
+  /** Upper limit for a task's `kill_timeout`. Default 30 s. */
   readonly maxKillTimeoutMs: number;
   /** Inclusive. Default 20000 to 32000. */
   readonly dynamicPorts: { readonly min: number; readonly max: number };
-  /** Folders of CNI plugins, divided by colons, and the folder of the operator's networks. */
+  /** `path`: colon-separated directories of CNI plugins. `configDir`: the directory of CNI network configurations. */
   readonly cni: { readonly path: string; readonly configDir: string };
   readonly gc: ClientGcConfig;
-  /** As the node agent takes them; folders are empty where they are below `dataDir`. */
+  /** Passed to the node agent unchanged. An empty directory path means the default under `dataDir`. */
   readonly forTasks: Pick<NodeAgentConfig, "pluginDir" | "envDenylist" | "refusalsMax" | "artifacts" | "volumeFolders">;
-  /** By name. */
+  /** Keyed by volume name. */
   readonly hostVolumes: Readonly<Record<string, HostVolumeConfig>>;
-  /** By name. */
+  /** Keyed by network name. */
   readonly hostNetworks: Readonly<Record<string, HostNetworkConfig>>;
 }
 
-/** Addresses of the node that jobs ask for by a name: those that are in one of the networks and on the interface. */
+/** A named set of node addresses that jobs can request: the addresses that match both `cidrs` and `interface`. */
 export interface HostNetworkConfig {
-  /** Empty: any. */
+  /** An empty list matches any address. */
   readonly cidrs: readonly string[];
-  /** Empty: any. */
+  /** An empty string matches any interface. */
   readonly interface: string;
-  /** As in "22,80,8500-8600". */
+  /** Ports and ranges, such as "22,80,8500-8600". */
   readonly reservedPorts: string;
 }
 
@@ -161,22 +164,22 @@ export interface ClientGcConfig {
 }
 
 export interface HostVolumeConfig {
-  /** Absolute. */
+  /** An absolute path. */
   readonly path: string;
   readonly readOnly: boolean;
 }
 
-/** Paths are absolute, the files PEM. */
+/** All paths are absolute, and all files are in PEM format. */
 export interface TlsConfig {
   readonly http: boolean;
-  /** gRPC: between servers, regions and node agents; always mutual. */
+  /** Whether gRPC between servers, regions and node agents uses TLS, which is then always mutual. */
   readonly rpc: boolean;
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
-  /** Certificates must name role and region, `server.eu.steppe`. Default true. */
+  /** Whether certificates must name the role and region, as in `server.eu.steppe`. Default true. */
   readonly verifyServerHostname: boolean;
-  /** HTTP clients must show a certificate of `caFile`. Default false. */
+  /** Whether HTTP clients must present a certificate signed by the CA in `caFile`. Default false. */
   readonly verifyHttpsClient: boolean;
   /** Default TLSv1.2. */
   readonly minVersion: "TLSv1.2" | "TLSv1.3";

@@ -17,7 +17,7 @@ import { mergeTree, type Origin, type Settings } from "./settings.ts";
 type Tree = Record<string, unknown>;
 
 /**
- * Reads one parsed agent file by the table of options.
+ * Decodes one parsed configuration file according to the `OPTIONS` table.
  * @throws SteppeError `invalid` with file and line for a value of the wrong type
  */
 export function decodeSettings(body: Body): Settings {
@@ -30,7 +30,7 @@ class Decoder {
   readonly origins = new Map<string, Origin>();
   readonly #warnings: { readonly at: Place; readonly message: string; readonly hint: string }[] = [];
 
-  /** In the order of the file. */
+  /** Sorted by position in the file. */
   warnings(): string[] {
     return this.#warnings
       .sort((a, b) => a.at.offset - b.at.offset)
@@ -41,7 +41,7 @@ class Decoder {
     const reader = new BodyReader(body);
     const result: Tree = {};
     for (const { name: written, at } of reader.names()) {
-      // As in Nomad: `Datacenter` is as good.
+      // As in Nomad, option names are case-insensitive.
       const name = Object.hasOwn(table, written) ? written : written.toLowerCase();
       const path = prefix + name;
       const option = own(table, name);
@@ -69,7 +69,7 @@ class Decoder {
   #value(attribute: Attribute | undefined, kind: Scalar, path: string): unknown {
     if (attribute === undefined) return undefined;
     const value = evaluate(attribute.value, EMPTY_SCOPE);
-    // As in Nomad, an empty string is as good as none: generated files leave them behind.
+    // As in Nomad, an empty string means unset. Generated files often contain empty strings.
     if (value === null || value === "") return undefined;
     const converted = convert(value, kind);
     if (converted === undefined) {
@@ -121,7 +121,7 @@ class Decoder {
   }
 }
 
-/** Options as they are written, blocks as lists. */
+/** Decodes a block that has no schema. Attributes keep their values, and nested blocks become lists. */
 function freeBlock(body: Body): Tree {
   const inner = body.blocks.map(({ type }) => type);
   const blocks = [...new Set(inner)].map(
@@ -149,7 +149,7 @@ function describe(value: Value): string {
     : `the ${typeof value === "boolean" ? "bool" : typeof value} ${JSON.stringify(value)}`;
 }
 
-/** Nomad's files are read weakly: "4646" is a number, 1 is a string, and a single string is a list of one. */
+/** Converts loosely, as Nomad does: "4646" is a valid number, 1 a valid string, and a single string a valid list. */
 function convert(value: Value, kind: Scalar): unknown {
   switch (kind) {
     case "string":

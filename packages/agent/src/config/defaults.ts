@@ -1,7 +1,7 @@
 import type { Durability, SchedulerType } from "@steppe/server";
 import type { LogLevel } from "./config.ts";
 
-/** What holds where no file and no flag says otherwise. Names and numbers without a remark are Nomad's own. */
+/** Defaults for options that no file or flag sets. Where Nomad has the option, a value without a comment is Nomad's. */
 export const DEFAULTS = {
   region: "global",
   datacenter: "dc1",
@@ -21,19 +21,19 @@ export const DEFAULTS = {
     minHeartbeatTtlMs: 10_000,
     maxHeartbeatsPerSecond: 50,
     failoverHeartbeatTtlMs: 300_000,
-    // Renewed every second, so two renewals may be lost; and scheduling pauses no longer than 3 s when a leader dies.
+    // The leader renews every second, so two renewals may be lost. If it dies, scheduling pauses for at most 3 s.
     leaseTtlMs: 3_000,
     evalNackTimeoutMs: 60_000,
     evalDeliveryLimit: 3,
-    // A scheduler pass is synchronous and one thread: a second worker in the same process would gain nothing.
+    // Scheduling is synchronous and single-threaded, so a second worker in the same process would gain nothing.
     numSchedulers: 1,
     enabledSchedulers: ["service", "batch", "system", "sysbatch"] as readonly SchedulerType[],
     jobDefaultPriority: 50,
     jobMaxPriority: 100,
     jobMaxCount: 50_000,
-    // One entry of the log holds the job and its source, and NATS takes 1 MiB by default.
+    // One log entry holds both the job and its source, and NATS limits a message to 1 MiB by default.
     jobMaxSourceBytes: 700_000,
-    // At some thousand entries a second a replay of that many takes seconds, and snapshots stay seconds apart.
+    // At a few thousand entries per second, replaying this many takes seconds, and snapshots stay seconds apart.
     snapshotEntries: 20_000,
     gc: {
       intervalMs: 300_000,
@@ -54,7 +54,7 @@ export const DEFAULTS = {
     maxKillTimeoutMs: 30_000,
     dynamicPortMin: 20_000,
     dynamicPortMax: 32_000,
-    // The second is where Debian's package puts them.
+    // Debian's package installs the CNI plugins in /usr/lib/cni.
     cniPath: "/opt/cni/bin:/usr/lib/cni",
     cniConfigDir: "/opt/cni/config",
     gcIntervalMs: 60_000,
@@ -65,20 +65,20 @@ export const DEFAULTS = {
   federation: { memoryBytes: 2 ** 30, relay: false },
   acl: { tokenMinTtlMs: 60_000, tokenMaxTtlMs: 24 * 3_600_000, tokenGcMs: 3_600_000 },
   keyring: { rotationMs: 720 * 3_600_000, gcMs: 3_600_000 },
-  // A single nats-server is the smallest set-up; a cluster says 3.
+  // The default suits a single nats-server. For a NATS cluster, operators set 3.
   nats: { replicas: 1 },
 } as const;
 
-/** What `-dev` changes: nothing reachable from outside, raw_exec allowed, garbage left to be looked at. */
+/** Overrides for `-dev`: listen only on loopback, allow raw_exec, and keep finished allocations longer. */
 export const DEV_DEFAULTS = {
   bindAddr: "127.0.0.1",
-  // Tests and benches of one's own come from one address.
+  // Unlimited, because a developer's tests and benchmarks all connect from one address.
   httpConnsPerClientMax: 0,
   enableDebug: true,
   logLevel: "debug" as LogLevel,
   clientOptions: { "driver.raw_exec.enable": "true" },
   gcIntervalMs: 600_000,
-  // A developer's disk is often nearly full, which must not delete what was just run.
+  // A developer's disk is often nearly full, and that must not trigger the GC of allocations that just finished.
   gcDiskUsageThreshold: 99,
   gcInodeUsageThreshold: 99,
 } as const;

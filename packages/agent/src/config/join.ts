@@ -3,14 +3,14 @@ import type { Checks } from "./checks.ts";
 import { DEFAULTS } from "./defaults.ts";
 import type { FileOptions } from "./options.ts";
 
-/** The spellings Nomad has had for "servers to find", of a server and of a client. */
+/** All options that list servers to join, in a `server` or `client` block. Nomad has several names for that list. */
 export type JoinOptions = Pick<
   NonNullable<FileOptions["server"]>,
   "join" | "retry_join" | "start_join" | "server_join"
 > &
   Pick<NonNullable<FileOptions["client"]>, "servers">;
 
-/** All of them as one list of `host:port`, in the order of the spellings below, none twice. */
+/** Merges the join options into one list of `host:port`, in the order below and without duplicates. */
 export function joinAddresses(options: JoinOptions, block: "server" | "client", checks: Checks): string[] {
   const lists: readonly (readonly [string, readonly string[] | undefined])[] = [
     [`${block}.join`, options.join],
@@ -26,7 +26,7 @@ export function joinAddresses(options: JoinOptions, block: "server" | "client", 
   return [...new Set(addresses)];
 }
 
-/** Nomad's servers join each other at the gossip port, and a file brought over will say so. */
+/** Nomad's servers join each other on the gossip port, so files written for Nomad often name that port. */
 export function warnOfGossipPorts(addresses: readonly string[]): string[] {
   return addresses
     .filter((address) => address.endsWith(`:${DEFAULTS.serfPort}`))

@@ -10,14 +10,14 @@ import { type ConfigOverrides, settingsOfOverrides } from "./overrides.ts";
 import { mergeSettings, NO_SETTINGS, type Settings } from "./settings.ts";
 
 export interface LoadedConfig extends CompiledConfig {
-  /** The files read, in the order in which they count. */
+  /** The files that were read, in merge order: later files override earlier ones. */
   readonly files: readonly string[];
 }
 
 /**
- * The configuration from files, folders (their `*.hcl` and `*.json`, by name, not deeper) and flags; what comes later
- * wins.
- * @throws SteppeError `invalid` for what cannot be read, parsed or right
+ * Loads the configuration from files, directories and flags; later sources override earlier ones. A directory
+ * contributes its `*.hcl` and `*.json` files, sorted by name, but not its subdirectories.
+ * @throws SteppeError `invalid` if a file cannot be read or parsed, or a value is invalid
  */
 export async function loadConfig(
   paths: readonly string[],
@@ -30,17 +30,17 @@ export async function loadConfig(
   return { ...compileSettings(written, overrides, machine), files };
 }
 
-/** One file's settings, in HCL or JSON. */
+/** Parses one configuration file, in HCL or JSON. */
 export function parseSettings(text: string, filename: string): Settings {
   return decodeSettings(parseHcl(text, filename, { dialect: "hcl1" }));
 }
 
-/** `-dev` without files. */
+/** The configuration of `-dev` without any files. */
 export function devConfig(overrides: ConfigOverrides = {}, machine: Machine = readMachine()): CompiledConfig {
   return compileSettings([], { ...overrides, dev: true }, machine);
 }
 
-/** Settings in the order in which they count, and the flags over them. */
+/** Merges the files' settings in order, applies the flags on top, and compiles the result. */
 export function compileSettings(
   written: readonly Settings[],
   overrides: ConfigOverrides,
@@ -50,7 +50,7 @@ export function compileSettings(
   try {
     return compileConfig(merged, overrides.dev ?? false, machine);
   } catch (cause) {
-    // An option that is missing is often one that was mistyped.
+    // A missing option is often just misspelled, so the error also lists the unknown options.
     const unknown = merged.warnings.filter((it) => it.startsWith("unknown option"));
     if (!(cause instanceof SteppeError) || unknown.length === 0) throw cause;
     throw new SteppeError(cause.code, [cause.message, ...unknown].join("\nWarning: "), { cause });
@@ -67,7 +67,7 @@ async function filesOf(path: string): Promise<string[]> {
     .sort();
 }
 
-/** What editors leave beside the file being edited: `.#x.hcl`, `#x.hcl`, `.x.hcl`. */
+/** Matches editors' lock and backup files: `.#x.hcl`, `#x.hcl`, `.x.hcl`. */
 function isEditorFile(name: string): boolean {
   return name.startsWith(".") || name.startsWith("#");
 }

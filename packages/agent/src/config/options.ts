@@ -1,15 +1,15 @@
-/** How an option's value is written. `strings+` lists are joined over files, `strings` lists replaced. */
+/** The type of an option's value. When files are merged, `strings+` lists are concatenated and `strings` replaced. */
 export type Scalar = "string" | "int" | "number" | "bool" | "duration" | "strings" | "strings+" | "map";
 
-/** Nomad knows it and this version does nothing with it: named in a warning. */
+/** Marks a Nomad option that Steppe does not implement. It is ignored with a warning. */
 const UNSUPPORTED = "unsupported";
 
-/** Nomad needs it and Steppe has nothing it could apply to: named in a warning with the reason. */
+/** Marks a Nomad option that has no purpose in Steppe. It is ignored with a warning that gives this reason. */
 interface NotNeeded {
   readonly notNeeded: string;
 }
 
-/** A block whose options somebody else knows. */
+/** Marks a free-form block, whose options are interpreted elsewhere, such as a driver's `config`. */
 const FREE = "free";
 
 export type Option =
@@ -18,7 +18,7 @@ export type Option =
   | typeof FREE
   | NotNeeded
   | { readonly block: Table }
-  /** `namedBy`: blocks may share a label, and are told apart by that option or else by position, as `label.name`. */
+  /** With `namedBy`, blocks may share a label. Each is keyed `label.x`, x being that option's value or a position. */
   | { readonly labelled: Table; readonly namedBy?: string };
 
 export interface Table {
@@ -47,7 +47,7 @@ type OptionValue<O> = O extends Scalar
         ? Readonly<Record<string, unknown>>
         : never;
 
-/** What a table's options decode to: only what was written is there. */
+/** The decoded form of a table. Only the options that were set are present. */
 export type Decoded<T extends Table> = {
   readonly [K in keyof T as OptionValue<T[K]> extends never ? never : K]?: OptionValue<T[K]>;
 };
@@ -294,7 +294,7 @@ const NATS = {
   tls: { block: { ca_file: "string", cert_file: "string", key_file: "string" } },
 } as const satisfies Table;
 
-// Spelled out, so that a typing error in one of these blocks is told apart from what is merely not supported.
+// Unsupported options are listed by name, so that a typo in these blocks is reported as an unknown option.
 const UI = {
   enabled: "bool",
   controls: "string",
@@ -354,7 +354,7 @@ const ACL = {
   policy_ttl: NO_AGENT_CACHE,
   role_ttl: NO_AGENT_CACHE,
 } as const satisfies Table;
-/** External services that wrap keys are not spoken to: their options are named in a warning. */
+/** The options of external key management services. Steppe supports none, and warns about each option. */
 const KEY_SERVICE_OPTIONS = `region access_key secret_key session_token kms_key_id endpoint tenant_id client_id
   client_secret environment vault_name key_name resource credentials project key_ring crypto_key address token
   disable_renewal mount_path namespace tls_ca_cert tls_client_cert tls_client_key tls_server_name tls_skip_verify`;
@@ -364,7 +364,7 @@ const KEYRING = {
   key: "string",
   ...(unsupported(...KEY_SERVICE_OPTIONS.split(/\s+/)) as object),
 } as const satisfies Table;
-/** Not in Nomad, whose regions know nothing of each other's state. */
+/** Nomad has no such block, because its regions do not replicate each other's state. */
 const FEDERATION = { follow: "strings", memory: "string", relay: "bool" } as const satisfies Table;
 const TLS = {
   http: "bool",
@@ -381,7 +381,7 @@ const LIMITS = {
   http_max_conns_per_client: "int",
   ...(unsupported("https_handshake_timeout", "rpc_handshake_timeout", "rpc_max_conns_per_client") as object),
 } as const satisfies Table;
-/** Not in Nomad, where only a few routes can be called by pages of other origins, and then by all. */
+/** Nomad has no such block: it allows cross-origin requests on only a few routes, but from any origin. */
 const CORS = {
   allowed_origins: "strings",
   allowed_headers: "strings",
@@ -450,5 +450,5 @@ export const OPTIONS = {
   ) as object),
 } as const satisfies Table;
 
-/** One file's, or all files', options as written. */
+/** The options of one file, or of all files merged, before defaults and validation. */
 export type FileOptions = Decoded<typeof OPTIONS>;

@@ -2,7 +2,7 @@ import { own, setOwn } from "@steppe/model";
 import type { FileOptions } from "./options.ts";
 import type { Origin, Settings } from "./settings.ts";
 
-/** What the command line may set over the files. Join lists are added to those of the files, the rest replaces. */
+/** Command-line flags, which override the files. Only join lists are appended to the files' values instead. */
 export interface ConfigOverrides {
   readonly dev?: boolean;
   readonly region?: string;
@@ -16,18 +16,17 @@ export interface ConfigOverrides {
   readonly server?: boolean;
   readonly client?: boolean;
   readonly worker?: boolean;
-  /** Servers of any region, for a server. */
+  /** For a server: the addresses of servers to join, in any region. */
   readonly join?: readonly string[];
-  /** Servers of this region, for a client. */
+  /** For a client: the addresses of its region's servers. */
   readonly servers?: readonly string[];
   readonly nodeClass?: string;
   readonly natsServers?: readonly string[];
-  /** Any other, in the words of the files. */
+  /** Any other flags, each with the path of the option that it sets. */
   readonly others?: readonly OverrideRow[];
 }
 
 type Path = readonly [option: string, member?: string];
-/** Flag, where it goes, and its value. */
 export type OverrideRow = readonly [flag: string, path: Path, value: unknown];
 
 function rows(overrides: ConfigOverrides): readonly OverrideRow[] {
@@ -52,7 +51,7 @@ function rows(overrides: ConfigOverrides): readonly OverrideRow[] {
   ];
 }
 
-/** The flags as the last of the settings to merge. */
+/** Converts the flags to settings, which are merged after the files. */
 export function settingsOfOverrides(overrides: ConfigOverrides): Settings {
   const options: Record<string, unknown> = {};
   const origins = new Map<string, Origin>();

@@ -2,9 +2,7 @@ import { errorAt, type Place } from "@steppe/jobspec";
 import { own, SteppeError, setOwn } from "@steppe/model";
 import { type FileOptions, OPTIONS, type Table } from "./options.ts";
 
-/**
- * What was written, where, and what there is to say about it. Paths are dotted option names, `server.num_schedulers`.
- */
+/** Parsed options, where each was set, and any warnings. `origins` is keyed by path, such as `server.enabled`. */
 export interface Settings {
   readonly options: FileOptions;
   readonly origins: ReadonlyMap<string, Origin>;
@@ -19,8 +17,8 @@ export const NO_SETTINGS: Settings = { options: {}, origins: new Map(), warnings
 type Tree = Readonly<Record<string, unknown>>;
 
 /**
- * The later settings over the earlier ones, as Nomad merges its files: blocks and maps by member, join lists one
- * after the other, everything else replaced. Unlike Nomad, a later `false` or 0 counts.
+ * Merges as Nomad does: blocks and maps are merged by key, join lists are concatenated, and any other value is replaced
+ * by the later one. Unlike in Nomad, a later `false` or 0 overrides too.
  */
 export function mergeSettings(earlier: Settings, later: Settings): Settings {
   return {
@@ -48,7 +46,7 @@ function mergeValue(earlier: unknown, later: unknown, option: Table[string] | un
   return mergeTree(earlier as Tree, later as Tree, labels);
 }
 
-/** An impossible value: says where it was given and which option it is. */
+/** The error for an invalid value. It names the option, and the file position or flag that set it. */
 export function settingError(settings: Settings, path: string, message: string): SteppeError {
   const origin = settings.origins.get(path);
   if (origin === undefined) return new SteppeError("invalid", `${path} ${message}`);

@@ -9,7 +9,7 @@ export class HeldCalls {
   readonly #open: Set<AbortController> = new Set();
   #reason: SteppeError | undefined;
 
-  /** `api`, with its blocking queries and streams ended by `close`. */
+  /** Wraps `api`, so that `close` ends its blocking queries and streams. */
   over(api: Api): Api {
     return {
       call: (method, request, call) =>
@@ -20,7 +20,7 @@ export class HeldCalls {
     };
   }
 
-  /** Fails all calls with `no-quorum`, later ones too. */
+  /** Fails all current and future blocking queries and streams with `no-quorum`. */
   close(): void {
     this.#reason = new SteppeError("no-quorum", "this server is restarting, and its state may have changed; try again");
     for (const controller of this.#open) controller.abort(this.#reason);
@@ -46,11 +46,11 @@ export class HeldCalls {
     } finally {
       release();
     }
-    // A stream may end quietly on its signal, which would look like its regular end.
+    // An aborted stream may end without an error, which the caller would mistake for a normal end.
     if (this.#reason !== undefined) throw this.#reason;
   }
 
-  /** Not `AbortSignal.any`: the server's signal would keep a reference for every query that it ever held. */
+  /** Avoids `AbortSignal.any`, with which a server-wide signal would retain a reference for every past query. */
   #hold({ signal, timeoutMs }: Call): [held: Call, release: () => void] {
     if (this.#reason !== undefined) throw this.#reason;
     const controller = new AbortController();

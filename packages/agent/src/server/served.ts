@@ -1,4 +1,4 @@
-// What a server answers: to its own HTTP API, to other servers, to node agents.
+// Builds the services that a server offers to its own HTTP API, to other servers and to node agents.
 
 import {
   type AgentAnswerer,
@@ -44,9 +44,9 @@ export interface ServedDeps {
   readonly singletons: Singletons;
   readonly channels: Channels;
   readonly meter?: Meter;
-  /** What is asked of this process by others; absent, all of it is refused. */
+  /** Handles forwarded calls for this agent, such as `agent.monitor`. If absent, such calls are refused. */
   readonly answer?: AgentAnswerer;
-  /** Of other regions; absent, none are kept. */
+  /** The read replicas of other regions, if this server keeps any. */
   readonly readReplicas?: ReadReplicas | undefined;
   readonly heap?: Heap;
   readonly compression?: Compression;
@@ -59,7 +59,7 @@ export interface ServedDeps {
 export interface Served {
   readonly api: Api;
   readonly inspector: RegionInspector;
-  /** By gRPC. */
+  /** The services to expose over gRPC. */
   readonly implementations: Implementations;
 }
 
@@ -151,7 +151,7 @@ export function createServed(
   return { api, inspector, implementations: { region: all, membership: membershipService, nodeAgents } };
 }
 
-/** Counts what others ask for. */
+/** Returns a function that counts incoming gRPC requests for the metrics. */
 function requestCounter(meter: Meter = NO_METER): (request: ApiRequest) => void {
   const rpcs = meter.counter("nomad.nomad.rpc.request");
   const crossRegion = meter.counter("steppe.rpc.cross_region");

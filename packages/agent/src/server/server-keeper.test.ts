@@ -1,4 +1,4 @@
-// A server whose log was lost, or that went elsewhere than the others, begins again in its process.
+// A server whose log is lost, or whose state diverges, restarts within its process.
 import { LogGapError } from "@steppe/log";
 import { silentLogger } from "@steppe/model";
 import { createClock } from "@steppe/runtime";
@@ -20,7 +20,7 @@ function keeper() {
   return { starts, fatal, close, it: new ServerKeeper(start, deps) };
 }
 
-/** Fails the server that runs, and waits until it runs again. */
+/** Fails the running server, and waits until it has restarted. */
 async function fail(it: ServerKeeper, starts: readonly StartDeps[], error: Error): Promise<void> {
   const count = starts.length;
   starts.at(-1)?.onFatal(error);

@@ -3,10 +3,10 @@ import { type Clock, type Logger, RETRY_MS, retry, SteppeError } from "@steppe/m
 import { DigestMismatchError } from "@steppe/state";
 import type { Server } from "./server.ts";
 
-/** What a start of the server is given. */
+/** The arguments that the keeper passes to each start of the server. */
 export interface StartDeps {
   readonly signal: AbortSignal;
-  /** Why the log that was followed before was left. */
+  /** On a restart, the error that made the previous server abandon its log. */
   readonly lost: LogGapError | undefined;
   onFatal(error: Error): void;
 }
@@ -14,17 +14,17 @@ export interface StartDeps {
 export interface KeeperDeps {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The server cannot go on, nor would it help to start it again. */
+  /** Called for a failure that restarting the server would not fix. */
   onFatal(error: Error): void;
 }
 
-/** So often within that time a server whose state differs from the leader's begins again. */
+/** A server whose digest differs from the leader's restarts at most this many times within `MISMATCH_WITHIN_MS`. */
 const MISMATCHES_MAX = 3;
 const MISMATCH_WITHIN_MS = 600_000;
 
 /**
- * The server of an agent, started again in this process when the log it followed is lost, or led it elsewhere than the
- * others: the new one settles which log to follow before it serves. In between there is none, and requests answer 503.
+ * Restarts an agent's server, within the process, when its log is lost or its state diverges. The new server determines
+ * which log to follow before it serves. Meanwhile there is no server, and requests get a 503.
  */
 export class ServerKeeper {
   readonly #start: (deps: StartDeps) => Promise<Server>;
@@ -72,7 +72,7 @@ export class ServerKeeper {
     return this.#restarting;
   }
 
-  /** See `Server.handOver`. */
+  /** Gives up leadership, but keeps serving. See `Server.handOver`. */
   async handOver(): Promise<void> {
     await this.#server?.handOver();
   }
@@ -88,7 +88,10 @@ export class ServerKeeper {
     else this.#deps.onFatal(error);
   }
 
-  /** A server can fail before its start has ended, as when its journal leads to another state, or after it was replaced. */
+  /**
+   * Restarts the failed server, unless it was already replaced. Waits for its start first, because a server can fail
+   * while starting, as when replaying its journal gives a divergent state.
+   */
   async #replace(started: Promise<Server>, why: Error): Promise<void> {
     const server = await started.catch(() => undefined);
     await this.#restarting;
@@ -96,9 +99,9 @@ export class ServerKeeper {
   }
 
   /**
-   * A state that differs from the leader's at an equal index came from other entries, as when NATS came back with an
-   * older log, or from a fault of this machine. What is on its disk is loaded and compared again; should that lead to
-   * another state time after time, the process ends.
+   * Whether to restart after a digest mismatch. The cause is either different log entries, as when NATS came back with
+   * an older log, or a fault of this machine. A restart reloads the state from disk and compares again. After repeated
+   * mismatches, the process exits.
    */
   #mayBeOfAnotherLog(error: Error): boolean {
     if (!(error instanceof DigestMismatchError)) return false;

@@ -60,7 +60,7 @@ test.each(["succeeds", "fails"])("a server closes only after its restore %s, and
   await begun.promise;
   const closed = server.close();
   await expect(restore()).rejects.toThrow("the snapshot was not restored");
-  // After these, only the restore holds the server up.
+  // Once leadership and workers have stopped, only the restore delays the close.
   await Promise.all([server.leadership.stop(), server.workers.stop()]);
   await setImmediate();
   released.resolve();

@@ -1,4 +1,4 @@
-// One server process of a region. Owns the order of things: what is started when, and stopped in which order. Decides nothing.
+// Wires up one server. This file only sets the order in which the parts start and stop.
 
 import type { AgentAnswerer, Api } from "@steppe/api";
 import { heartbeatTimingOf, type Leadership, watchHeartbeats } from "@steppe/control";
@@ -38,43 +38,43 @@ import { type AgentConfig, formatEndpoint } from "../config/index.ts";
 import { HeldCalls } from "./held-calls.ts";
 import { createServed } from "./served.ts";
 
-/** How long running requests may take to finish when the server leaves. */
+/** How long in-flight gRPC requests get to finish when the server closes. */
 const CLOSE_GRACE_MS = 3000;
 
 export interface ServerDeps {
   readonly config: AgentConfig;
   readonly openRegion: OpenRegion;
   readonly apply: typeof apply;
-  /** Replaced by the simulator's mutants. */
+  /** The simulator overrides `planJob` and `leaseRules` to inject deliberate bugs (mutants). */
   readonly planJob?: typeof planJob | undefined;
   readonly leaseRules?: LeaseRules | undefined;
   readonly channels: Channels;
-  /** Serves these where others reach this server. */
+  /** Starts serving the given gRPC services at this server's address. */
   readonly listen: (implementations: Implementations) => Promise<GrpcServer>;
-  /** Port the HTTP API got. */
+  /** The port that the HTTP API is bound to. */
   readonly httpPort: number;
-  /** Port that `listen` serves at; that of the configuration where it is not given. */
+  /** The port on which `listen` serves. Default: `config.ports.rpc`. */
   readonly rpcPort?: number;
   readonly meter?: Meter;
-  /** Clients whose requests wait for answers: scheduling gives way to them. */
+  /** The number of HTTP requests that are waiting for a response. Scheduling yields the CPU to them. */
   readonly waiting?: { readonly requests: number };
-  /** Where this server keeps the keys that the region's keyring is encrypted by; absent, there is no keyring. */
+  /** Stores the wrapping keys that encrypt the region's keyring. If absent, the server has no keyring. */
   readonly keyFolder?: KeyFolder;
-  /** What is asked of this process by others; absent, all of it is refused. */
+  /** Handles forwarded calls for this agent, such as `agent.monitor`. If absent, such calls are refused. */
   readonly answer?: AgentAnswerer;
-  /** Of other regions; absent, none are kept. */
+  /** The read replicas of other regions, if this server keeps any. */
   readonly readReplicas?: ReadReplicas | undefined;
-  /** Absent, no write is refused for lack of memory. */
+  /** Reports heap usage. If absent, writes are never refused for lack of memory. */
   readonly heap?: Heap;
   readonly compression?: Compression;
-  /** The region's NATS nodes, where the servers run them. */
+  /** The region's NATS nodes, if the servers run NATS themselves. */
   readonly logPeers?: LogPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Ends the wait for a log that can be followed. */
+  /** Aborts a start that is still waiting for a usable log. */
   readonly signal?: AbortSignal;
-  /** Why the log that was followed before was left. */
+  /** On a restart, the error that made the previous server abandon its log. */
   readonly lost?: LogGapError | undefined;
   onFatal(error: Error): void;
 }
@@ -91,22 +91,22 @@ export interface Server {
   readonly duties: ServerDuties;
   readonly workers: Workers;
   readonly keys: RegionKeys | undefined;
-  /** For operators. */
+  /** Saves and restores snapshots at an operator's request. */
   readonly snapshots: SnapshotService;
-  /** gRPC address others reach this server at. */
+  /** This server's advertised gRPC address. */
   readonly rpcAddress: string;
-  /** Gives the lease back where it is held, and never takes it again; serves on. */
+  /** Releases the leader's lease if this server holds it, and never claims it again. The server keeps serving. */
   handOver(): Promise<void>;
-  /** Takes no new work, gives the lease back, tells the other regions, closes the log. */
+  /** Stops accepting work, releases the lease, notifies the other regions, and closes the log. */
   close(): Promise<void>;
 }
 
-/** Resolves when the server answers. */
+/** Resolves once the server accepts requests. */
 export async function startServer(deps: ServerDeps): Promise<Server> {
   const { config, clock, random, logger } = deps;
   const stopping = new AbortController();
 
-  // 1. Which servers there are, this one first.
+  // 1. Membership, which at first contains only this server.
   const ports = { http: deps.httpPort, rpc: deps.rpcPort ?? config.ports.rpc };
   const membership = new Membership({ ...deps, ports });
 
@@ -123,7 +123,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     throw error;
   }
 
-  // 3. What the region's leader does, should it be this server.
+  // 3. The leader's duties, which run only while this server leads.
   const nodes = await watchHeartbeats(
     {
       bus,
@@ -140,7 +140,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
   const leader = createLeader({ ...deps, federation, nodes }, membership, opened, keys);
   const { leadership, duties, snapshots } = leader;
 
-  // 4. What is answered to clients, other servers and node agents.
+  // 4. The services for API clients, other servers and node agents.
   const { api, inspector, implementations } = createServed(
     { ...deps, keys, nodes, singletons },
     membership,
@@ -149,7 +149,7 @@ export async function startServer(deps: ServerDeps): Promise<Server> {
     stopping.signal,
   );
 
-  // 5. It serves, shows itself, stands for election, and schedules.
+  // 5. Start listening, announce this server, stand for election, and start the workers.
   const grpc = await deps.listen(implementations);
   const loops = [snapshots, keys?.wrapping, keys?.monitor].map((it) => it?.run(stopping.signal));
   loops.push(membership.run(bus, stopping.signal));

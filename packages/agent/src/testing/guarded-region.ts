@@ -5,13 +5,13 @@ export interface GuardedRegion {
   /** Secret of the first management token. */
   readonly management: string;
   as(token: string, ...request: Parameters<HttpRegion["call"]>): Promise<HttpAnswer>;
-  /** A write by the management token; rejects unless it is done. */
+  /** Sends a PUT with the management token. Rejects unless the status is 200. */
   put(url: string, body: object): Promise<HttpAnswer>;
-  /** Secret of a new local token whose one policy has this name and these rules. */
+  /** Creates a policy and a local token that has only that policy. Resolves with the token's secret. */
   tokenFor(name: string, rules: string): Promise<string>;
 }
 
-/** A region in this process with access control on, bootstrapped. */
+/** Opens an in-process region with ACLs enabled and bootstrapped. */
 export async function openGuardedRegion(): Promise<GuardedRegion> {
   const region = await openHttpRegion({ acl: true });
   const management: string = (await region.call("PUT", "/v1/acl/bootstrap")).json.SecretID;

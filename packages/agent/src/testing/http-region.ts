@@ -16,9 +16,9 @@ type Method = "GET" | "PUT" | "POST" | "DELETE";
 
 export interface HttpRegion extends LocalRegion {
   readonly app: FastifyInstance;
-  /** What was logged as an error: a failure that nobody foresaw. */
+  /** The lines logged at error level, which indicate unexpected failures. */
   readonly errors: readonly object[];
-  /** Writes a command; a refusal rejects. */
+  /** Writes a command to the log. Rejects if the command is refused. */
   run(kind: NonNullable<Command["Kind"]>): Promise<Outcome>;
   /** Sends a request to the HTTP API. `body` goes as JSON. */
   call(method: Method, url: string, body?: object, headers?: Record<string, string>): Promise<HttpAnswer>;

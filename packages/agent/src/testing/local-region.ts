@@ -37,9 +37,9 @@ export interface LocalRegion {
 }
 
 export interface RegionOptions {
-  /** Access control is on. */
+  /** Whether ACLs are enabled. */
   readonly acl?: boolean;
-  /** It has keys, from a moment after its start on. */
+  /** Whether the region has a keyring. Its first key is created shortly after the start. */
   readonly keyring?: boolean;
   /** Default "global". */
   readonly name?: string;
@@ -47,11 +47,11 @@ export interface RegionOptions {
   readonly others?: ReadonlyMap<string, RegionServices | undefined>;
   /** Default: no read replicas. */
   readonly readReplicas?: ReadReplicas;
-  /** Default: every node is heard. */
+  /** Node liveness. By default, every node counts as sending heartbeats. */
   readonly nodes?: WatchedNodes;
 }
 
-/** The services of a region on a log in memory, without anybody who leads, schedules or runs: nothing moves by itself. */
+/** Opens a region's services on an in-memory log. No leader, worker or node runs, so nothing changes by itself. */
 export async function openLocalRegion(logger: Logger, options: RegionOptions = {}): Promise<LocalRegion> {
   const { config: dev } = devConfig();
   const { name: region = dev.region, others = new Map<string, RegionServices>() } = options;
@@ -116,7 +116,7 @@ export async function openLocalRegion(logger: Logger, options: RegionOptions = {
   return { keys, config, log, replica, writer, singletons, api, services, close };
 }
 
-/** As a server forwards the reads that it makes for itself. */
+/** Adds a token to each query, as a server does when it reads from another region on its own behalf. */
 function withToken(services: RegionServices, AuthToken: string | undefined): RegionServices {
   if (AuthToken === undefined) return services;
   const send = (service: keyof RegionServices, name: string) => (request: { Query?: object }, call: Call) =>
@@ -127,7 +127,7 @@ function withToken(services: RegionServices, AuthToken: string | undefined): Reg
   return mapRegionServices(send, send);
 }
 
-/** A folder for keys that is gone with its test. */
+/** An in-memory key store for tests. */
 export function memoryKeyFolder(): KeyFolder {
   const kept = new Map<string, Uint8Array>();
   return {
@@ -154,7 +154,7 @@ async function keysOf(
   return keys;
 }
 
-/** There is no server, only what one has. */
+/** A stub: this region has a server's services, but no server process to call. */
 const NO_SERVERS: RegionServices["serverCalls"] = {
   // biome-ignore lint/correctness/useYield: it fails before the first piece
   async *open() {
