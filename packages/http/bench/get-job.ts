@@ -1,9 +1,9 @@
-// How fast a job is read over HTTP, without what lies behind the service.
+// Benchmarks reading a job over HTTP, with a stub in place of the service.
 //
 //   node packages/http/bench/get-job.ts [seconds] [connections] [path] [header …]
 //
-// The app runs in a child process; this one holds the connections, each with one request under way.
-// "µs CPU" is the child's, and the figure to compare: requests a second also measure this client.
+// The app runs in a child process. This process holds the connections, each with one request in flight.
+// Compare "µs CPU", which is the child's: requests per second also depend on this client's speed.
 import { fork } from "node:child_process";
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
@@ -27,7 +27,7 @@ const job = fromJson<Job>("Job", {
   TaskGroups: [{ Name: "binsl", Count: 5, Tasks: [task(1), task(2)] }],
 });
 
-// The job itself and no copy, which is what `JobGetResponse.create` would make: serialised forms are kept by object.
+// Avoids `JobGetResponse.create`, which would copy the job: serialized JSON is cached by object identity.
 const answer: JobGetResponse = { Job: job, Meta: QueryMeta.create({ Index: 14, KnownLeader: true }) };
 const services = { jobs: { get: async () => answer } } as unknown as RegionServices;
 

@@ -1,4 +1,4 @@
-// What an agent answers of itself: to requests of its own HTTP API, and to those that servers pass on to it.
+// The `agent.*` methods, which report on this process. Calls come from its own HTTP API, or are forwarded by servers.
 import { formatTime, own, quote, SteppeError } from "@steppe/model";
 import type { AgentControls, LogLevel, LogLine } from "./deps.ts";
 
@@ -25,7 +25,7 @@ const METHODS: Readonly<Record<string, Method>> = {
   },
 };
 
-/** The pieces of the answer. Throws `SteppeError` to refuse, then or at the first piece. */
+/** Runs a method and streams its response. A refusal throws `SteppeError`, at once or in place of the first chunk. */
 export function answerOfAgent(
   controls: AgentControls,
   method: string,
@@ -49,8 +49,8 @@ function checkDebug({ debug }: AgentControls): void {
 }
 
 /**
- * An agent's log from now on, as its monitor shows it. Begins with an empty piece, which tells that it is read along:
- * the next line may be long in coming.
+ * Streams the agent's new log lines. The first chunk is empty and signals that the stream has started, because the
+ * first line may take a long time.
  */
 async function* logPieces(
   controls: Pick<AgentControls, "monitor">,
@@ -59,7 +59,7 @@ async function* logPieces(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {
   const lines = controls.monitor(level, signal)[Symbol.asyncIterator]();
-  // Asked for before anything is told, so that no line is missed once a reader knows that it has begun.
+  // Subscribe before yielding the empty chunk, so that no line is missed once the client sees the stream start.
   const first = lines.next();
   try {
     yield new Uint8Array(0);
@@ -67,12 +67,12 @@ async function* logPieces(
       yield Buffer.from(logText(next.value, isJson));
     }
   } finally {
-    // Not waited for: while it waits for a line it ends with that, or with the signal.
+    // Not awaited: an iterator that is waiting for a line returns only at the next line, or when the signal aborts.
     void lines.return?.();
   }
 }
 
-/** A line of an agent's log as its monitor shows it, with the newline. */
+/** Formats a log line for the monitor, including the newline. */
 function logText(line: LogLine, isJson: boolean): string {
   return isJson ? jsonLine(line) : textLine(line);
 }

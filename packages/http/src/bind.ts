@@ -65,7 +65,7 @@ function routesOf<Response>(
         : method.requestType.create();
       for (const [field, [name, parse]] of fieldParams) Reflect.set(request, field, parse(http.params, name));
       if (binding.id !== undefined) Reflect.set(request, binding.id, http.id);
-      // After the body, which is part of a write's fingerprint.
+      // This must follow reading the body, because the body is part of a write's fingerprint.
       if (method.kind === "write") request.Write ??= writeOptions(http);
       else if ("Query" in request) request.Query ??= readOptions(http);
       else request.Region = targetOf(http).Region;

@@ -19,7 +19,7 @@ import { ROUTES } from "./routes.ts";
 /** Hooks of the same phase run in this order. */
 const PLUGINS = [replies, errors, counting, admission, batching, websockets, responseHeaders, shutdown];
 
-/** The HTTP API over the given services. It never listens; tests use `inject`. */
+/** Builds the HTTP API. The caller makes it listen; tests can use `inject` instead. */
 export function buildApp(deps: HttpDeps, options: HttpOptions = {}): FastifyInstance {
   const context: AppContext = { deps, options: completeOptions(options), held: new Set(), isClosing: false };
   options.onChange?.((changed) => {

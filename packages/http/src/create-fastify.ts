@@ -11,7 +11,7 @@ export function createFastify(tls: HttpTls | undefined): FastifyInstance {
   const secure = { minVersion: identity.minVersion, requestCert: verifyClient, rejectUnauthorized: verifyClient };
   const app = Fastify({ ...FASTIFY_OPTIONS, https: { ...FASTIFY_OPTIONS.http, ...identity.material, ...secure } });
   identity.onReplace((material) => app.server.setSecureContext({ ...material, minVersion: identity.minVersion }));
-  // An HTTPS server is an HTTP server in all that is used of it here; fastify's types keep them apart.
+  // Fastify has separate types for HTTPS and HTTP apps, but they agree in everything that is used here.
   return app as unknown as FastifyInstance;
 }
 
@@ -21,24 +21,24 @@ const FASTIFY_OPTIONS = {
   forceCloseConnections: "idle",
   return503OnClosing: false,
   keepAliveTimeout: 120_000,
-  // For receiving a request; none of these limits how long a reply may take, so a blocking query is free of them.
+  // Limits only the time to receive a request. No timeout here covers the response, so queries can block.
   requestTimeout: 60_000,
-  // Fastify would start a timer for each route that it registers.
+  // Disabled, or fastify would start a timer for each route that it registers.
   pluginTimeout: 0,
   http: {
     ServerResponse: RawResponse,
-    // A URL of 64 KiB, as IDs of any script in a filter make it, and as much of headers.
+    // Allows a 64 KiB URL, which a filter with non-ASCII IDs can reach, plus 64 KiB of headers.
     maxHeaderSize: 128 * 1024,
     ...upgradeOptions(process.versions.node),
-    // A request without a body has no stream of one to make and to drain: a fifth of the CPU of a bare GET.
+    // Skips creating and draining a stream for a request without a body, which saves a fifth of a bare GET's CPU.
     optimizeEmptyRequests: true,
-    // How often connections are looked through for requests that are late.
+    // How often Node checks connections for requests that have timed out.
     connectionsCheckingInterval: 1000,
   },
-  // No route has a schema: the compilers and their hundred files are not loaded.
+  // No route has a schema, so these stubs keep fastify from loading its compilers (about a hundred files).
   schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
   connectionTimeout: 0,
-  // Parameters are parsed on admission, which can refuse them.
+  // The admission hook parses the query string instead, because a hook can reject the request.
   routerOptions: { querystringParser: () => ({}) },
   frameworkErrors: refuseUrl,
   clientErrorHandler: refuseBytes,
@@ -56,7 +56,7 @@ function refuseUrl(_error: Error, _request: FastifyRequest, reply: FastifyReply)
 
 /** Answers bytes that are not an HTTP request, and requests that did not arrive in time. */
 function refuseBytes(error: Error & { code?: string }, socket: Socket): void {
-  // A connection that was opened ahead and never used gets no answer: nobody would expect one.
+  // Close silently if the client is gone, or opened the connection in advance and never sent anything.
   if (error.code === "ECONNRESET" || !socket.writable || socket.bytesRead === 0) {
     socket.destroy();
     return;

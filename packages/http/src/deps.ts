@@ -5,7 +5,7 @@ import type { Sampled } from "@steppe/server";
 
 export type { RegionServices } from "@steppe/model";
 
-/** What the HTTP API asks of the process it runs in. */
+/** The dependencies that the agent provides to the HTTP API. */
 export interface HttpDeps extends HttpAgent {
   /** The name of this agent in the list of members: `<server>.<region>`. */
   readonly name: string;
@@ -13,24 +13,24 @@ export interface HttpDeps extends HttpAgent {
   readonly api: Api;
   /** The methods of `api` by name. Each request goes to the region that it names. */
   readonly services: RegionServices;
-  /** Asks a server, where this agent is none, so that what `members` and `regions` tell is of now. */
+  /** Refreshes `members` and `regions` from a server. Does nothing if this agent is a server itself. */
   learnMembers(call: Call): Promise<void>;
   readonly agent: AgentInformation;
-  /** Reads a job file and resolves with the job's JSON, in UTF-8. Rejects with `invalid`, with the place. */
+  /** Parses a job file into the job's JSON, in UTF-8. Rejects with `invalid` and the position of the error. */
   parseJob(file: JobFile): Promise<Uint8Array>;
   /** ID of the node agent in this process; empty where there is none. */
   nodeId(): string;
   readonly controls: AgentControls;
-  /** The own region's state as files; absent on an agent that is no server. Throws `no-quorum` while it starts. */
+  /** Saves and restores this region's state. Only servers have it. Throws `no-quorum` while the server starts. */
   readonly snapshots?: (() => SnapshotService) | undefined;
-  /** Told how long a request took that was not held: its route's path, method and status. */
+  /** Records the duration of a request for the metrics. Not called for blocking queries and streams. */
   served?(route: string, method: string, status: number, ms: number): void;
-  /** Kept by the HTTP API: how many requests wait for their answers, held ones not counted. */
+  /** The number of requests in flight, excluding blocking queries and streams. The HTTP API updates it. */
   readonly waiting?: { requests: number };
 }
 
 export interface SnapshotService {
-  /** A file, in pieces, with the state as it is now. */
+  /** Streams a snapshot file of the current state. */
   save(): AsyncIterable<Uint8Array>;
   /** Replaces the state by that of a file, and resolves with its new index. Throws `invalid` for a damaged file. */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
@@ -38,7 +38,7 @@ export interface SnapshotService {
 
 export interface Restored {
   readonly Index: number;
-  /** Empty: none. */
+  /** Empty if there are no warnings. */
   readonly Warnings: string;
 }
 
@@ -49,43 +49,43 @@ export interface AgentInformation {
   metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
 }
 
-/** What can be asked of this one process, and of no other. */
+/** Operations on this agent process itself, as opposed to its region. */
 export interface AgentControls {
-  /** Whether facts of the host and profiles are served. */
+  /** Whether host information and runtime profiles are served. */
   readonly debug: boolean;
-  /** Undefined where this agent is no server. */
+  /** Undefined if this agent has no running server. */
   server(): ServerControls | undefined;
-  /** Joins servers at `host:port`, also while this one waits for them; `error` tells which failed. Absent: this is no server. */
+  /** Joins servers at `host:port`, even during startup. `error` lists the failures. Only servers have this method. */
   join?(addresses: readonly string[]): Promise<{ readonly joined: number; readonly error: string }>;
-  /** True while no token can be checked, since the region is not there yet, and certificates decide who may join. */
+  /** True while the region has not formed yet, so that no token can be checked, and certificates guard joining. */
   joinsWithoutToken?(): boolean;
-  /** Undefined where this agent runs no allocations. */
+  /** Undefined if this agent is not a node agent. */
   client(): ClientControls | undefined;
   readonly commandLine: string;
   /** The version of Steppe. */
   readonly version: string;
-  /** What /v1/metrics tells. */
+  /** The data for /v1/metrics. */
   metrics(): MetricsSnapshot | Promise<MetricsSnapshot>;
   /** Body of /v1/agent/host. */
   host(): Promise<object>;
-  /** Reads again what may change while the agent runs. */
+  /** Reloads the settings that can change at runtime. */
   reload(): Promise<void>;
-  /** Log lines from now on, of that level or above, until the signal aborts. */
+  /** Streams new log lines at `level` or above, until the signal aborts. */
   monitor(level: LogLevel, signal: AbortSignal): AsyncIterable<LogLine>;
-  /** In the form of Chrome's tools. Rejects with `refused` while another one is being taken. */
+  /** Takes a profile in Chrome DevTools format. Rejects with `refused` while another profile is running. */
   profile(kind: "cpu" | "heap", seconds: number, signal: AbortSignal): Promise<string>;
 }
 
 export interface ServerControls {
   /** Makes all servers forget a region that has no live server. */
   readonly removeRegion?: (name: string) => void;
-  /** The ID that this server has as a member. */
+  /** This server's ID in the member list. */
   readonly id: string;
-  /** All servers show that one as left, or with `prune` not at all. One that still runs joins again by itself. */
+  /** Marks a member as left on all servers, or with `prune` removes it. A member that is still running rejoins. */
   forceLeave(name: string, prune: boolean): Promise<void>;
   schedulers(): SchedulerSettings;
   schedulerWorkers(): readonly SchedulerWorker[];
-  /** Until the process ends. Rejects with `invalid` for what cannot be. */
+  /** The change lasts until the process exits. Rejects with `invalid` for a bad count or type. */
   setSchedulers(settings: SchedulerSettings): Promise<void>;
 }
 
@@ -103,7 +103,7 @@ export interface SchedulerWorker {
 
 export interface ClientControls {
   readonly nodeId: string;
-  /** gRPC addresses of the servers it may talk to. */
+  /** The gRPC addresses of the servers that the node agent may connect to. */
   servers(): readonly string[];
   setServers(addresses: readonly string[]): void;
 }
@@ -129,11 +129,11 @@ export interface PartHealth {
   readonly message: string;
 }
 
-/** What /v1/metrics tells, in the form of go-metrics. */
+/** The data for /v1/metrics, in the shape that go-metrics uses. */
 export interface MetricsSnapshot {
   readonly Timestamp: string;
   readonly Gauges: readonly Gauge[];
-  /** More gauges: those that each of many jobs has. */
+  /** The per-job gauges, kept as a table because there can be many jobs. */
   readonly Table: GaugeTable;
   readonly Points: readonly object[];
   readonly Counters: readonly Sampled[];
@@ -151,7 +151,7 @@ export interface GaugeTable {
   readonly Rows: readonly GaugeRow[];
 }
 
-/** One gauge for each name of its table. */
+/** One label set, with a value for each of the table's `Names`. */
 export interface GaugeRow {
   readonly Labels: Readonly<Record<string, string>>;
   readonly Values: readonly number[];

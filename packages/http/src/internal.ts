@@ -1,12 +1,12 @@
 import type { AgentInformation } from "./deps.ts";
 
-// For tests, here and in test/. Nothing that ships imports this.
+// Exports for tests, in packages and in test/. Production code does not import this file.
 export { type Path, pathsOf } from "./paths.ts";
 export { prometheusText } from "./reply/metrics.ts";
 export { operationsOf } from "./route.ts";
 export { ROUTES } from "./routes.ts";
 
-/** An agent that has nothing to tell, for tests. */
+/** Empty agent information, for tests. */
 export const NO_AGENT: AgentInformation = {
   self: () => ({}),
   health: () => ({}),

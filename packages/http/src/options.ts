@@ -1,28 +1,28 @@
-/** Of one process; the material may be replaced while it runs. */
+/** The TLS settings of the HTTP listener. The certificates can be replaced at runtime. */
 export interface HttpTls {
   readonly identity: {
     readonly material: TlsMaterial;
     readonly minVersion: "TLSv1.2" | "TLSv1.3";
     onReplace(listener: (material: TlsMaterial) => void): void;
   };
-  /** Clients must show a certificate that `ca` has signed. */
+  /** Whether clients must present a certificate signed by `ca`. */
   readonly verifyClient: boolean;
 }
 
-/** PEM. */
+/** All fields are in PEM format. */
 interface TlsMaterial {
   readonly ca: string | Buffer;
   readonly cert: string | Buffer;
   readonly key: string | Buffer;
 }
 
-/** The web page, served under `/ui/`. */
+/** Settings of the web UI, which is served under `/ui/`. */
 export interface PageOptions {
-  /** Where it was built to. Where there is none, it is not served. */
+  /** The directory of the built UI. If it does not exist, `/ui/` returns 404. */
   readonly folder: string;
-  /** `http://host:port` of what can break the cluster that this agent is part of; see packages/cluster. */
+  /** `http://host:port` of the fault-injection API of this agent's local cluster; see packages/cluster. */
   readonly controls?: string | undefined;
-  /** Shown beside the name, so that nobody takes one cluster for another. */
+  /** A label that the UI displays, so that users can tell clusters apart. */
   readonly label?: string | undefined;
 }
 
@@ -33,37 +33,37 @@ export interface HttpOptions {
   readonly timeoutMs?: number;
   /** How long `close` lets requests finish before it cuts their connections. Default 5,000. */
   readonly closeGraceMs?: number;
-  /** Connections from one address; 0, the default: any number. */
+  /** The most concurrent connections from one address. Default 0, which means unlimited. */
   readonly connsPerClientMax?: number;
   /** Sent with every reply. */
   readonly responseHeaders?: Readonly<Record<string, string>>;
-  /** Undefined: pages of other origins may read nothing and change nothing. */
+  /** If undefined, web pages of other origins can neither read nor write. */
   readonly cors?: CorsOptions | undefined;
-  /** Names in lower case that requests over loopback may call this agent by, beside `localhost` and its addresses. */
+  /** Lower-case names that a request over loopback may have as its `Host`, besides `localhost` and IP addresses. */
   readonly hostNames?: readonly string[];
   /** Default: clear text. */
   readonly tls?: HttpTls;
-  /** Default: no page is served. */
+  /** By default, the web UI is not served. */
   readonly page?: PageOptions | undefined;
-  /** Tells what is to hold for requests from then on. */
+  /** Subscribes to configuration reloads. The changed options apply to subsequent requests. */
   readonly onChange?: (listener: (changed: ChangeableOptions) => void) => void;
 }
 
-/** What may change while the app serves. */
+/** The options that can change at runtime. */
 export type ChangeableOptions = Pick<HttpOptions, "connsPerClientMax" | "responseHeaders" | "cors" | "hostNames">;
 
 export interface CorsOptions {
   /** `scheme://host:port`, or "*" for all. */
   readonly allowedOrigins: readonly string[];
-  /** Beside those of the API itself. */
+  /** Request headers to allow in addition to the API's own. */
   readonly allowedHeaders: readonly string[];
   readonly allowCredentials: boolean;
   readonly maxAgeMs: number;
 }
 
-/** With the defaults filled in. */
+/** `HttpOptions` with the defaults filled in. */
 export interface CompleteOptions extends Required<Omit<HttpOptions, "tls" | "onChange">> {
-  /** Whose pages may send writes: those of `cors`, and one that a fixed header names, as users of Nomad have it. */
+  /** Origins that may send writes: from `cors`, and from a fixed Allow-Origin header, as Nomad's users configure it. */
   readonly allowedOrigins: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-// Tells tasks and other containers from the Docker engine's host, by where their connections come from.
+// Uses a connection's source address to distinguish tasks and other containers from the Docker host.
 import { isIPv4, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 
@@ -13,7 +13,7 @@ const HERE: Place = {
   isNodeInContainer: Boolean(process.env.STEPPE_DOCKER_PUBLISH),
 };
 
-/** Listing the interfaces is too slow to repeat for each request. */
+/** Caches the result per socket, because listing the interfaces is too slow to repeat for each request. */
 const known = new WeakMap<Socket, boolean>();
 
 export function hasOwnLoopback(socket: Socket): boolean {

@@ -12,7 +12,7 @@ export interface Path {
 
 interface Endpoint {
   readonly suffix: string;
-  /** By method. */
+  /** Keyed by HTTP method. */
   readonly routes: Map<string, Route>;
 }
 
@@ -22,7 +22,7 @@ export interface Match {
   readonly routes: ReadonlyMap<string, Route>;
 }
 
-/** Longest prefix first. Throws if two routes have the same method and path. */
+/** Groups the routes by prefix, longest first. Throws if two routes have the same method and path. */
 export function pathsOf(routes: readonly Route[]): Path[] {
   const paths = new Map<string, Path>();
   for (const { method, path: template, route } of routes.flatMap(operationsOf)) {
@@ -42,7 +42,7 @@ export function covers({ prefix, hasId }: Path, pathname: string): boolean {
   return hasId ? pathname.startsWith(prefix) : pathname === prefix;
 }
 
-/** `rest` follows the prefix, and is decoded. An ID that itself ends in a suffix cannot be reached, as in Nomad. */
+/** `rest` is the decoded path after the prefix. As in Nomad, an ID that itself ends in a suffix is unreachable. */
 export function matchSuffix({ prefix, endpoints }: Path, rest: string): Match | undefined {
   const endpoint = endpoints.find(({ suffix }) => rest.endsWith(suffix));
   return endpoint && { prefix, id: rest.slice(0, rest.length - endpoint.suffix.length), routes: endpoint.routes };

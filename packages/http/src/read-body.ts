@@ -4,12 +4,12 @@ import { SteppeError } from "@steppe/model";
 const EMPTY = Buffer.alloc(0);
 
 /**
- * The whole body, whatever its Content-Type says: curl -d calls JSON a form. Empty when there is none.
- * Rejects with `too-large`, or with an error when the client goes away in the middle.
+ * Reads the whole body, which may be empty. Ignores Content-Type, because `curl -d` labels JSON as form data.
+ * Rejects with `too-large`, or with a plain error if the client disconnects midway.
  */
 export function readBody(request: IncomingMessage, limit: number): Promise<Buffer> {
   const tooLarge = () => new SteppeError("too-large", `request body is larger than ${limit} bytes`);
-  // So it is from the start where no body is announced, and then no event follows.
+  // A request without a body has already ended, and will emit no `end` event.
   if (request.readableEnded) return Promise.resolve(EMPTY);
   return new Promise((resolve, reject) => {
     if (Number(request.headers["content-length"] ?? 0) > limit) return reject(tooLarge());
@@ -23,7 +23,7 @@ export function readBody(request: IncomingMessage, limit: number): Promise<Buffe
       reject(tooLarge());
     };
     const whole = () => resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks));
-    // It closes after its end as well, and after an error.
+    // `close` fires after errors, but also after a normal end, which must not reject.
     const closed = () => request.readableEnded || reject(new Error("connection closed before the body was read"));
     if (request.destroyed) return closed();
     request.on("data", take).on("end", whole).on("close", closed);

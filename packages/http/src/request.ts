@@ -15,7 +15,7 @@ declare module "fastify" {
   }
 }
 
-/** What all requests of one app share. */
+/** The state that all requests of one app share. */
 export interface AppContext {
   readonly deps: HttpDeps;
   /** Requests that may wait long, and are ended when the app closes. */
@@ -25,7 +25,7 @@ export interface AppContext {
   options: CompleteOptions;
 }
 
-/** One reason for all: the default one is a new exception with its stack trace. */
+/** A shared abort reason. By default, each abort would create an exception and capture a stack trace. */
 const CLIENT_GONE = new Error("the client disconnected");
 
 /** A request as routes see it. Its signal is made on demand, so a method that answers at once pays nothing for it. */
@@ -34,7 +34,7 @@ export class IncomingRequest implements RouteRequest {
   readonly timeoutMs: number;
   /** Undefined for an unknown path. */
   readonly match: Match | undefined;
-  /** Parsed on admission. */
+  /** The query parameters, set by the admission hook. */
   params: Params = parseParams("");
   /** Whether `mayBlock` was called. */
   isHeld = false;
@@ -90,7 +90,7 @@ export class IncomingRequest implements RouteRequest {
       const controller = new AbortController();
       this.#controller = controller;
       if (this.#response.destroyed) controller.abort(CLIENT_GONE);
-      // It closes too when the reply was given, and then nobody listens any more.
+      // `close` also fires after a complete response, when there is nothing left to abort.
       else this.#response.once("close", () => this.#response.writableFinished || controller.abort(CLIENT_GONE));
     }
     return this.#controller.signal;
@@ -101,14 +101,14 @@ export class IncomingRequest implements RouteRequest {
   }
 
   mayBlock(): void {
-    // How long it waits for a change says nothing about the server.
+    // Exclude the request from the latency metrics: time spent blocking does not reflect the server's speed.
     this.stopWaiting();
     this.isHeld = true;
     this.#context.held.add(this);
     if (this.#context.isClosing) this.end();
   }
 
-  /** Makes a held request answer now. */
+  /** Aborts a blocking query or stream at shutdown, so that it responds now. */
   end(): void {
     this.#controller ??= new AbortController();
     this.#controller.abort(new SteppeError("no-quorum", "server is shutting down"));
@@ -120,7 +120,7 @@ export class IncomingRequest implements RouteRequest {
     if (this.deps.waiting !== undefined) this.deps.waiting.requests += 1;
   }
 
-  /** Returns how many milliseconds it waited; undefined if it was not counted. */
+  /** Stops counting the request. Returns the milliseconds since `startWaiting`, or undefined if it was not counted. */
   stopWaiting(): number | undefined {
     const sinceMs = this.#waitingSinceMs;
     if (sinceMs === undefined) return undefined;

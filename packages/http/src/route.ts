@@ -8,29 +8,29 @@ export interface Route {
   /** Methods and path, such as `PUT|POST /v1/job/{id}/plan`. GET stands for HEAD as well. */
   readonly route: string;
   readonly summary: string;
-  /** Query parameters beside those that all reads, lists or writes take, with their descriptions. */
+  /** Maps this route's own query parameters to their descriptions. Excludes the parameters that routes share. */
   readonly params?: Readonly<Record<string, string>>;
-  /** Message of the request's body. */
+  /** The name of the request body's protobuf message. */
   readonly body?: string | undefined;
-  /** Message of the reply, or of each of its rows. */
+  /** The protobuf message of the response or, for a list, of each item. */
   readonly returns?: { readonly message: string; readonly isList: boolean } | undefined;
-  /** Takes the parameters that filter and page a list. */
+  /** Whether the route accepts the filter and pagination parameters. */
   readonly isPaged?: boolean;
-  /** Takes `?queue=`. */
+  /** Whether the route accepts `?queue=`. */
   readonly isQueueable?: boolean;
   handle(request: RouteRequest): HttpReply | Promise<HttpReply>;
   /** Serves a request for a websocket in place of `handle`. */
   websocket?(socket: WebSocket, request: RouteRequest): void;
 }
 
-/** A request is also the `Call` that methods get. */
+/** A request doubles as the `Call` (signal and timeout) that is passed to API methods. */
 export interface RouteRequest extends HttpRequest, Call {
   readonly deps: HttpDeps;
-  /** The body as it comes, of any size. */
+  /** Streams the body, without a size limit. */
   bodyPieces(): AsyncIterable<Uint8Array>;
 }
 
-/** One method of a route. */
+/** One HTTP method of a route. */
 export interface Operation {
   readonly method: string;
   readonly path: string;

@@ -17,7 +17,7 @@ import { snapshotRoutes } from "./routes/snapshot.ts";
 import { terminalRoutes } from "./routes/terminal-requests.ts";
 import { routesWithoutBacking } from "./routes/without-backing.ts";
 
-/** Made when it is first asked for. */
+/** The OpenAPI document, generated on the first request for it. */
 let document: Payload | undefined;
 
 const AGENT_ROUTES: readonly AgentRoute[] = [

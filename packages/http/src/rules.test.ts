@@ -1,4 +1,4 @@
-// What holds for every route: OPTIONS, CORS, fixed headers, the root, connections per client.
+// Behaviour that all routes share: OPTIONS, CORS, fixed headers, the root redirect, and the connection limit.
 import { once } from "node:events";
 import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";

@@ -1,4 +1,4 @@
-// Over real connections: what inject cannot show.
+// Tests over real connections, for behaviour that `inject` cannot show.
 import { once } from "node:events";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -28,7 +28,7 @@ async function serve(options: WorldOptions): Promise<World & { port: number }> {
   return { ...world, port: (world.app.server.address() as AddressInfo).port };
 }
 
-/** Sends bytes and collects what comes until the other side closes. */
+/** Sends raw bytes, and collects the response until the server closes the connection. */
 async function talk(
   port: number,
   request: string | Buffer,
@@ -49,7 +49,7 @@ async function talk(
 const request = (line: string, ...headers: string[]) =>
   `${[`${line} HTTP/1.1`, "Host: localhost", ...headers].join("\r\n")}\r\n\r\n`;
 
-/** A read that waits until its signal aborts, as a blocking query on something quiet does. */
+/** A stub read that waits until its signal aborts, like a blocking query on an object that never changes. */
 function blockedGet() {
   const arrived = Promise.withResolvers<Call>();
   const get = (_request: JobGetRequest, call: Call) => {
@@ -229,7 +229,7 @@ const anyAnswer = () => ({
   },
 });
 
-/** What an app needs to speak TLS as 127.0.0.1. */
+/** Creates TLS options with a certificate for 127.0.0.1. */
 async function createTls() {
   const authority = await createAuthority("test", 1);
   const own = await authority.sign({ commonName: "x", dnsNames: [], ipAddresses: ["127.0.0.1"], days: 1 });
@@ -304,7 +304,7 @@ describe("a request", () => {
     const { socket } = await talk(port, request("GET /v1/job/web?index=5"));
     const call = await arrived;
     await (await talk(port, request("GET /a"))).reply;
-    // Only now, or a request could be late on a busy machine.
+    // Shorten this timeout only now, or the requests above could time out on a busy machine.
     app.server.requestTimeout = 20;
     for (let n = 0; n < 2; n++) await (await talk(port, "")).reply;
     expect([call.signal.aborted, socket.closed]).toEqual([false, false]);

@@ -1,4 +1,4 @@
-// The OpenAPI document, made of the table of routes itself: what is not served is not in it, and what is served is.
+// Generates the OpenAPI document from the route table, so that it describes exactly the routes that are served.
 import { own, setOwn } from "@steppe/model";
 import { type FieldSchema, schema } from "@steppe/proto/schema";
 import { type Operation, operationsOf, type Route } from "../route.ts";
@@ -43,7 +43,7 @@ function pathsOf(operations: readonly Operation[]): Record<string, Record<string
 function described({ path, method, route }: Operation): object {
   const { summary, body, params = {}, isPaged, isQueueable } = route;
   const shared = isPaged ? LIST : method === "GET" ? READ : [...WRITE, ...(isQueueable ? ["queue"] : [])];
-  // One of its own means what it says there, and not what it says elsewhere.
+  // A route's own parameter overrides a shared parameter of the same name.
   const common = shared.filter((name) => own(params, name) === undefined);
   return {
     operationId: operationId(method, path),
@@ -115,12 +115,12 @@ const PARAMETERS: Readonly<Record<string, JsonSchema>> = {
   token: { name: "X-Nomad-Token", in: "header", description: "Secret ID of an ACL token.", schema: { type: "string" } },
 };
 
-/** What every read takes, what paged lists take beside that, and what every write takes. */
+/** The shared parameters of reads, paged lists and writes. */
 const READ = ["region", "namespace", "index", "wait", "stale", "max_stale", "consistent", "pretty", "token"];
 const LIST = [...READ, "prefix", "filter", "per_page", "next_token", "reverse"];
 const WRITE = ["region", "namespace", "idempotencyKey", "token"];
 
-/** Of one route: name, type, what it means. */
+/** Describes a query parameter. Shared parameters omit `name`, which `components` fills in. */
 function query(description: string, schema: JsonSchema, name = ""): JsonSchema {
   return { name, in: "query", description, schema };
 }
@@ -129,7 +129,7 @@ function flag(description: string): JsonSchema {
   return { ...query(description, { type: "string" }), allowEmptyValue: true };
 }
 
-/** The shared parameters under their names. */
+/** The shared parameters, with each missing `name` filled in from its key. */
 function components(): Record<string, JsonSchema> {
   return Object.fromEntries(
     Object.entries(PARAMETERS).map(([name, parameter]) => [name, { ...parameter, name: parameter.name || name }]),
@@ -138,7 +138,7 @@ function components(): Record<string, JsonSchema> {
 
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
-/** Schemas of these messages and of all that they hold, by name. */
+/** The schemas of these messages and of all messages nested in them, by name. */
 function schemasOf(messages: Iterable<string>): Record<string, JsonSchema> {
   const found: Record<string, JsonSchema> = {};
   const open = [...messages];
@@ -162,7 +162,7 @@ function fieldsOf(message: string): readonly FieldSchema[] {
 }
 
 function messageSchema(fields: readonly FieldSchema[]): JsonSchema {
-  // StringList and its like stand for a bare list.
+  // Wrapper messages such as StringList appear in JSON as a bare list.
   if (fields.length === 1 && fields[0]?.name === "Values") return listOf(valueSchema(fields[0]));
   return { type: "object", properties: Object.fromEntries(fields.map((field) => [field.name, fieldSchema(field)])) };
 }
@@ -175,7 +175,7 @@ function fieldSchema(field: FieldSchema): JsonSchema {
   return field.optional && typeof value.type === "string" ? { ...value, type: [value.type, "null"] } : value;
 }
 
-/** Empty lists are shown as null, and null is taken for one. */
+/** Lists are nullable: the API returns an empty list as null, and accepts null as an empty list. */
 function listOf(items: JsonSchema): JsonSchema {
   return { type: ["array", "null"], items };
 }

@@ -1,4 +1,4 @@
-// Over real connections: what counts is also the address that a client has reached.
+// These tests use real connections, because admission also depends on the local address that the client connected to.
 import { request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
@@ -61,7 +61,7 @@ test.each<[what: string, headers: Record<string, string>, options: HttpOptions]>
 ])("a write %s, is refused", async (_, headers, options) => {
   const reply = await ask("DELETE", "/v1/job/web", headers, options);
   expect(reply).toMatchObject({ status: 403, body: expect.stringContaining("cors.allowed_origins"), asked: 0 });
-  // GET does the same there.
+  // On this route, a GET is a write too.
   expect(await ask("GET", "/v1/client/gc", headers, options)).toMatchObject({ status: 403, asked: 0 });
 });
 

@@ -1,5 +1,5 @@
-// Which requests are taken at all. A browser lets any page send requests to whatever the machine can reach, an agent on
-// loopback too: without these checks a page that a developer visits could run commands.
+// Protects against cross-site requests. A browser lets any web page send requests to any reachable address, including
+// an agent on loopback. Without these checks, a page that a developer visits could run commands.
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { parseParams, queryOf } from "@steppe/api";
 import { quote, SteppeError } from "@steppe/model";
@@ -14,12 +14,12 @@ const NOT_ALLOWED = "websocket: request origin not allowed by Upgrader.CheckOrig
 
 type Options = Pick<CompleteOptions, "hostNames" | "allowedOrigins">;
 
-/** Refuses a request, also one for a websocket, if a web page may not send it or if its query cannot be parsed. */
+/** Rejects a request or websocket upgrade if its origin or host is not allowed, or its query cannot be parsed. */
 export function admission(app: FastifyInstance, context: AppContext): void {
   app.addHook("preValidation", ({ api, method, raw }, reply, done) => {
     if (api.match === undefined) return done();
     const { routes } = api.match;
-    // Some actions can be taken by GET as well.
+    // A GET that shares its route with PUT, such as /v1/client/gc, has side effects and counts as a write.
     const isRead = (method === "GET" || method === "HEAD") && routes.get("GET") !== routes.get("PUT");
     admit(raw, !isRead || isUpgrade(reply), context.options);
     api.params = parseParams(queryOf(raw.url));
@@ -39,12 +39,12 @@ function admit({ headers, socket }: IncomingMessage, isWrite: boolean, options: 
   throw new SteppeError("permission-denied", upgrade === undefined ? text : NOT_ALLOWED);
 }
 
-/** A name that its owner lets point to 127.0.0.1 makes his page one of the agent's own to a browser. */
+/** Guards against DNS rebinding: a site that points its name at 127.0.0.1 is same-origin with the agent. */
 function isOwnHost(host: string, { hostNames }: Options): boolean {
   return host === "" || ADDRESS.test(host) || hostNames.includes(host.toLowerCase().replace(/:\d*$/, ""));
 }
 
-/** As Go's `http.CrossOriginProtection` judges it. Only browsers send these headers, and pages cannot set them. */
+/** Follows Go's `http.CrossOriginProtection`. Only browsers send these headers, and web pages cannot set them. */
 function isForeign(headers: IncomingHttpHeaders, { allowedOrigins }: Options): boolean {
   const { origin, host = "" } = headers;
   if (allowedOrigins.includes("*") || (origin !== undefined && allowedOrigins.includes(origin))) return false;

@@ -1,4 +1,4 @@
-// How many turns a long request has to give way for follows from how handlers are batched.
+// How many event-loop turns a large request must yield to let another through depends on how handlers are batched.
 import { once } from "node:events";
 import { type AddressInfo, connect } from "node:net";
 import { Job, JobGetResponse } from "@steppe/proto";

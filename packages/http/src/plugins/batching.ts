@@ -1,13 +1,13 @@
 import type { FastifyInstance } from "fastify";
 
-/** A larger batch saves little more. */
+/** Larger batches would save little additional CPU. */
 const BATCH_SIZE = 32;
 
 /**
- * Delays handlers until the event loop has read all sockets that are ready. Requests that came together then take each
- * step together, and their replies go out in a row: a third less CPU for each than one by one between the reads.
+ * Delays handlers until the event loop has read all ready sockets. Requests that arrived together then pass each step
+ * together, and their responses are written back to back. That takes a third less CPU than handling each between reads.
  *
- * Under load, more arrive while those are read. So a batch of several waits for another turn as long as it grows.
+ * Under load, more requests arrive meanwhile, so a batch of several waits another event-loop turn as long as it grows.
  */
 export function batching(app: FastifyInstance): void {
   const waiting: (() => void)[] = [];

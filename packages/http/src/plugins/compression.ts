@@ -8,12 +8,12 @@ import { createCompressor } from "../reply/stream.ts";
 /** Gives the body its final form: compressed if the client accepts that, and left out for HEAD. */
 export const compress: onSendHookHandler = ({ method, headers }, reply, body, done) => {
   const accepted = chooseEncoding(headers["accept-encoding"]);
-  // Long lists come compressed, so that their clients share that work.
+  // Long lists are already compressed at this point, so that their clients can share that work.
   const encoding = accepted && !reply.hasHeader("content-encoding") ? accepted : undefined;
   if (body instanceof Readable) {
     if (encoding === undefined || reply.hasHeader("content-length")) return done();
     reply.header("content-encoding", encoding);
-    // Fastify handles the errors of the stream that it is given.
+    // The callback ignores errors, because fastify handles errors on the returned stream.
     return done(null, method === "HEAD" ? body : pipeline(body, createCompressor(encoding), () => undefined));
   }
   if (typeof body !== "string" && !Buffer.isBuffer(body)) return done();

@@ -12,14 +12,14 @@ const REPLY = [
   TEXT,
 ].join("\r\n");
 
-// Who opens connections without end is told so a few times, and then only cut off: answers cost more than they help.
+// Rate limit for 429 responses. Beyond it, excess connections are just closed, which is cheaper.
 const REPLIES_PER_SECOND = 10;
 const REPLIES_BURST = 100;
 
 /**
- * Bounds how many connections one address may have at a time; 0 means any number. One more never reaches the server's
- * own listener, which would read and serve requests on it. `isPlain`: those above are told why; under TLS nobody could
- * read it before a handshake, and they are only cut off.
+ * Limits the concurrent connections from one address; 0 means unlimited. An excess connection never reaches the
+ * server's own listener, which would serve requests on it. If `isPlain` (no TLS), it gets a 429. With TLS it is just
+ * closed, because a response would require a handshake.
  */
 export function capConnections(server: Server, max: () => number, clock: Clock, isPlain: boolean): void {
   const open = new Map<string, number>();
@@ -49,12 +49,12 @@ function refuse(socket: Socket, isTold: boolean): void {
     socket.destroy();
     return;
   }
-  // What it sends is read and thrown away, else the close would reset the connection before the answer is read.
+  // Discard the client's data, or closing would reset the connection before the client has read the response.
   socket.resume();
   socket.end(REPLY, () => socket.destroySoon());
 }
 
-/** A bucket that fills by the second. */
+/** A token bucket that refills at `REPLIES_PER_SECOND`. */
 class Allowance {
   readonly #clock: Clock;
   #left = REPLIES_BURST;

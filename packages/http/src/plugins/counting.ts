@@ -9,7 +9,7 @@ export function counting(app: FastifyInstance, { deps }: AppContext): void {
     if (api.match !== undefined && !isUpgrade(reply)) api.startWaiting();
     done();
   });
-  // Not `onResponse`, which never runs if the client has gone.
+  // Uses `onSend`, because `onResponse` never runs if the client has disconnected.
   app.addHook("onSend", ({ api, method }, reply, body, done) => {
     afterBody(body, () => {
       const ms = api.stopWaiting();

@@ -5,7 +5,7 @@ import type { FastifyInstance, FastifyReply } from "fastify";
 import type { AppContext } from "../request.ts";
 import { isUpgrade } from "./websockets.ts";
 
-/** How long a body that is too large is read on. */
+/** How long the rest of an oversized request body is read and discarded. */
 const DISCARDING_MS = 10_000;
 
 /** Answers an expected failure with its message, and any other with `internal error` and a line in the log. */
@@ -14,9 +14,9 @@ export function errors(app: FastifyInstance, { deps: { logger } }: AppContext): 
     const expected = error instanceof SteppeError ? refusal(error, reply) : clientError(error);
     if (reply.raw.destroyed) logger.debug({ err: error, method, url }, "client went away");
     else if (expected === undefined) logger.error({ err: error, method, url }, "request failed unexpectedly");
-    // A header may be what is broken.
+    // Drop all response headers, because an invalid header may have caused the error.
     if (expected === undefined) for (const name of Object.keys(reply.getHeaders())) reply.removeHeader(name);
-    // Also if the client has gone: `onSend` hooks release what the request holds.
+    // Respond even if the client has disconnected, because `onSend` hooks release the request's resources.
     await reply.answer(expected ?? textReply(500, "internal error"));
     return reply;
   });
@@ -39,8 +39,8 @@ function refusal({ code, message }: SteppeError, reply: FastifyReply): HttpReply
 }
 
 /**
- * Answers while the body still comes, and discards the rest of it for a while: otherwise a client that sends all of it
- * first would find its connection reset, and no answer.
+ * Sends the response while the request body is still arriving, then discards the rest for a limited time. Otherwise a
+ * client that sends its whole body before reading would see a connection reset instead of the response.
  */
 async function* whileDiscarding(message: string, request: IncomingMessage, clock: Clock): AsyncGenerator<string, void> {
   yield message;

@@ -3,7 +3,7 @@ import type { CorsOptions } from "../options.ts";
 import { keepCase } from "../reply/raw-response.ts";
 import type { AppContext } from "../request.ts";
 
-/** Headers of the API that a page may send and read. */
+/** The API's headers that a cross-origin page may send (`SENT`) and read (`READ`). */
 const SENT = ["Content-Type", "Idempotency-Key", "X-Nomad-Token", "Authorization"];
 const READ = ["X-Nomad-Index", "X-Nomad-LastContact", "X-Nomad-KnownLeader", "X-Nomad-NextToken", "Steppe-Outcome"];
 
@@ -18,7 +18,7 @@ export function responseHeaders(app: FastifyInstance, context: AppContext): void
   });
 }
 
-/** Not @fastify/cors: with options that can be reloaded, it adds `Vary: Origin` to every reply even if CORS is off. */
+/** Avoids @fastify/cors: with reloadable options, it adds `Vary: Origin` to every response even if CORS is off. */
 function allowOrigin(reply: FastifyReply, cors: CorsOptions): void {
   const { origin } = reply.request.headers;
   const isOpen = cors.allowedOrigins.includes("*");

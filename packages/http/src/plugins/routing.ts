@@ -15,13 +15,13 @@ declare module "fastify" {
 
 type Wildcard = { Params: { "*"?: string } };
 
-/** In the order of the `Allow` header. A known path answers 405 to those it does not support, and 404 to any other. */
+/** In `Allow` header order. A known path returns 405 for a listed method that it lacks, and 404 for an unlisted one. */
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];
 
 /** Registers a fastify route for each path. */
 export function routing(app: FastifyInstance, context: AppContext, routes: readonly Route[]): void {
   const paths = pathsOf(routes);
-  // Handlers read bodies themselves: the API looks at no Content-Type, not even a malformed one.
+  // Bypass fastify's body parsers. Handlers read bodies themselves, and ignore even a malformed Content-Type.
   for (const method of METHODS) app.addHttpMethod(method, { hasBody: false, overrideExisting: true });
   app.decorateRequest("api");
   app.addHook<Wildcard>("onRequest", (request, reply, done) => {
@@ -33,14 +33,15 @@ export function routing(app: FastifyInstance, context: AppContext, routes: reado
   // A route's own hooks run last, so other plugins see the body before it is compressed.
   const hooks: object = { onSend: compress };
   const wildcards = paths.filter(({ hasId }) => hasId);
-  // Shortest first: the router compiles a node of its tree again each time it splits one.
+  // Register the shortest paths first, because the router recompiles a tree node each time it splits one.
   for (const path of paths.toReversed()) {
-    // A path also takes the methods of wildcards above it, or `DELETE /v1/acl/token/self` would delete a token "self".
+    // Also claim the methods of enclosing wildcards, or `DELETE /v1/acl/token/self` would delete a token "self".
     const endpoints = [path, ...wildcards.filter((it) => covers(it, path.prefix))].flatMap((it) => it.endpoints);
     const method = METHODS.filter((name) => endpoints.some((it) => it.routes.has(name)));
     app.route({ method, url: path.hasId ? `${path.prefix}*` : path.prefix, config: { path }, handler, ...hooks });
   }
-  // Answers HEAD, OPTIONS and 405 too: the router compiles code for each method of each path, which slows the start.
+  // HEAD, OPTIONS and 405 are handled here too. Registering them would slow startup, because the router compiles code
+  // for each method of each path.
   app.setNotFoundHandler(hooks, handler);
 }
 

@@ -11,7 +11,7 @@ export function shutdown(app: FastifyInstance, context: AppContext): void {
     if (context.isClosing) reply.header("connection", "close");
     if (api.isHeld) {
       afterBody(body, () => held.delete(api));
-      // The head of a stream may have promised to keep the connection.
+      // A stream may have sent keep-alive headers before the shutdown began, so close its connection when it ends.
       reply.raw.once("finish", () => context.isClosing && app.server.closeIdleConnections());
     }
     done();

@@ -10,10 +10,10 @@ declare module "fastify" {
   }
 }
 
-/** One message of input; clients send a few kilobytes. */
+/** The largest incoming message, in bytes. Clients normally send a few kilobytes. */
 const MESSAGE_MAX = 1024 * 1024;
 
-/** Node gives an upgrade request no response. This one is written only if the upgrade is refused. */
+/** Node creates no response object for an upgrade request. This substitute is sent only if the upgrade is refused. */
 class UpgradeResponse extends RawResponse {}
 
 export function isUpgrade(reply: FastifyReply): boolean {
@@ -24,7 +24,7 @@ export function isUpgrade(reply: FastifyReply): boolean {
 export function websockets(app: FastifyInstance): void {
   const server = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_MAX });
   app.server.on("upgrade", (request, socket: Socket, head) => {
-    // Node has removed its own listener.
+    // Node removes its own error listener from an upgraded socket.
     socket.on("error", () => socket.destroy());
     socket.unshift(head);
     const response = new UpgradeResponse(request);

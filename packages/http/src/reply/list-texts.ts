@@ -1,23 +1,23 @@
-// Long lists as text. A change wakes every client that waits for a list, and hundreds may want the same megabytes at
-// once. Each piece is written and compressed once for all of them, and other requests are served in between.
+// Serializes long lists. A change wakes every client that blocks on a list, so hundreds may need the same megabytes at
+// once. Each chunk is serialized and compressed once for all clients, and other requests are served between chunks.
 import { once } from "node:events";
 import type { Transform } from "node:stream";
 import type { Encoding } from "@steppe/api";
 import { type Clock, Fifo } from "@steppe/model";
 import { createCompressor } from "./stream.ts";
 
-/** Rows in one piece: some hundred kB, a few milliseconds. */
+/** Rows per chunk: a few hundred kB, which take a few milliseconds to serialize. */
 const PIECE_ROWS = 256;
-/** How long pieces are written before other requests are served. */
+/** How long to write chunks before yielding to other requests. */
 const SLICE_MS = 10;
-/** How many clients are sent pieces at a time: libuv writes what a socket did not take at once, outside of our slices. */
+/** The most clients with a chunk in flight. libuv finishes partial writes outside the `SLICE_MS` budget. */
 const SENDING_MAX = 16;
-/** A client that has not taken a piece by then is slow, and no longer counts as one of them. */
+/** A client that has not accepted its chunk within this time is slow, and no longer counts toward `SENDING_MAX`. */
 const SLOW_MS = 20;
-/** How much text is kept for clients that have not read so far yet. Beyond that a reply writes its own pieces. */
+/** The most bytes of chunks to cache for sharing. Beyond that, each new response serializes its own chunks. */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The lists that are being written now. */
+/** Tracks the lists that are being sent, and schedules the work on them. */
 export class ListTexts {
   readonly #clock: Clock;
   readonly #open = new Set<ListText>();
@@ -29,7 +29,7 @@ export class ListTexts {
     this.#clock = clock;
   }
 
-  /** The text of a list; `toJson` writes some of its values as a list. Who opens it closes it. */
+  /** Opens a list's text, shared if possible. `toJson` serializes a slice as an array. The caller must call `close`. */
   open<T>(values: readonly T[], toJson: (some: readonly T[]) => string, encoding: Encoding | undefined): ListText {
     let bytes = 0;
     for (const text of this.#open) {
@@ -52,19 +52,19 @@ export class ListTexts {
   }
 
   /**
-   * The n-th piece of a text. One that does not exist yet is made in its turn: hundreds of slow clients may become ready
-   * at once, and where they share no text each needs a piece of its own.
+   * Returns chunk `n` of a text. Creating a new chunk waits for a turn, because hundreds of slow clients may become
+   * ready at once, and each needs its own chunk if they share no text.
    */
   async piece(text: ListText, n: number): Promise<Buffer | undefined> {
     if (!text.has(n)) await this.turn();
     return await text.at(n);
   }
 
-  /** Runs `write` when there is time for it. Resolves when the client has taken what was written. */
+  /** Runs `write` when its turn comes. Resolves when the client has accepted the data. */
   async send(write: () => void | Promise<void>): Promise<void> {
     await this.turn();
     const taken = write();
-    // Where time is stepped no client is slow.
+    // A manually stepped clock has no `alarm`, so slow clients are not tracked.
     if (taken === undefined || this.#clock.alarm === undefined) return await taken;
     let isCounted = true;
     const leave = () => {
@@ -79,7 +79,7 @@ export class ListTexts {
     leave();
   }
 
-  /** Resolves when there is time for a short step, which the caller takes at once. */
+  /** Resolves when the caller may do one short step of work, which it must do synchronously. */
   turn(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.push(resolve);
@@ -97,7 +97,7 @@ export class ListTexts {
     const endMs = this.#clock.monotonicMs() + SLICE_MS;
     while (this.#waiting.length > 0 && this.#sending < SENDING_MAX && this.#clock.monotonicMs() <= endMs) {
       this.#waiting.shift()?.();
-      // The reply whose turn it is writes before this loop goes on.
+      // Yield one microtask, so that the response that was just woken writes before this loop continues.
       await undefined;
     }
     this.#isRunning = false;
@@ -109,7 +109,7 @@ export class ListTexts {
 class ListText {
   readonly values: readonly unknown[];
   readonly encoding: Encoding | undefined;
-  /** Whether pieces are kept for others. */
+  /** Whether chunks are cached for other readers. */
   readonly isShared: boolean;
   readers = 1;
   bytes = 0;
@@ -134,7 +134,7 @@ class ListText {
     return this.#made[n] !== undefined;
   }
 
-  /** The n-th piece; undefined at the end. Each reader takes one after the other. */
+  /** Returns chunk `n`, or undefined after the last. Each reader must request the chunks in order. */
   at(n: number): Promise<Buffer | undefined> {
     if (!this.isShared && n > 0) this.#made[n - 1] = undefined;
     this.#made[n] ??= this.#make();
@@ -154,7 +154,7 @@ class ListText {
   }
 }
 
-/** Packs pieces so that each can be read once it is there. */
+/** Compresses chunks, flushing after each so that the client can decode it on arrival. */
 class Packer {
   readonly #stream: Transform;
   #packed: Buffer[] = [];
@@ -165,7 +165,7 @@ class Packer {
     this.#stream.on("data", (packed: Buffer) => this.#packed.push(packed));
   }
 
-  /** Undefined for the end, which has a piece too, and behind it. */
+  /** Pass undefined to end the stream and get its final bytes. Later calls return undefined. */
   async pack(text: string | undefined): Promise<Buffer | undefined> {
     if (this.#isEnded) return undefined;
     if (text !== undefined) await new Promise((resolve) => this.#stream.write(text, resolve));
@@ -184,7 +184,7 @@ class Packer {
 function* piecesOf<T>(values: readonly T[], toJson: (some: readonly T[]) => string): Generator<string, void> {
   for (let from = 0; from < values.length; from += PIECE_ROWS) {
     const piece = toJson(values.slice(from, from + PIECE_ROWS));
-    // Between the brackets of all; its own are left out.
+    // Strip the chunk's own brackets, so that all chunks form one JSON array.
     yield (from === 0 ? "[" : ",") + piece.slice(1, -1);
   }
   yield "]";

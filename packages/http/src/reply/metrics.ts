@@ -1,12 +1,12 @@
-// What /v1/metrics tells, as JSON and in Prometheus' text format.
+// Formats /v1/metrics as JSON and in Prometheus' text format.
 
 import type { Sampled } from "@steppe/server";
 import type { GaugeTable, MetricsSnapshot } from "../deps.ts";
 
-/** How many rows of a table are written in one piece. */
+/** Gauge table rows per chunk of JSON. */
 const JSON_ROWS = 64;
 
-/** A snapshot as the API tells it, in pieces. */
+/** Serializes the metrics as JSON, in chunks. */
 export function* metricsJson({
   Timestamp,
   Gauges,
@@ -22,7 +22,7 @@ export function* metricsJson({
   yield `],${JSON.stringify(rest).slice(1)}`;
 }
 
-/** `isBehind`: other gauges stand before these. */
+/** `isBehind`: other gauges precede the table in the array, so a leading comma is needed. */
 function* tableJson({ Names, Rows }: GaugeTable, isBehind: boolean): Generator<string, void> {
   const names = Names.map((name) => JSON.stringify(name));
   for (let from = 0; from < Rows.length; from += JSON_ROWS) {
@@ -34,20 +34,17 @@ function* tableJson({ Names, Rows }: GaugeTable, isBehind: boolean): Generator<s
   }
 }
 
-/** The API shows less than Prometheus is told. */
+/** Drops the fields that only the Prometheus format includes. */
 function shownSample({ total, quantiles, ...shown }: Sampled): Omit<Sampled, "total" | "quantiles"> {
   return shown;
 }
 
 type Labels = Readonly<Record<string, string>>;
 
-/** How many rows of a table are written in one piece. */
+/** Gauge table rows per chunk of Prometheus text. */
 const TEXT_ROWS = 512;
 
-/**
- * A snapshot in Prometheus' text format, version 0.0.4, in pieces. Counters and samples count from when the process
- * began.
- */
+/** Serializes the metrics as Prometheus text 0.0.4, in chunks. Counters and samples are totals since startup. */
 export function* prometheusText({ Gauges, Table, Counters, Samples }: MetricsSnapshot): Generator<string, void> {
   const families = new Map<string, string[]>();
   const add = (name: string, type: string, shown: string, ...lines: readonly string[]) => {
@@ -75,9 +72,9 @@ export function* prometheusText({ Gauges, Table, Counters, Samples }: MetricsSna
   yield* tableText(Table);
 }
 
-/** Name by name, as all that has one name has to stand together. */
+/** Writes the table column by column, because Prometheus requires all lines of a metric to be adjacent. */
 function* tableText({ Names, Rows }: GaugeTable): Generator<string, void> {
-  // By row: each name has the same ones.
+  // Caches each row's label text, which is the same in every column.
   const labels: string[] = [];
   for (const [column, Name] of Names.entries()) {
     const name = metricName(Name);
@@ -92,7 +89,7 @@ function* tableText({ Names, Rows }: GaugeTable): Generator<string, void> {
   }
 }
 
-/** As Nomad's: the name that the API has for it. */
+/** As in Nomad, the HELP text is the metric's name in the JSON format (`shown`). */
 function headOf(name: string, type: string, shown: string): string {
   return `# HELP ${name} ${shown}\n# TYPE ${name} ${type}`;
 }

@@ -1,4 +1,4 @@
-// Answers that other agents give in pieces.
+// Helpers for the chunked responses of other agents.
 
 export async function* dataOf(frames: AsyncIterable<{ readonly Data: Uint8Array }>): AsyncGenerator<Uint8Array, void> {
   for await (const { Data } of frames) yield Data;

@@ -5,10 +5,10 @@ import { own } from "@steppe/model";
 
 type Headers = OutgoingHttpHeaders | OutgoingHttpHeader[];
 
-/** By the name in lower case. Names come from code and configuration, never from clients. */
+/** Maps lower-case header names to their spelling. Names come from code and configuration, never from clients. */
 const spellings = new Map<string, string>();
 
-/** Makes a header go out as it is spelled here. By default each word of a name is capitalized. */
+/** Registers the exact case in which to send a header's name. By default, each word is capitalized. */
 export function keepCase(name: string): string {
   spellings.set(name.toLowerCase(), name);
   return name;
@@ -35,8 +35,8 @@ export class RawResponse<Request extends IncomingMessage = IncomingMessage> exte
   }
 
   /**
-   * ASCII goes out in one write with the headers. Other text must not: Node would encode both alike, and header bytes
-   * above ASCII, as in a page token, would be encoded twice.
+   * An ASCII body is sent in one write with the headers. Other text is passed as a buffer, or Node would encode the
+   * headers as UTF-8 too, and so double-encode their non-ASCII bytes, such as those of a page token.
    */
   override end(body?: unknown, second?: BufferEncoding | (() => void), third?: () => void): this {
     if (typeof second === "string") return super.end(body, second, third);
@@ -45,7 +45,7 @@ export class RawResponse<Request extends IncomingMessage = IncomingMessage> exte
     return super.end(Buffer.byteLength(body) === body.length ? body : Buffer.from(body), "latin1", done);
   }
 
-  /** Node's own writes the head as UTF-8, which also encodes those bytes twice. */
+  /** Node's implementation writes the headers as UTF-8, which would double-encode their non-ASCII bytes. */
   override flushHeaders(): void {
     this.write("", "latin1");
   }

@@ -117,7 +117,7 @@ describe("a list of 1,000", () => {
       for (const body of [second?.body, ...packed.map(({ rawPayload }) => gunzipSync(rawPayload).toString())]) {
         expect(body).toBe(first?.body);
       }
-      // A short one is packed as it is written, a long one piece by piece.
+      // A short list is serialized once for all encodings, and a long list once per encoding.
       expect(written).toBe(length === 100 ? length : 2 * length);
     }
   });

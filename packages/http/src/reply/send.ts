@@ -8,14 +8,14 @@ import { sendStream, write } from "./stream.ts";
 
 declare module "fastify" {
   interface FastifyReply {
-    /** Rejects if a stream fails before its first piece. */
+    /** Sends a route's response. Rejects if a stream fails before its first chunk. */
     answer(answer: HttpReply): void | Promise<void>;
     /** Holds the text given to `send`, and caches its compressed forms. */
     payload: Payload | undefined;
   }
 }
 
-/** Rows of a list that is written in one piece. */
+/** A list of at most this many rows is sent whole instead of streamed. */
 const SHORT_LIST = 256;
 
 export function replies(app: FastifyInstance, { deps }: AppContext): void {
@@ -55,7 +55,7 @@ function sendWhole(reply: FastifyReply, answer: HttpReply, given: Payload, isPre
 
 const listPayloads = new WeakMap<readonly unknown[], Payload>();
 
-/** Kept as long as the rows are: clients that waited for the same list share its text. */
+/** Caches the JSON for as long as the rows array lives, so clients that blocked on the same list share it. */
 function listPayload(list: JsonList): Payload {
   let payload = listPayloads.get(list.rows);
   if (payload === undefined) {
@@ -66,7 +66,7 @@ function listPayload(list: JsonList): Payload {
 }
 
 async function sendLongList(reply: FastifyReply, { rows, toJson }: JsonList, lists: ListTexts): Promise<void> {
-  // Heads take turns too: setting up a thousand streams at once takes over 100 ms.
+  // Even the headers wait for a turn: setting up a thousand streams at once takes over 100 ms.
   await lists.turn();
   const encoding = chooseEncoding(reply.request.headers["accept-encoding"]);
   if (encoding !== undefined) reply.header("content-encoding", encoding);
@@ -90,7 +90,7 @@ async function sendPieces(
   pieces: AsyncIterable<string | Uint8Array>,
 ): Promise<void> {
   const iterator = pieces[Symbol.asyncIterator]();
-  // Until the first piece is there, a failure can have a status of its own.
+  // Get the first chunk before sending the headers, so that an early failure can still set the status.
   let next = await iterator.next();
   try {
     await sendStream(withHead(reply, answer), async (body) => {
@@ -101,7 +101,7 @@ async function sendPieces(
   }
 }
 
-/** Lets other requests be served between the pieces. */
+/** Yields to the event loop between chunks, so that other requests are served. */
 async function* inTurns(pieces: Iterable<string>): AsyncGenerator<string, void> {
   for (const piece of pieces) {
     yield piece;

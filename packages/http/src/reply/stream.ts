@@ -3,12 +3,12 @@ import { constants, createDeflate, createGzip } from "node:zlib";
 import type { Encoding } from "@steppe/api";
 import type { FastifyReply } from "fastify";
 
-/** Sends a body that `fill` writes, unless the method is HEAD. A failure cuts the connection: the status is out. */
+/** Streams the body that `fill` writes, except for HEAD. A failure drops the connection: the status is already sent. */
 export async function sendStream(reply: FastifyReply, fill: (body: PassThrough) => Promise<void>): Promise<void> {
   const { api, method, url } = reply.request;
   const body = new PassThrough();
   finished(reply.raw, () => body.destroy());
-  // The first piece may be long in coming.
+  // Send the headers at once, because the first chunk may take a long time.
   reply.raw.once("pipe", () => reply.raw.flushHeaders());
   reply.send(body);
   try {
@@ -20,7 +20,7 @@ export async function sendStream(reply: FastifyReply, fill: (body: PassThrough) 
   }
 }
 
-/** Returns a promise if the client is behind. It resolves when the client takes more, or has gone. */
+/** Under backpressure, returns a promise that resolves when the client accepts more data or disconnects. */
 export function write(body: PassThrough, piece: string | Uint8Array): void | Promise<void> {
   if (body.destroyed || piece.length === 0) return;
   const hasRoom = body.write(piece);
@@ -42,7 +42,7 @@ export function afterBody(body: unknown, action: () => void): void {
   else action();
 }
 
-/** Flushes each piece: it is to reach the client now, not when the window is full. */
+/** The compressor flushes after each chunk, so that data reaches the client without waiting for a full buffer. */
 export function createCompressor(encoding: Encoding): Transform {
   return (encoding === "gzip" ? createGzip : createDeflate)({ flush: constants.Z_SYNC_FLUSH, level: 3 });
 }

@@ -4,7 +4,7 @@ import type { Route, RouteRequest } from "../route.ts";
 
 /** A route that is not bound to a declared method, and so has to state its own access rule. */
 export interface AgentRoute extends Route {
-  /** `public`: needs no token. `delegated`: the methods that it calls check the token. A check rejects to refuse. */
+  /** `public` needs no token. With `delegated`, the API methods called check the token. A function throws to deny. */
   readonly access: "public" | "delegated" | AccessCheck;
 }
 
@@ -14,14 +14,14 @@ export function requires(scope: "agent" | "node" | "operator", capability: strin
   return async (request) => (await callerAccess(request, capability === "write"))?.require(scope, "", capability);
 }
 
-/** What the caller may do; undefined where access control is off. */
+/** The caller's permissions, or undefined if ACLs are disabled. */
 export async function callerAccess(request: RouteRequest, isWrite = false): Promise<CallerAccess | undefined> {
   return await request.deps.access?.(authToken(request.headers), request, isWrite);
 }
 
 export function guarded({ access, ...route }: AgentRoute): Route {
   if (typeof access === "string") return route;
-  // Its token may come in the first message, which a check cannot see.
+  // A websocket's token may arrive in its first message, which an access check cannot see.
   if (route.websocket !== undefined) throw new Error(`websocket route ${route.route} must delegate its access check`);
   return { ...route, handle: (request) => access(request).then(() => route.handle(request)) };
 }

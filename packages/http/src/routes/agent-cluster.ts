@@ -1,4 +1,4 @@
-// Who this agent knows: joining, ejecting and the servers that a client talks to.
+// Membership routes: join, force-leave, a node agent's server list, and the gossip keyring.
 
 import { type HttpReply, parseBool } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
@@ -72,13 +72,13 @@ export const agentClusterRoutes: readonly AgentRoute[] = [
   ),
 ];
 
-/** Gossip has keys in Nomad. There is none here, and so no key. */
+/** Lists Nomad's gossip encryption keys. Steppe has no gossip keyring, so the list is empty. */
 async function keys(request: RouteRequest): Promise<HttpReply> {
   await request.deps.learnMembers(request);
   return json({ Messages: {}, Keys: {}, NumNodes: request.deps.members().length });
 }
 
-/** An agent that is not what is asked for says so as Nomad does. */
+/** Throws Nomad's error if this agent is not a server. */
 function serverOf(request: RouteRequest): ServerControls {
   const server = request.deps.controls.server();
   if (server === undefined) throw new SteppeError("unserved", "Invalid method");

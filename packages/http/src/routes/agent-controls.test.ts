@@ -1,4 +1,4 @@
-// What is asked of one process: joining, schedulers, log, profiles.
+// Routes that act on one agent process: joining, schedulers, log and profiles.
 import { SteppeError } from "@steppe/model";
 import { AutopilotConfiguration, type LogReplica, Member } from "@steppe/proto";
 import { describe, expect, test } from "vitest";

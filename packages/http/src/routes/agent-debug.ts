@@ -1,4 +1,4 @@
-// A look into the running process: its log, its profiles, its host.
+// Routes for debugging a running agent: its log, profiles and host information.
 
 import { randomUUID } from "node:crypto";
 import { type HttpReply, parseBool, readOptions, textReply } from "@steppe/api";
@@ -60,10 +60,10 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
   ERROR: "error",
 };
 
-/** A profile is of seconds, not of hours: it costs what it measures. */
+/** Profiles are kept short, because profiling slows the process down. */
 const PROFILE_SECONDS_MAX = 300;
 
-/** The log as it is written, in frames of base64 that clients of Nomad unpack, or with `plain` as text. */
+/** Streams the log in the base64 JSON frames that Nomad's clients expect, or as text with `plain`. */
 function monitor(request: RouteRequest): HttpReply {
   const { params } = request;
   const asked = params.log_level || "INFO";
@@ -85,7 +85,7 @@ async function* inFrames(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   }
 }
 
-/** `profile` of the processor, `heap` of what was allocated, each over `seconds`; `cmdline`. */
+/** Serves `profile` (CPU) and `heap` (allocations), each sampled for `seconds`, and `cmdline`. */
 async function profile(request: RouteRequest): Promise<HttpReply> {
   const name = request.id;
   if (name === "cmdline") {
@@ -95,7 +95,7 @@ async function profile(request: RouteRequest): Promise<HttpReply> {
   const kind = name === "profile" ? "cpu" : name === "heap" || name === "allocs" ? "heap" : undefined;
   if (kind === undefined) return textReply(404, `Unknown profile: ${name}`);
   const given = Number(request.params.seconds ?? "1");
-  // As in Nomad, what is no number is the default.
+  // As in Nomad, an invalid number falls back to the default.
   const seconds = Number.isInteger(given) && given > 0 ? Math.min(given, PROFILE_SECONDS_MAX) : 1;
   request.mayBlock();
   const text = await textOf(askAgent(request, { method: "agent.profile", args: { kind, seconds } }));
@@ -116,12 +116,12 @@ function flag({ params }: RouteRequest, name: string, refusal: string): boolean 
 }
 
 interface AgentCall {
-  /** One of `answerOfAgent`. */
+  /** A method that `answerOfAgent` implements, such as `agent.host`. */
   readonly method: string;
   readonly args: AgentArguments;
 }
 
-/** The answer of the agent that `node_id`, `server_id` and `region` mean. */
+/** Calls the agent that the parameters `node_id`, `server_id` and `region` select, by default this one. */
 function askAgent(request: RouteRequest, { method, args }: AgentCall): AsyncIterable<Uint8Array> {
   const { params, deps } = request;
   const { node_id: node = "", server_id: server = "" } = params;

@@ -4,7 +4,7 @@ import type { ServerControls } from "../deps.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, requires } from "./access.ts";
 
-/** What Nomad lists for its garbage collection, which here is a duty of the leader and no scheduler. */
+/** Nomad's garbage collection scheduler. It is listed only for compatibility: in Steppe, GC is a duty of the leader. */
 const CORE = "_core";
 
 export const agentSchedulerRoutes: readonly AgentRoute[] = [

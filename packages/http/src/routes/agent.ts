@@ -35,7 +35,7 @@ export const agentRoutes: readonly AgentRoute[] = [
   },
 ];
 
-// Versions of Nomad's gossip protocol, which clients print; there is none here.
+// Serf protocol versions. Steppe does not use Serf, but Nomad's clients print these fields.
 const PROTOCOLS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
 
 function memberOf(member: Member): object {
@@ -54,7 +54,7 @@ function memberOf(member: Member): object {
   return { Name: member.Name, Addr: member.Address, Port: member.GrpcPort, Tags, Status: member.Status, ...PROTOCOLS };
 }
 
-/** 200 when every part asked for is well, else 500, with the same body. */
+/** Returns 200 if every requested role is healthy, otherwise 500. The body has the same format in both cases. */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { type } = request.params;
   const { server, client } = await request.deps.agent.health();

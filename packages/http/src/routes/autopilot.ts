@@ -12,7 +12,7 @@ export const autopilotHealthRoute: AgentRoute = {
   handle: health,
 };
 
-/** 429 when a server or a replica is unhealthy, or a loss of entries is not acknowledged, with the same body. */
+/** Returns the report with status 429 if a server or replica is unhealthy, or lost entries are unacknowledged. */
 async function health(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
   const Query = { ...readOptions(request), AllowStale: true };
@@ -47,7 +47,7 @@ async function health(request: RouteRequest): Promise<HttpReply> {
   return { ...json(body), status: Healthy ? 200 : 429, type: "application/json" };
 }
 
-/** A region of an earlier release does not test its servers. */
+/** Derives a server's health from its member status, for a region whose older release reports no server health. */
 function byHeartbeat({ Name, Status }: Member): ServerHealth {
   return ServerHealth.create({ Name, Problem: Status === "alive" ? "" : `has ${Status}` });
 }
@@ -60,7 +60,7 @@ function serverBody(
   // NATS may have a member that no running server has heard of.
   const member = members.find((it) => it.Name === Name);
   const Address = member === undefined ? "" : `${member.Address}:${member.GrpcPort}`;
-  // A loss is not among the server's own problems, because it takes nothing from the failure tolerance.
+  // Lost entries arrive separately from the server's `Problem`, because they do not reduce the failure tolerance.
   const losses = LostEntries.map(({ From, To }) => describeLoss({ from: From, to: To }));
   const Problem = [fault, ...losses].filter(Boolean).join("; ");
   return {

@@ -90,7 +90,7 @@ export const clientFileRoutes: readonly AgentRoute[] = [
   },
 ];
 
-/** The first piece decides whether the file is text. */
+/** Streams a file. It is served as text unless its first chunk contains a NUL byte. */
 async function bytes(request: RouteRequest, call: NodeCall): Promise<HttpReply> {
   const pieces = stream(request, call);
   const first = (await pieces.next()).value ?? new Uint8Array(0);

@@ -1,4 +1,4 @@
-// What is asked of node agents: passed to the one that the allocation or node is on, from whichever region.
+// Routes that node agents serve. Each request is forwarded to the agent of the node or allocation, in any region.
 
 import { randomUUID } from "node:crypto";
 import {
@@ -129,7 +129,7 @@ export const clientRoutes: readonly AgentRoute[] = [
   refusing(`${ANY} /v1/client/allocation/{id}`, "not-found", "resource not found"),
 ];
 
-/** The node asked for; without one, this agent's own. */
+/** The ID of the node that the request names. Defaults to this agent's own node. */
 function nodeOf(request: RouteRequest, body?: Fields): string {
   const asked =
     request.params.node_id || (body === undefined ? "" : stringField("NodeMetaApplyRequest", body, "NodeID"));
@@ -138,7 +138,7 @@ function nodeOf(request: RouteRequest, body?: Fields): string {
   return node;
 }
 
-/** The API embeds a write's index and never fills it in. */
+/** Nomad's responses to these routes have an `Index` field that is always 0. */
 const DONE = json({ Index: 0 });
 
 async function setMetadata(request: RouteRequest): Promise<HttpReply> {
@@ -156,7 +156,7 @@ async function setMetadata(request: RouteRequest): Promise<HttpReply> {
   return askJson(request, { method: "node.set-metadata", node: nodeOf(request, body), args: { meta }, body });
 }
 
-/** Without one, which signal was meant would be a guess. */
+/** The body is required, because it names the signal to send. */
 async function signalBody(request: RouteRequest): Promise<Fields> {
   try {
     return await requiredBody(request);

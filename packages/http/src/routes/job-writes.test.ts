@@ -161,7 +161,7 @@ describe("deregister everywhere", () => {
 
   it("global, a region that cannot be reached: is owed the stop too, and named in the answer", async () => {
     const members = [
-      // The moon was removed; venus is only stopped.
+      // The region moon was removed; venus is only stopped.
       Member.create({ Region: "us", Tags: { regions: "eu=1&mars=1&moon=2&us=1&venus=1" } }),
       Member.create({ Region: "mars", Status: "failed" }),
       Member.create({ Region: "moon", Status: "left" }),

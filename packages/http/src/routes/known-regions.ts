@@ -13,7 +13,7 @@ export const regionRoutes: readonly AgentRoute[] = [
       return json(request.deps.regions().toSorted());
     },
   },
-  // The regions that `region=*` asks.
+  // Lists the regions that a `region=*` request fans out to.
   {
     route: "GET /v1/operator/regions",
     summary: "List all known regions and whether each is reachable",

@@ -7,10 +7,10 @@ import { dataOf, whole } from "../reply/pieces.ts";
 import type { RouteRequest } from "../route.ts";
 import type { AgentRoute } from "./access.ts";
 
-/** More gauges of jobs go out in pieces: ten thousand jobs have 70,000. */
+/** A gauge table with more rows is streamed in chunks: 10,000 jobs have 70,000 gauges. */
 const ROWS_AT_ONCE = 64;
 
-/** Of this agent; with `?region=*` of the leader of each region. */
+/** Serves this agent's metrics or, with `?region=*`, the metrics of every region's leader. */
 export const metricsRoute: AgentRoute = {
   route: "GET /v1/metrics",
   summary: "Read this agent's metrics",
@@ -27,7 +27,7 @@ function formatted({ params }: RouteRequest, snapshot: MetricsSnapshot): HttpRep
   return isText ? { type: "text/plain; version=0.0.4; charset=utf-8", body } : { body };
 }
 
-/** Each figure has its region as a label. One that is missing is told as a figure too, for those who see no headers. */
+/** Labels each metric with its region. A gauge also reports missing regions, for scrapers that ignore headers. */
 async function metricsOfAll(request: RouteRequest): Promise<HttpReply> {
   const { deps } = request;
   await deps.learnMembers(request);

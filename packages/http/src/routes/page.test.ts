@@ -1,4 +1,4 @@
-// The web page's files: which are served, with what policy, and where other addresses lead.
+// The web UI's files: which are served, with what security policy, and where other paths redirect.
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

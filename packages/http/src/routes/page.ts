@@ -1,5 +1,5 @@
-// The web page: files that packages/ui was built to. They are the same for everybody, so they need no token; what they
-// show comes from the API, which asks for one.
+// Serves the web UI's static files, built from packages/ui. They need no token, because they are the same for every
+// user. The data that the UI shows comes from the API, which checks tokens.
 
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join } from "node:path";
@@ -14,7 +14,7 @@ const TYPES: ReadonlyMap<string, string> = new Map([
   [".svg", "image/svg+xml"],
 ]);
 
-/** The build names these by what is in them. */
+/** Files in this directory have a content hash in their names, so browsers may cache them forever. */
 const ASSETS = "assets/";
 
 interface File {
@@ -28,7 +28,7 @@ export function pageRoutes(page: PageOptions | undefined): readonly Route[] {
   const handle = async (request: RouteRequest) => {
     reading ??= readFiles(page.folder);
     const files = await reading.catch((error: unknown) => {
-      // It may be built while the agent runs.
+      // Do not cache the failure: the UI may be in the middle of a rebuild.
       reading = undefined;
       throw error;
     });
@@ -73,12 +73,12 @@ function answer(request: RouteRequest, page: PageOptions, files: ReadonlyMap<str
   return { type: file.type, headers, body: file.payload };
 }
 
-/** What the page cannot learn from the API: that asks for a token, and knows nothing of who shows it. */
+/** Facts that the UI cannot get from the API, which requires a token and does not know the UI's settings. */
 function aboutAgent({ deps }: RouteRequest, { controls, label }: PageOptions): object {
   return { Region: deps.region, Version: deps.controls.version, Controls: controls ?? null, Label: label ?? null };
 }
 
-/** Other tools print Nomad's addresses, such as `/ui/jobs/web`: the page has the same ones behind a `#`. */
+/** Maps a Nomad UI path that other tools print, such as `/ui/jobs/web`, to this UI's route, `/ui/#/jobs/web`. */
 function insidePage({ params }: RouteRequest, name: string): string {
   const up = "../".repeat(name.split("/").length - 1) || "./";
   const path = name.split("/").map(encodeURIComponent).join("/");
@@ -87,8 +87,8 @@ function insidePage({ params }: RouteRequest, name: string): string {
 }
 
 /**
- * Scripts and styles are files of the page alone. The terminal's library writes its styles into the document, so that
- * page of its own allows them.
+ * The Content-Security-Policy. Scripts and styles must come from the UI's own files. Only terminal.html allows inline
+ * styles, because the terminal library injects them.
  */
 function policyOf(name: string, { controls }: PageOptions): string {
   return [

@@ -6,7 +6,7 @@ import { type AgentRoute, callerAccess } from "./access.ts";
 
 const MESSAGE = "JobsParseRequest";
 
-/** Done by this agent, whatever region the job is for. */
+/** The receiving agent parses the job itself, whichever region the job is for. */
 export const parseJobRoute: AgentRoute = {
   route: "PUT|POST /v1/jobs/parse",
   summary: "Parse a job file (HCL, or HCL's JSON syntax) into a JSON job",
@@ -25,7 +25,7 @@ export const parseJobRoute: AgentRoute = {
   },
 };
 
-/** Bytes of an answer that go out at once; other requests have their turn between two pieces. */
+/** Bytes per response chunk. Other requests are served between chunks. */
 const PIECE = 256 * 1024;
 
 function* piecesOf(bytes: Uint8Array): Generator<string, void> {

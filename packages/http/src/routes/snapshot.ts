@@ -10,7 +10,7 @@ import { dataOf } from "../reply/pieces.ts";
 import { json, type RouteRequest } from "../route.ts";
 import { type AgentRoute, callerAccess } from "./access.ts";
 
-/** Another server or region that is asked checks the token itself. */
+/** The token is checked here only for a local snapshot. A forwarded request is checked by the server that gets it. */
 export const snapshotRoutes: readonly AgentRoute[] = [
   {
     route: "GET /v1/operator/snapshot",
@@ -35,12 +35,12 @@ export const snapshotRoutes: readonly AgentRoute[] = [
   },
 ];
 
-/** Bytes that go to another server at once. */
+/** The chunk size for uploading a snapshot to another server. */
 const PIECE_BYTES = 512 * 1024;
 /** How long a server may take to replace its state, in nanoseconds. */
 const RESTORE_MAX = 300e9;
 
-/** The region's state as a file, behind its digest, which clients of Nomad check. */
+/** Sends a snapshot file with a `Digest` header, which Nomad's clients verify. */
 async function save(request: RouteRequest): Promise<HttpReply> {
   const Query = readOptions(request);
   request.mayBlock();
@@ -50,7 +50,7 @@ async function save(request: RouteRequest): Promise<HttpReply> {
   return { type: "application/x-steppe-snapshot", headers, body: file.createReadStream({ start: 0 }) };
 }
 
-/** Keeps all pieces on disk until they are read, in a file that has no name any more and so goes with its handle. */
+/** Hashes the stream while spooling it to an unlinked temporary file, which disappears when its handle is closed. */
 async function spooled(pieces: AsyncIterable<Uint8Array>): Promise<{ file: FileHandle; digest: string }> {
   const folder = await mkdtemp(join(tmpdir(), "steppe-snapshot-"));
   const file = await open(join(folder, "snapshot"), "wx+", 0o600);
@@ -72,7 +72,7 @@ async function* hashed(pieces: AsyncIterable<Uint8Array>, hash: Hash): AsyncGene
   }
 }
 
-/** Undefined where another region, or on an agent that is no server another server, is to be asked. */
+/** The local snapshot service. Undefined if the request is for another region, or this agent is not a server. */
 function own({ deps, params }: RouteRequest): SnapshotService | undefined {
   const { region = "" } = params;
   return region === "" || region === deps.region ? deps.snapshots?.() : undefined;
@@ -83,9 +83,9 @@ function saveElsewhere(request: RouteRequest, Query: QueryOptions): AsyncIterabl
   return dataOf(request.deps.services.serverCalls.open(message, request));
 }
 
-/** Sends the body piece by piece to one server of the region: the one that took the first piece. */
+/** Uploads the body in chunks, all to the server that accepted the first chunk. */
 async function restoreElsewhere(request: RouteRequest): Promise<Restored> {
-  // Each piece is held until the server has room for it, and the last one until the state is replaced.
+  // Sent as blocking queries: each chunk waits until the server has room, and the last until the state is replaced.
   const Query = { ...readOptions(request), MinQueryIndex: 1, MaxQueryTime: RESTORE_MAX };
   const { serverCalls } = request.deps.services;
   let [taken, Offset] = [{ Server: "", UploadID: "" }, 0];

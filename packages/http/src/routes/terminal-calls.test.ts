@@ -8,7 +8,7 @@ import { createWorld } from "../testing/world.ts";
 const EXEC = "/v1/client/allocation/00000000-0000-4000-8000-000000000001/exec?task=t&command=%5B%22x%22%5D";
 const OTHER = "https://page.example";
 
-/** Asks for a websocket as a browser does. Status and text of the answer; 101 where it was given. */
+/** Requests a websocket as a browser does. Resolves with the status and body; 101 means that it was upgraded. */
 async function ask(path: string, origin: string | undefined, options: HttpOptions = {}): Promise<[number, string]> {
   const { app } = createWorld(options);
   onTestFinished(() => app.close());

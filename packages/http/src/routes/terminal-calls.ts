@@ -1,4 +1,4 @@
-// Commands in tasks, over websockets that carry the API's JSON messages both ways.
+// Runs commands in tasks, over websockets that carry the API's JSON messages in both directions.
 
 import { randomUUID } from "node:crypto";
 import { parseBool, targetOf, textReply } from "@steppe/api";
@@ -9,10 +9,10 @@ import type { RegionServices } from "../deps.ts";
 import type { Route, RouteRequest } from "../route.ts";
 import { TerminalInput } from "./terminal-input.ts";
 
-/** The API's close codes are these and an HTTP status. */
+/** The websocket close code for an error is this base plus the HTTP status. */
 const CLOSE_BASE = 4000;
 
-/** What the node agent is asked for. */
+/** The call to send to the node agent. */
 export interface NodeRequest {
   readonly AllocID: string;
   readonly Method: "alloc.exec" | "alloc.action";
@@ -35,7 +35,7 @@ export function terminal(asked: TerminalRequest): Pick<Route, "handle" | "websoc
 async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteRequest): Promise<void> {
   const leaving = new AbortController();
   socket.once("close", () => leaving.abort());
-  // What is wrong with a connection ends it; its end is what matters here.
+  // A socket error ends the connection, so it is treated like a close.
   socket.on("error", () => leaving.abort());
   const { signal } = leaving;
   const call: Call = { signal, timeoutMs: asking.timeoutMs };
@@ -49,7 +49,7 @@ async function serve(socket: WebSocket, asked: TerminalRequest, asking: RouteReq
     if (signal.aborted || socket.readyState !== socket.OPEN) return;
     const status = error instanceof SteppeError ? (STATUS[error.code] ?? 500) : 500;
     if (!(error instanceof SteppeError)) asking.deps.logger.warn({ err: error }, "exec failed");
-    // The protocol allows 123 bytes of reason.
+    // The websocket protocol limits a close reason to 123 bytes.
     const reason = Buffer.from(error instanceof Error ? error.message : String(error)).subarray(0, 120);
     socket.close(CLOSE_BASE + status, reason);
   } finally {
@@ -79,7 +79,7 @@ async function pass(
     Local: false,
   };
   const frames = clientCalls.open(request, call)[Symbol.asyncIterator]();
-  // The node says when it has begun: input that comes before would find nobody.
+  // Wait for the node agent's first frame, which confirms the start. Earlier input would have no receiver.
   const first = await frames.next();
   passInput(input, { Query, CallID, NodeID: "", Local: false }, clientCalls, call).catch((error: unknown) => {
     if (!call.signal.aborted) asking.deps.logger.warn({ err: error }, "failed to forward exec input");
@@ -91,7 +91,7 @@ async function pass(
   }
 }
 
-/** In order: each piece waits for the one before it. Ends with the call. */
+/** Forwards input one message at a time, to preserve its order. Runs until the call is aborted. */
 async function passInput(
   input: TerminalInput,
   names: Omit<ClientInputRequest, "Data">,
@@ -103,7 +103,7 @@ async function passInput(
 
 const STATUS: Readonly<Partial<Record<string, number>>> = { invalid: 400, "not-found": 404, "permission-denied": 403 };
 
-/** The first message of a client that asked for a handshake. */
+/** Extracts the token from the first message of a client that set `ws_handshake`. */
 function tokenOf(message: Uint8Array): string {
   const value = readJson(Buffer.from(message).toString("utf8")) as
     | { version?: unknown; auth_token?: unknown }
@@ -122,7 +122,7 @@ export function readJson(text: string): unknown {
 
 function send(socket: WebSocket, data: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
-    // A piece may be part of a message only where it is larger than any the node sends.
+    // Each chunk is a whole message, because the node agent's messages are too small to be split in transit.
     socket.send(Buffer.from(data).toString("utf8"), (error) => (error ? reject(error) : resolve()));
   });
 }

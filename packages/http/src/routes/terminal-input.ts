@@ -3,11 +3,11 @@
 import { type Clock, timer } from "@steppe/model";
 import type { RawData, WebSocket } from "ws";
 
-/** Received from the client and not yet sent on. Beyond it, the socket is not read. */
+/** The most input to buffer before forwarding. Above this, the socket is paused. */
 const WAITING_BYTES_MAX = 2 ** 20;
-/** Sent on, and not yet acknowledged by the node agent. */
+/** The most input that may be forwarded but not yet acknowledged by the node agent. */
 const WINDOW_BYTES = 4 * 2 ** 20;
-/** A socket that is not read shows that its client has gone only when it is written to. */
+/** How often to ping a paused socket. Without reads, only a write reveals that the client has disconnected. */
 const PING_MS = 2_000;
 const ACKNOWLEDGEMENT = /^\{"read":(\d+)\}$/;
 
@@ -64,7 +64,7 @@ export class TerminalInput {
     return true;
   }
 
-  /** When the command has ended. The client's closing frame is behind the rest of its input. */
+  /** Drops further input once the command has ended. Keeps reading, in order to reach the client's close frame. */
   discard(): void {
     this.#socket.removeAllListeners("message");
     this.#waiting.length = 0;

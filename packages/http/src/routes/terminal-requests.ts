@@ -1,4 +1,4 @@
-// What a websocket may ask for: a command of the user's own in a task, or one that the job gives a name.
+// The websocket routes: `exec` runs any command in a task, and `action` runs a command that the job defines.
 
 import { type Params, parseBool } from "@steppe/api";
 import { type Call, own, quote, SteppeError } from "@steppe/model";
@@ -49,7 +49,7 @@ async function action({ id: job, params, deps }: RouteRequest, Query: QueryOptio
   if (params.allocID !== undefined && params.allocID !== "") {
     return { AllocID: params.allocID, Method: "alloc.action", Arguments };
   }
-  // Any will do where nobody says which.
+  // Without `allocID`, pick any allocation in which the task is running.
   const request = { ...JobAllocationsRequest.create(), Query, JobID: job };
   const { Allocations } = await deps.services.jobs.allocations(request, call);
   const running = Allocations.find(

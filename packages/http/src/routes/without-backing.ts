@@ -1,4 +1,4 @@
-// What there is nothing behind: answered as a Nomad that has none of it.
+// Routes for features that Steppe lacks. They respond like a Nomad cluster that does not use those features.
 import { type HttpReply, metaHeaders, readOptions } from "@steppe/api";
 import { SteppeError } from "@steppe/model";
 import { ANY, json, type RouteRequest } from "../route.ts";
@@ -51,9 +51,9 @@ function enterprise(route: string): AgentRoute {
   return refusing(route, "unserved", "Nomad Enterprise only endpoint");
 }
 
-/** An empty list, as fresh as any read. */
+/** Returns an empty list, with the same index headers as a real read. */
 async function nothing(request: RouteRequest): Promise<HttpReply> {
-  // Asks the region, so that an unknown one is told and the headers are true.
+  // Make a real read, so that an unknown region gives an error and the headers are accurate.
   const Query = { ...readOptions(request), Filter: "" };
   const { Meta } = await request.deps.services.namespaces.list({ Query }, request);
   return { headers: Meta === undefined ? {} : metaHeaders({ ...Meta, NextToken: "" }), body: "[]" };

@@ -13,7 +13,7 @@ type Answers = { [name in keyof RegionServices]?: Partial<RegionServices[name]> 
 
 export interface World {
   readonly app: FastifyInstance;
-  /** What was sent to services: region, `<service>.<method>`, request. */
+  /** The service calls made so far. `method` has the form `<service>.<method>`. */
   readonly calls: { region: string; method: string; request: unknown; call: Call }[];
   readonly logged: RecordingLogger["lines"];
   /** Requests that were reported for metrics, as `<method> <path> <status>`. */
@@ -22,18 +22,18 @@ export interface World {
 }
 
 export interface WorldOptions extends HttpOptions {
-  /** Services answer so in every region; what is not given fails as a bug would. */
+  /** Stubs for service methods, used in every region. Calling any other method throws an unexpected error. */
   readonly answers?: Answers;
-  /** Regions that exist beside the own one, `us`. */
+  /** The regions that exist besides the app's own region, `us`. */
   readonly others?: readonly string[];
   readonly members?: readonly Member[];
   readonly agent?: Partial<HttpDeps["agent"]>;
-  /** Job files are read so; none is expected when not given. */
+  /** A stub for the job file parser. The default throws. */
   readonly parseJob?: HttpDeps["parseJob"];
   readonly controls?: Partial<HttpDeps["controls"]>;
 }
 
-/** An app in region `us` over services that record what they are asked. */
+/** Creates an app in region `us`, backed by stub services that record their calls. */
 export function createWorld({
   answers = {},
   others = [],
@@ -76,7 +76,7 @@ function noJobFile(): never {
   throw new Error("no job file was expected");
 }
 
-/** Of a process that is neither server nor client. */
+/** The controls of an agent that is neither a server nor a client. */
 export const NO_CONTROLS: HttpDeps["controls"] = {
   debug: true,
   commandLine: "",
@@ -105,7 +105,7 @@ function recording(region: string, answers: Answers, calls: World["calls"]): Reg
   );
 }
 
-/** Of a leader's answer at index 14. */
+/** The query metadata of a response at index 14, with a known leader. */
 export const META = QueryMeta.create({ Index: 14, LastContact: 2_900_000, KnownLeader: true });
 
 export const META_HEADERS = {
