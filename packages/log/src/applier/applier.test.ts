@@ -45,13 +45,13 @@ function record(index: number, ...requestIds: string[]): LogRecord {
   return { index, payload: encodeEntry(index, commands) };
 }
 
-test("applier: reads after the machine's index", () => {
+test("the applier tails the log from the state machine's index", () => {
   const { applier, after } = world(new TallyMachine(41));
   applier.start();
   expect(after()).toBe(41);
 });
 
-test("applier: listeners hear each entry once, in order, before waiters go on", async () => {
+test("listeners get each entry once and in order, before waiters resume", async () => {
   const { applier, machine, deliver } = world();
   const heard: Applied<readonly string[]>[] = [];
   applier.onApplied((applied) => heard.push(applied));
@@ -67,7 +67,7 @@ test("applier: listeners hear each entry once, in order, before waiters go on", 
   expect(applier.appliedIndex).toBe(3);
 });
 
-test("applier: records that are still being written here, apply at once and are told when they are kept", async () => {
+test("records are applied while they are being written, and reported as durable afterwards", async () => {
   const { applier, deliverAhead } = world();
   const heard: string[] = [];
   applier.onApplied(({ index }) => heard.push(`applied ${index}`));
@@ -88,7 +88,7 @@ test("applier: records that are still being written here, apply at once and are 
   expect(applier.durableIndex).toBe(2);
 });
 
-test("applier: records cannot be kept here, stops and tells nobody of them", async () => {
+test("the applier stops if records cannot be stored, and never reports them as durable", async () => {
   const { applier, deliverAhead } = world();
   const durable: number[] = [];
   applier.onDurable(({ index }) => durable.push(index));
@@ -101,7 +101,7 @@ test("applier: records cannot be kept here, stops and tells nobody of them", asy
   expect(durable).toEqual([]);
 });
 
-test("applier: waiters for different indexes, each goes on at its own", async () => {
+test("each waiter resumes at its own index", async () => {
   const { applier, deliver } = world();
   applier.start();
   const reached: number[] = [];
@@ -115,7 +115,7 @@ test("applier: waiters for different indexes, each goes on at its own", async ()
   await applier.waitFor(3);
 });
 
-test("applier: a waiter gives up, rejects with the signal's reason", async () => {
+test("an aborted wait rejects with the signal's reason", async () => {
   const { applier, deliver } = world();
   applier.start();
   const stop = new AbortController();
@@ -127,7 +127,7 @@ test("applier: a waiter gives up, rejects with the signal's reason", async () =>
   await stays;
 });
 
-test("applier: an unknown kind of command, stops and says which", async () => {
+test("the applier stops at a command of an unknown kind, and names the command", async () => {
   const { applier, machine, deliver } = world();
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
@@ -148,7 +148,7 @@ test("applier: an unknown kind of command, stops and says which", async () => {
   expect(await new Promise<Error>((resolve) => applier.onFatal(resolve))).toBe(await fatal);
 });
 
-test("applier: a record that does not decode, stops", async () => {
+test("the applier stops at a record that does not decode", async () => {
   const { applier, deliver } = world();
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
@@ -156,7 +156,7 @@ test("applier: a record that does not decode, stops", async () => {
   expect((await fatal).message).toBe("cannot decode log entry 1");
 });
 
-test("applier: the log skips an index, stops", async () => {
+test("the applier stops if the log skips an index", async () => {
   const { applier, deliver } = world();
   const fatal = new Promise<Error>((resolve) => applier.onFatal(resolve));
   applier.start();
@@ -164,7 +164,7 @@ test("applier: the log skips an index, stops", async () => {
   expect((await fatal).message).toBe("gap in the log: received entry 3 after 1");
 });
 
-test("applier: the machine throws, stops with its error", async () => {
+test("the applier stops with the error that the state machine throws", async () => {
   const machine = new TallyMachine();
   machine.apply = () => {
     throw new Error("invariant broken");
@@ -176,7 +176,7 @@ test("applier: the machine throws, stops with its error", async () => {
   expect((await fatal).message).toBe("invariant broken");
 });
 
-test("applier: held by one after the other, applies nothing meanwhile, and what came before the second before it", async () => {
+test("nothing is applied during a hold, and holds and entries run in order of arrival", async () => {
   const { applier, machine, deliver } = world();
   applier.start();
   const seen: string[] = [];
@@ -205,7 +205,7 @@ test("applier: held by one after the other, applies nothing meanwhile, and what 
   expect(applier.appliedIndex).toBe(2);
 });
 
-test("applier: who holds it fails, goes on", async () => {
+test("the applier continues after the work of a hold fails", async () => {
   const { applier, deliver } = world();
   applier.start();
   await expect(applier.hold(() => Promise.reject(new Error("bad luck")))).rejects.toThrow("bad luck");
@@ -213,7 +213,7 @@ test("applier: who holds it fails, goes on", async () => {
   expect(applier.appliedIndex).toBe(1);
 });
 
-test("applier: a long catch-up, other work gets its turn between entries", async () => {
+test("a long catch-up yields to the event loop between entries", async () => {
   const machine = new TallyMachine();
   const clock = createStepClock();
   const apply = machine.apply.bind(machine);
@@ -238,7 +238,7 @@ test("applier: a long catch-up, other work gets its turn between entries", async
   expect(seen).toEqual([2, 4]);
 });
 
-test("applier: closed, rejects waiters, and the log's end is no failure", async () => {
+test("closing the applier rejects its waiters, and is not reported as a failure", async () => {
   const { applier } = world();
   let failed = false;
   applier.onFatal(() => {

@@ -15,7 +15,7 @@ function world() {
   return { questions, freshness: createFreshness(log, { barrier: async () => 100 }) };
 }
 
-test("freshness: callers that arrive while a question is under way share the next one, never that one", async () => {
+test("callers that arrive during a last-index request share the next request, never the current one", async () => {
   const { questions, freshness } = world();
   const first = freshness.lastIndex();
   const later = [freshness.lastIndex(), freshness.lastIndex(), freshness.lastIndex()];
@@ -34,7 +34,7 @@ test("freshness: callers that arrive while a question is under way share the nex
   expect(await last).toBe(9);
 });
 
-test("freshness: a question fails, its callers are told and the next ones ask again", async () => {
+test("a failed last-index request rejects its callers, and later callers send a new request", async () => {
   const { questions, freshness } = world();
   const first = freshness.lastIndex();
   const second = freshness.lastIndex();
@@ -45,14 +45,14 @@ test("freshness: a question fails, its callers are told and the next ones ask ag
   expect(await second).toBe(3);
 });
 
-test("freshness: whoever orders the log may not know all of it, an append tells", async () => {
+test("a barrier supplies the last index if the log's leader cannot", async () => {
   const { questions, freshness } = world();
   const asked = freshness.lastIndex();
   questions[0]?.resolve(undefined);
   expect(await asked).toBe(100);
 });
 
-test("freshness: a caller gives up, the others get the answer", async () => {
+test("one caller's abort does not affect other callers", async () => {
   const { questions, freshness } = world();
   const stop = new AbortController();
   const impatient = freshness.lastIndex(stop.signal);

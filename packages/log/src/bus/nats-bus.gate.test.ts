@@ -42,7 +42,7 @@ describeBusContract("NATS", async () => {
   };
 });
 
-test("NATS bus: another region on the same servers, hears nothing", async () => {
+test("NATS bus: a request does not reach another region on the same NATS servers", async () => {
   const connection = await connected();
   const [eu, us] = [
     createNatsBus(connection, "eu", { clock, logger }),
@@ -52,7 +52,7 @@ test("NATS bus: another region on the same servers, hears nothing", async () => 
   await expect(eu.request("s", new Uint8Array(1), DEADLINE_MS)).rejects.toThrow("no responders on s");
 });
 
-test("NATS bus: a subject that the asking process serves itself, is asked here, and of others once it serves no more", async () => {
+test("NATS bus: a request stays local while the caller serves the subject, and goes out afterwards", async () => {
   const [one, two] = [await connected(), await connected()];
   const [here, there] = [one, two].map((it) => createNatsBus(it, "home", { clock, logger }));
   const stop = new AbortController();
@@ -67,7 +67,7 @@ test("NATS bus: a subject that the asking process serves itself, is asked here, 
   expect(await ask()).toBe("there");
 });
 
-test("NATS bus: a request to a process that hangs, fails as soon as the asking one serves the subject", async () => {
+test("NATS bus: a request to a hung process fails as soon as the caller serves the subject itself", async () => {
   const [one, two] = [await connected(), await connected()];
   const [here, there] = [one, two].map((it) => createNatsBus(it, "moved", { clock, logger }));
   const ever = new AbortController().signal;

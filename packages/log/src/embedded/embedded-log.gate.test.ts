@@ -8,7 +8,7 @@ import { payload } from "../testing/log-contract.ts";
 import { openEmbeddedLog } from "./embedded-log.ts";
 
 describe("embedded log on a disk of 1 MiB", () => {
-  test("that fills up, refuses for certain and takes records again once there is room", async () => {
+  test("refuses appends while the disk is full, and accepts them once there is space", async () => {
     using disk = smallDisk(1024);
     const filler = join(disk.folder, "filler");
     await writeFile(filler, new Uint8Array(300_000));
@@ -29,7 +29,7 @@ describe("embedded log on a disk of 1 MiB", () => {
     await again.close();
   });
 
-  test("that is read-only, cannot be opened, and the error says so", async () => {
+  test("fails to open on a read-only disk, with its path in the error", async () => {
     using disk = smallDisk(1024);
     const path = join(disk.folder, "log.db");
     await (await openEmbeddedLog({ path, logger })).close();

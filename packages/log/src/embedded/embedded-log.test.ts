@@ -54,7 +54,7 @@ describeLogContract("embedded", async () => {
 });
 
 describe("embedded log", () => {
-  test("given out in pieces as a journal has them, while more is written; each where the one before was", async () => {
+  test("records are exported during appends, as chunks in the journal's format that reuse one buffer", async () => {
     const log = await openEmbeddedLog({ path: join(await temporaryFolder(), "log.db"), logger });
     onTestFinished(() => log.close());
     // Five records fit into one chunk.
@@ -80,7 +80,7 @@ describe("embedded log", () => {
     await expect(log.recordChunks(10, 30).next()).rejects.toBeInstanceOf(LogGapError);
   });
 
-  test("a snapshot of a file: kept as one that comes in pieces is, without a copy, while the one it was made of goes", async () => {
+  test("a snapshot file is saved as a hard link, and survives the deletion of the original", async () => {
     const folder = await temporaryFolder();
     const content = Buffer.alloc(3_000_000, "snapshot");
     const path = await snapshotFile(folder, 2, content);
@@ -99,7 +99,7 @@ describe("embedded log", () => {
     expect(await again.lastIndex()).toBe(3);
   });
 
-  test("snapshots of files and in pieces, one after the other: the newest is there, and no file of another", async () => {
+  test("only the newest snapshot is kept, whether it was saved from a file or from bytes", async () => {
     const folder = await temporaryFolder();
     const log = await openIn(folder);
     onTestFinished(() => log.close());
@@ -117,7 +117,7 @@ describe("embedded log", () => {
     expect(await snapshotsIn(folder)).toEqual([]);
   });
 
-  test.each(["before", "after"])("a snapshot that begins just %s a restore: the restored state stays", async (when) => {
+  test.each(["before", "after"])("a restore wins over a snapshot that begins just %s it", async (when) => {
     const folder = await temporaryFolder();
     const log = await openIn(folder);
     onTestFinished(() => log.close());
@@ -129,7 +129,7 @@ describe("embedded log", () => {
     expect(await snapshotsIn(folder)).toEqual([]);
   });
 
-  test("a snapshot's file that a crash left before it was the log's: removed when the log is opened", async () => {
+  test("a snapshot file that a crash left behind is removed when the log opens", async () => {
     const folder = await temporaryFolder();
     const before = await openIn(folder);
     await before.append(payload(1));
@@ -142,7 +142,7 @@ describe("embedded log", () => {
     expect(await log.loadSnapshot()).toEqual({ index: 1, data: payload(1) });
   });
 
-  test("a snapshot of a file that is damaged at its beginning, or of another index: refused, and the one before stays", async () => {
+  test("a snapshot file with a damaged header or the wrong index does not replace the previous snapshot", async () => {
     const folder = await temporaryFolder();
     const log = await openIn(folder);
     onTestFinished(() => log.close());
@@ -158,7 +158,7 @@ describe("embedded log", () => {
     expect(await log.append(payload(2))).toBe(2);
   });
 
-  test("a snapshot's file whose bytes rotted: not loaded, and the error names it", async () => {
+  test("loading a corrupted snapshot file fails with the file's name", async () => {
     const folder = await temporaryFolder();
     const log = await openIn(folder);
     onTestFinished(() => log.close());
@@ -172,7 +172,7 @@ describe("embedded log", () => {
     await expect(log.loadSnapshot()).rejects.toThrow("log.db.snapshot-1 cannot be read: the snapshot is damaged");
   });
 
-  test("a snapshot of a file, given up: the one before stays, and the log can be closed at once", async () => {
+  test("an aborted save keeps the previous snapshot, and the log can be closed at once", async () => {
     const folder = await temporaryFolder();
     const log = await openIn(folder);
     const before = new Uint8Array([1, 2, 3]);
@@ -190,7 +190,7 @@ describe("embedded log", () => {
     expect(await again.loadSnapshot()).toEqual({ index: 1, data: before });
   });
 
-  test("written by the version before, with its snapshot in rows: read, and from then on of this version", async () => {
+  test("a log of format 1 is read and upgraded to format 2, and format 3 is rejected", async () => {
     const folder = await temporaryFolder();
     const before = await openIn(folder);
     for (let i = 1; i <= 3; i++) await before.append(payload(i));
@@ -211,7 +211,7 @@ describe("embedded log", () => {
     await expect(openIn(folder)).rejects.toThrow("has format 3; this version reads 2");
   });
 
-  test("its process is killed, every acknowledged record is there", async () => {
+  test("every acknowledged record survives a kill of the process", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const writer = `
       import { openEmbeddedLog } from ${JSON.stringify(new URL("./embedded-log.ts", import.meta.url).href)};
@@ -242,7 +242,7 @@ describe("embedded log", () => {
     expect((await readAll(log, 0, acknowledged)).slice(0, acknowledged).map(numberOf)).toEqual(range(1, acknowledged));
   });
 
-  test("opened twice, the second is told that it is in use", async () => {
+  test("a second open fails because the log is in use", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const log = await openEmbeddedLog({ path, logger });
     onTestFinished(() => log.close());
@@ -250,18 +250,18 @@ describe("embedded log", () => {
     expect(await log.append(payload(1))).toBe(1);
   });
 
-  test("a file that is no database, is refused with its path", async () => {
+  test("a file that is not a database is rejected with its path", async () => {
     const path = join(await temporaryFolder(), "log.db");
     await writeFile(path, "not a database at all, ".repeat(100));
     await expect(openEmbeddedLog({ path, logger })).rejects.toThrow(`the log at ${path} is damaged`);
   });
 
-  test("a folder that is absent, is refused with its path", async () => {
+  test("opening in a missing directory fails with the path", async () => {
     const path = join(await temporaryFolder(), "absent", "log.db");
     await expect(openEmbeddedLog({ path, logger })).rejects.toThrow(`cannot open the log at ${path}`);
   });
 
-  test("a record whose bytes rotted, the tail stops and names it", async () => {
+  test("a tail stops at a corrupted record, and names its index", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const before = await openEmbeddedLog({ path, logger });
     for (let i = 1; i <= 9; i++) await before.append(payload(i));
@@ -276,7 +276,7 @@ describe("embedded log", () => {
     await expect(tail).rejects.toThrow(`the log at ${path} is damaged: entry 5 fails its checksum`);
   });
 
-  test("a smaller payload limit, is kept", async () => {
+  test("a configured payload limit is enforced", async () => {
     const log = await openEmbeddedLog({ path: join(await temporaryFolder(), "log.db"), logger, payloadMax: 100 });
     onTestFinished(() => log.close());
     await expect(log.append(new Uint8Array(101))).rejects.toThrow(
@@ -284,7 +284,7 @@ describe("embedded log", () => {
     );
   });
 
-  test("begun again behind a snapshot: older records are gone, indexes go on, a reader and a writer learn of it", async () => {
+  test("a restart from a snapshot drops older records, fails readers and writers, and sets the index", async () => {
     const path = join(await temporaryFolder(), "log.db");
     const log = await openEmbeddedLog({ path, logger });
     for (let i = 1; i <= 5; i++) await log.append(payload(i));
@@ -301,14 +301,14 @@ describe("embedded log", () => {
   });
 });
 
-test("an operator's copy of a snapshot beside the log, is left alone", async () => {
+test("an operator's copy of a snapshot beside the log is left alone", async () => {
   const folder = await temporaryFolder();
   for (const name of ["log.db.snapshot-7", "log.db.snapshot-7.bak"]) await writeFile(join(folder, name), "");
   await (await openIn(folder)).close();
   expect(await snapshotsIn(folder)).toEqual(["log.db.snapshot-7.bak"]);
 });
 
-test("a process that exits without closing the log, leaves one that opens", async () => {
+test("the log opens after a process has exited without closing it", async () => {
   const folder = await temporaryFolder();
   const script = `import(${JSON.stringify(join(import.meta.dirname, "embedded-log.ts"))})
     .then(({ openEmbeddedLog }) => openEmbeddedLog({ path: process.argv[1], logger: console }))
@@ -320,7 +320,7 @@ test("a process that exits without closing the log, leaves one that opens", asyn
   await log.close();
 });
 
-test("embedded store: asks SQLite to sync each write, through the drive's cache on macOS too", async () => {
+test("the embedded store has SQLite sync each write, with fullfsync for macOS", async () => {
   const exec = vi.spyOn(DatabaseSync.prototype, "exec");
   const store = new EmbeddedStore({ path: join(await temporaryFolder(), "log.db"), base: 0, mustExist: false });
   const db = exec.mock.contexts[0] as DatabaseSync;

@@ -90,7 +90,7 @@ function firstOfEach(log: { readonly records: readonly Parameters<typeof numberO
 }
 
 describe("JetStream log under faults (1 server)", () => {
-  test("append: the server is paused, the outcome is unknown; sent again, all copies have an index", async () => {
+  test("an append to a paused server has an unknown outcome, and a retry leaves no gap in the indexes", async () => {
     const { server, log } = await alone({ ackTimeoutMs: 300 });
     const tail = follow(log, 0);
     await appendSurely(log, 1);
@@ -107,7 +107,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(tail.records.map(({ index }) => index)).toEqual(range(1, tail.records.length));
   });
 
-  test("append: the server is down, it is refused at once and never comes up", async () => {
+  test("an append while the server is down is refused at once, and never stored", async () => {
     const { server, log } = await alone();
     await log.append(payload(1));
     await server.kill();
@@ -121,7 +121,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect((await readAll(log, 0, 2)).map(numberOf)).toEqual([1, 3]);
   });
 
-  test("append: NATS has no room for more, is refused and says why", async () => {
+  test("an append is refused with the reason when NATS's storage is full", async () => {
     const folder = await mkdtemp(join(tmpdir(), "steppe-nats-"));
     onTestFinished(() => rm(folder, { recursive: true }));
     await writeFile(join(folder, "small.conf"), "jetstream { max_file_store: 1MB }");
@@ -136,7 +136,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(await log.lastIndex()).toBeGreaterThan(0);
   });
 
-  test("append: not acknowledged, sent again and then refused, the outcome is unknown and the record is there", async () => {
+  test("a stored but unacknowledged append has an unknown outcome, even if its resend is refused", async () => {
     const { connection, log } = await alone({ resendMs: 1000 });
     const manager = await jetstreamManager(connection);
     await manager.streams.update("STEPPE_eu", { no_ack: true });
@@ -152,7 +152,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(numberOf((await readAll(log, 0, 1))[0] as LogRecord)).toBe(1);
   });
 
-  test("append: the server is killed while many are under way, each is acknowledged, unknown or refused", async () => {
+  test("after a kill amid many appends, acknowledged records are present and refused records are absent", async () => {
     const { server, log } = await alone();
     const appends = range(1, 200).map((n) => log.append(payload(n)));
     const results = Promise.allSettled(appends);
@@ -170,7 +170,7 @@ describe("JetStream log under faults (1 server)", () => {
     }
   });
 
-  test("tail: the server is killed and restarted meanwhile, nothing is missed or doubled", async () => {
+  test("a tail misses and repeats nothing across kills and restarts of the server", async () => {
     const { server, log } = await alone();
     const tail = follow(log, 0);
     for (let n = 1; n <= 60; n++) {
@@ -187,7 +187,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(firstOfEach(tail)).toEqual(range(1, 60));
   });
 
-  test("tail: its consumer is deleted behind its back while nothing is written, goes on with the next record", async () => {
+  test("an idle tail continues with the next record after its consumer is deleted", async () => {
     const { connection, log } = await alone();
     const delivery = new Promise<string>((resolve) => {
       connection.subscribe("_INBOX.*", { callback: (_, { reply }) => void (reply && resolve(reply)) });
@@ -206,7 +206,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(tail.records.map(numberOf)).toEqual([1, 2]);
   });
 
-  test("tail: the stream is deleted and made again, stops with a gap", async () => {
+  test("a tail stops with a gap error if the stream is deleted and recreated", async () => {
     const { connection, log } = await alone();
     for (let n = 1; n <= 3; n++) await log.append(payload(n));
     const tail = log.tail(3, () => undefined, new AbortController().signal);
@@ -220,7 +220,7 @@ describe("JetStream log under faults (1 server)", () => {
     await expect(log.append(payload(4))).rejects.toThrow("the log index went backwards");
   });
 
-  test("tail: a record in the middle is gone, stops with a gap that names it", async () => {
+  test("a tail stops with a gap error that names a deleted record", async () => {
     const { connection, log } = await alone();
     for (let n = 1; n <= 5; n++) await log.append(payload(n));
     const manager = await jetstreamManager(connection);
@@ -229,7 +229,7 @@ describe("JetStream log under faults (1 server)", () => {
     await expect(tail).rejects.toThrow("entries 3 to 3 are missing");
   });
 
-  test("silence: grows while the server is paused, and ends with it", async () => {
+  test("silenceMs grows while the server is paused, and returns to 0 when it resumes", async () => {
     const { server, log } = await alone();
     await server.pause();
     await until("silence is noticed", () => log.silenceMs() > 2000);
@@ -237,7 +237,7 @@ describe("JetStream log under faults (1 server)", () => {
     await until("in touch again", () => log.silenceMs() === 0);
   });
 
-  test("last index: the server is paused, is refused in bounded time", async () => {
+  test("lastIndex fails in bounded time while the server is paused", async () => {
     const { server, log } = await alone({ ackTimeoutMs: 500 });
     await server.pause();
     await expect(log.lastIndex()).rejects.toThrow("No cluster leader");
@@ -245,7 +245,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(await endOf(log)).toBe(0);
   });
 
-  test("open: by ten at once, all see one stream", async () => {
+  test("ten concurrent opens share one stream", async () => {
     const { connection } = await alone();
     const logs = await Promise.all(
       range(1, 10).map(() => openJetStreamLog({ connection, region: "ap", replicas: 1, ...PATIENT })),
@@ -255,14 +255,14 @@ describe("JetStream log under faults (1 server)", () => {
     expect(indexes.sort((a, b) => a - b)).toEqual(range(1, 10));
   });
 
-  test("open: the base of an existing stream holds, another one is not taken", async () => {
+  test("opening an existing stream keeps its base, and ignores another base", async () => {
     const { open } = await alone({ base: 500 });
     const again = await open({ base: 7 });
     onTestFinished(() => again.close());
     expect(await endOf(again)).toBe(500);
   });
 
-  test("open: a worker that waits for the servers' stream, says so", async () => {
+  test("a worker logs that it is waiting for the servers to create the stream", async () => {
     const { connection } = await alone();
     const warned = recordingLogger();
     const options = { connection, region: "late", replicas: 1, clock };
@@ -271,7 +271,7 @@ describe("JetStream log under faults (1 server)", () => {
     for (const log of [await openJetStreamLog({ ...options, logger }), await waiting]) await log.close();
   });
 
-  test("open: another number of replicas than configured, is left and warned of", async () => {
+  test("opening a stream with another replica count than configured only warns", async () => {
     const { open } = await alone();
     const warned = recordingLogger();
     const again = await open({ replicas: 3, logger: warned });
@@ -279,7 +279,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(warned.lines.find(({ level }) => level === "warn")?.fields).toMatchObject({ configured: 3, actual: 1 });
   });
 
-  test("open: a stream that is not ours, is refused", async () => {
+  test("opening a stream that is not a Steppe log fails", async () => {
     const { connection } = await alone();
     const manager = await jetstreamManager(connection);
     await manager.streams.add({ name: "STEPPE_us", subjects: ["steppe.us.log"], description: "orders" });
@@ -288,7 +288,7 @@ describe("JetStream log under faults (1 server)", () => {
     );
   });
 
-  test("snapshot: an older one saved late, does not replace the newer", async () => {
+  test("an older snapshot that is saved late does not replace a newer one", async () => {
     const { log, connection } = await alone();
     await log.saveSnapshot(20, payload(20));
     await log.saveSnapshot(10, payload(10));
@@ -298,7 +298,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(await snapshotBuckets(connection)).toEqual(["OBJ_STEPPE_eu-snapshot-0000000000000024"]);
   });
 
-  test("snapshot: a newer one that was not written to its end, the last whole one is loaded", async () => {
+  test("the last complete snapshot is loaded if a newer one is incomplete", async () => {
     const { log, connection } = await alone();
     await log.saveSnapshot(10, payload(10));
     await new Objm(connection).create("STEPPE_eu-snapshot-0000000000000020");
@@ -308,7 +308,7 @@ describe("JetStream log under faults (1 server)", () => {
     expect(await snapshotBuckets(connection)).toEqual(["OBJ_STEPPE_eu-snapshot-0000000000000030"]);
   });
 
-  test("snapshot: the same index saved by two at once, is one", async () => {
+  test("two concurrent saves of one index leave one snapshot", async () => {
     const { log, connection } = await alone();
     await Promise.all([log.saveSnapshot(10, payload(10)), log.saveSnapshot(10, payload(10))]);
     await log.saveSnapshot(10, payload(10));
@@ -351,7 +351,7 @@ async function allCurrent(log: RegionLog): Promise<void> {
 }
 
 describe("JetStream log under faults (3 servers)", () => {
-  test("last index: follows another process's appends without asking for the stream's state, and stores nothing", async () => {
+  test("lastIndex sees another process's appends without fetching the stream's state or writing", async () => {
     const { cluster, log } = await onThree({ holdsReadLeases: () => true });
     const other = await connectTo(cluster.urls);
     await until("the leader is believed", async () => {
@@ -371,7 +371,7 @@ describe("JetStream log under faults (3 servers)", () => {
     expect(await endOf(log)).toBe(last);
   });
 
-  test("append and tail: one server after another is killed, nothing is missed or doubled", async () => {
+  test("a tail misses and repeats nothing while the servers are killed in turn", async () => {
     const { cluster, log } = await onThree();
 
     const tail = follow(log, 0);
@@ -391,7 +391,7 @@ describe("JetStream log under faults (3 servers)", () => {
     expect(firstOfEach(tail)).toEqual(range(1, n));
   });
 
-  test("append: the stream's leader hangs, what was sent to it goes to the next one without being asked for", async () => {
+  test("an append to a hung leader is resent to the next leader automatically", async () => {
     const cluster = await startNatsCluster(3);
     onTestFinished(() => cluster[Symbol.asyncDispose]());
     const opening = await connectTo(cluster.urls);
@@ -412,7 +412,7 @@ describe("JetStream log under faults (3 servers)", () => {
     expect(log.silenceMs()).toBe(0);
   });
 
-  test("append: two of three are down, no append is acknowledged; all are back, it goes on", async () => {
+  test("appends fail while two of three servers are down, and resume when they return", async () => {
     const { cluster, log } = await onThree();
     await appendSurely(log, 1);
 
@@ -435,9 +435,9 @@ describe("JetStream log under faults (3 servers)", () => {
   });
 });
 
-describe("JetStream log whose copies differ (3 servers)", () => {
+describe("JetStream log with diverged replicas (3 servers)", () => {
   // Covers a bug in nats-server before 2.10.23 (its pull request 5957).
-  test("tail: the killed leader's node keeps what nobody acknowledged, every reader gets what was acknowledged", async () => {
+  test("readers get the acknowledged records after a killed leader returns with unacknowledged records", async () => {
     const { cluster, log } = await onThree();
     const before = follow(log, 0);
     for (let n = 1; n <= 20; n++) await appendSurely(log, n);
@@ -499,7 +499,7 @@ describe("NATS connection", () => {
     return { some, at };
   }
 
-  test("told to leave a server, goes to each of the others before it comes back", async () => {
+  test("reconnects to every other server before it returns to the first", async () => {
     const { some, at } = await apart(3);
     const connection = await connectTo(some.map(({ url }) => url));
     onTestFinished(() => connection.close());
@@ -515,7 +515,7 @@ describe("NATS connection", () => {
     expect(visited.slice(3)).toEqual(visited.slice(0, 3));
   });
 
-  test("a server that is down at first is gone to once it is the only one", async () => {
+  test("fails over to a server that was down at the start", async () => {
     const { some, at } = await apart(2);
     const [first, second] = some as [NatsServer, NatsServer];
     await first.stop();
@@ -526,14 +526,14 @@ describe("NATS connection", () => {
     await at(connection, (port) => port === first.port);
   });
 
-  test("nobody listens, rejects and names the address", async () => {
+  test("fails with the address if no server listens", async () => {
     const server = await startNats();
     await server[Symbol.asyncDispose]();
     const connection = connectNats({ servers: [server.url], name: "test", logger, connectTimeoutMs: 500 });
     await expect(connection).rejects.toThrow(`cannot reach NATS at ${server.url}`);
   });
 
-  test("the password is wrong, rejects at once", async () => {
+  test("fails at once on a wrong password", async () => {
     const server = await startNats({ args: ["--user", "steppe", "--pass", "right"] });
     onTestFinished(() => server[Symbol.asyncDispose]());
     const wrong = connectNats({ servers: [server.url], user: "steppe", pass: "wrong", name: "test", logger });
@@ -542,7 +542,7 @@ describe("NATS connection", () => {
     await right.close();
   });
 
-  test("the password is wrong on nodes that advertise each other, rejects instead of trying for ever", async () => {
+  test("fails on a wrong password instead of cycling through the advertised nodes for ever", async () => {
     const ports = [await freePort(), await freePort(), await freePort()];
     const routes = ports.map((port) => `nats://127.0.0.1:${port}`);
     const args = ["--user", "steppe", "--pass", "right"];
@@ -557,7 +557,7 @@ describe("NATS connection", () => {
     await expect(connectNats({ ...options, pass: "wrong" })).rejects.toThrow(/cannot reach NATS at .*Authorization/i);
   });
 
-  test("the password is refused for a while after it has worked, keeps trying", async () => {
+  test("keeps retrying while a password that has worked is refused", async () => {
     const folder = await mkdtemp(join(tmpdir(), "steppe-password-"));
     onTestFinished(() => rm(folder, { recursive: true }));
     const file = join(folder, "nats.conf");

@@ -56,8 +56,8 @@ async function connect(
   }
 }
 
-describe("NATS that knows its region's certificates", () => {
-  it.each(["server.eu.steppe", "worker.eu.steppe"])("lets %s in", async (name) => {
+describe("NATS that requires its region's client certificates", () => {
+  it.each(["server.eu.steppe", "worker.eu.steppe"])("accepts %s", async (name) => {
     expect(await connect(await certificate(name))).toBe("connected");
   });
 
@@ -68,7 +68,7 @@ describe("NATS that knows its region's certificates", () => {
     },
   );
 
-  it("refuses a certificate of another authority, and none", async () => {
+  it("refuses a certificate of another authority, and a client without a certificate", async () => {
     const foreign = await createAuthority("authority", 1);
 
     expect(await connect(await certificate("server.eu.steppe", foreign), 500)).toMatch("cannot reach NATS");

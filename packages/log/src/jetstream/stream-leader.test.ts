@@ -10,23 +10,23 @@ function answer(silentMs: readonly number[], leads = true): ReplicationStatus {
   return { replicas: members.length, members };
 }
 
-describe("an answer about the stream", () => {
+describe("majorityHeardMs", () => {
   test.each<[string, ReplicationStatus, number | undefined]>([
-    ["one copy", answer([]), 0],
-    ["all heard", answer([100, 900]), 100],
+    ["one replica", answer([]), 0],
+    ["all followers in contact", answer([100, 900]), 100],
     ["one of two followers gone", answer([8000, 900]), 900],
     ["both followers silent since a cut", answer([3100, 3200]), undefined],
     ["followers never heard from", answer([0, 0]), undefined],
     ["nobody leads", answer([100, 900], false), undefined],
     ["five members, two followers gone", answer([50, 9000, 70, 9000]), 70],
     ["five members, three followers gone", answer([50, 9000, 9000, 9000]), undefined],
-  ])("%s: heard from a majority %s", (_, status, heardMs) => {
+  ])("gives the time since contact with a majority: %s (%s)", (_, status, heardMs) => {
     expect(majorityHeardMs(status)).toBe(heardMs);
   });
 });
 
-describe("where the log ends", () => {
-  test("a leader is believed until its most silent follower could stand for election, or another leads", () => {
+describe("trust in the stream leader's last index", () => {
+  test("a leader is trusted until its longest-silent follower could start an election, or the leader changes", () => {
     const leader = new StreamLeader(() => true);
     expect(leader.isTrusted(0)).toBe(false);
     leader.trust(answer([100, 900]), 10_000);
@@ -35,7 +35,7 @@ describe("where the log ends", () => {
     expect(leader.isTrusted(10_001)).toBe(false);
   });
 
-  test("told by a leader only after it took a record, and while it hears from all followers", () => {
+  test("a leader knows the last index only after storing a record, and while all followers are in contact", () => {
     const leader = new StreamLeader(() => true);
     expect(leader.answered(answer([100, 900]))).toBe(false);
     expect(leader.knowsEnd(answer([100, 900]))).toBe(false);
@@ -44,7 +44,7 @@ describe("where the log ends", () => {
     expect(leader.knowsEnd(answer([100, 4000]))).toBe(false);
   });
 
-  test("told and believed only under the read leases of all replicas", () => {
+  test("a leader is trusted only under the read leases of all replicas", () => {
     let granted = ["a", "b", "c"];
     const leader = new StreamLeader((nodes) => nodes.every((node) => granted.includes(node)));
     const status = answer([100, 900]);
@@ -56,7 +56,7 @@ describe("where the log ends", () => {
     expect([leader.knowsEnd(status), leader.isTrusted(1)]).toEqual([false, false]);
   });
 
-  test("a record sent before another leader was elected says nothing of that one", () => {
+  test("a record that was sent before an election does not vouch for the new leader", () => {
     const leader = new StreamLeader(() => true);
     leader.answered(answer([100, 900]));
     const { term } = leader;
@@ -66,14 +66,14 @@ describe("where the log ends", () => {
     expect(leader.knowsEnd(answer([100, 900]))).toBe(false);
   });
 
-  test("a stream of one copy has nobody else to ask", () => {
+  test("the leader of a stream with one replica is trusted without read leases", () => {
     const leader = new StreamLeader();
     leader.answered(answer([]));
     leader.trust(answer([]), 0);
     expect([leader.isWorthAsking(), leader.knowsEnd(answer([])), leader.isTrusted(1)]).toEqual([true, true, true]);
   });
 
-  test("never told by the leader of an outside NATS with several members, which is then not asked", () => {
+  test("the leader of an outside NATS with several replicas is neither trusted nor queried", () => {
     const leader = new StreamLeader();
     const status = answer([100, 900]);
     leader.answered(status);

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { LOG, open, readAll, records, textOf } from "../testing/journals.ts";
 
 describe("journal on a disk of 64 KiB", () => {
-  test("that fills up, keeps what was durable; repaired, it goes on once there is room", async () => {
+  test("keeps its durable records on a full disk, and continues after a repair once there is space", async () => {
     using disk = smallDisk(64);
     writeFileSync(join(disk.folder, "filler"), Buffer.alloc(30_000));
     const folder = join(disk.folder, "journal");
@@ -30,7 +30,7 @@ describe("journal on a disk of 64 KiB", () => {
     expect(textOf(await readAll(await open(folder)))).toEqual(textOf(records(1, written + 2, 1000)));
   });
 
-  test("that turns read-only, says so and keeps what was durable", async () => {
+  test("reports a read-only disk, and keeps its durable records", async () => {
     using disk = smallDisk(64);
     const folder = join(disk.folder, "journal");
     const journal = await open(folder);

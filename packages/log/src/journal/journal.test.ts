@@ -24,7 +24,7 @@ function temporaryFolder(): string {
 }
 
 describe("journal", () => {
-  test("opened again, has what was appended and goes on", async () => {
+  test("a reopened journal has all its records, and accepts more", async () => {
     const folder = temporaryFolder();
     const before = await open(folder, 200);
     await before.restart(LOG, 0);
@@ -38,7 +38,7 @@ describe("journal", () => {
     await journal.close();
   });
 
-  test("cut behind a snapshot, keeps what is behind it", async () => {
+  test("dropping records through an index keeps all later records", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder, 200);
     await journal.restart(LOG, 0);
@@ -50,7 +50,7 @@ describe("journal", () => {
     expect(textOf(await readAll(await open(folder)))).toEqual(textOf(records(journal.first, 40)));
   });
 
-  test("begun again for another log, holds nothing of the first; its files stay where asked", async () => {
+  test("a restart for another log empties the journal, and can keep the old files as orphans", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder);
     await journal.restart(LOG, 0);
@@ -80,14 +80,14 @@ describe("journal", () => {
     }
   });
 
-  test("records that do not follow, are refused", async () => {
+  test("a record with a non-consecutive index is rejected", async () => {
     const journal = await open(temporaryFolder());
     await journal.restart(LOG, 5);
     await expect(journal.append(records(5, 5))).rejects.toThrow("entry 5 does not follow 5");
     await expect(journal.append(records(7, 7))).rejects.toThrow("entry 7 does not follow 5");
   });
 
-  test("read at any record, also of a size beyond what is read at a time, begins with that one and goes to the last", async () => {
+  test("a read can start at any record, including records that are larger than one read", async () => {
     const folder = temporaryFolder();
     const written = await open(folder, 4 << 20);
     await written.restart(LOG, 0);
@@ -106,7 +106,7 @@ describe("journal", () => {
     }
   });
 
-  test("a crash tears it at any byte: what was whole is there, and it takes records again", async () => {
+  test("a journal that is torn at any byte keeps its complete records, and accepts more", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder);
     await journal.restart(LOG, 0);
@@ -142,7 +142,7 @@ describe("journal", () => {
     }
   });
 
-  test("bytes rotted in the middle, what is before them is kept and later segments are set aside", async () => {
+  test("corruption in the middle keeps the earlier records, and moves later segments aside", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder, 200);
     await journal.restart(LOG, 0);
@@ -160,8 +160,8 @@ describe("journal", () => {
   });
 });
 
-describe("journal in a folder whose permissions are gone", () => {
-  test("goes on in its segment, says so where it needs the next; repaired, it goes on once it may", async () => {
+describe("journal in a directory without write permission", () => {
+  test("fails when it needs a new segment, and continues after a repair once it has permission", async () => {
     const folder = temporaryFolder();
     const journal = await open(folder, 200);
     await journal.restart(LOG, 0);

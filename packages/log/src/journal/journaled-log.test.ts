@@ -87,7 +87,7 @@ async function world() {
   };
 }
 
-test("journaled log: a record is handed on while it is written, and told to be kept when it is synced", async () => {
+test("a record is delivered while it is being written, and reported as durable once it is synced", async () => {
   const { journal, heard, deliver } = await world();
   const done = deliver(1, 2);
   await settle();
@@ -98,7 +98,7 @@ test("journaled log: a record is handed on while it is written, and told to be k
   expect(heard).toEqual(["handed on 1,2", "kept 1,2"]);
 });
 
-test("journaled log: the disk is full, what was handed on is kept once there is room", async () => {
+test("a record that is delivered while the disk is full becomes durable once there is space", async () => {
   const { clock, journal, heard, deliver } = await world();
   const done = deliver(1);
   await settle();
@@ -112,7 +112,7 @@ test("journaled log: the disk is full, what was handed on is kept once there is 
   expect(heard).toEqual(["handed on 1", "kept 1"]);
 });
 
-test("journaled log: who takes the records fails, it ends when the write is over", async () => {
+test("if the consumer fails, the tail ends only after the journal's write has finished", async () => {
   const { journal, deliver, ended, failWith } = await world();
   failWith(new Error("does not decode"));
   let isOver = false;
@@ -128,7 +128,7 @@ test("journaled log: who takes the records fails, it ends when the write is over
   await end;
 });
 
-test("journaled log: stopped while the disk is full, ends and says of nothing that it is kept", async () => {
+test("a tail that is stopped while the disk is full reports no record as durable", async () => {
   const { journal, heard, deliver, stop } = await world();
   const done = deliver(1);
   await settle();

@@ -33,19 +33,19 @@ async function world() {
   return { folder, journal, read };
 }
 
-describe("reading a journal beside its server", () => {
+describe("reading the journal of a running server", () => {
   test.each([
     [1, 40],
     [17, 17],
     [39, 40],
     [12, 31],
-  ])("%i to %i", async (from, to) => {
+  ])("returns the records %i to %i", async (from, to) => {
     const { read, folder } = await world();
     expect(readdirSync(folder).length).toBeGreaterThan(3);
     expect(textOf(await read(from, to))).toEqual(textOf(records(from, to)));
   });
 
-  test("what is torn behind the part, or added, does not matter", async () => {
+  test("ignores a torn record after the requested range", async () => {
     const { read, folder, journal } = await world();
     const newest = join(folder, readdirSync(folder).sort().at(-1) as string);
     writeFileSync(newest, Buffer.concat([readFileSync(newest), encodeRecord(record(41)).subarray(0, 9)]));
@@ -57,13 +57,13 @@ describe("reading a journal beside its server", () => {
     ["is not there yet", 41, 41, LOG, "entry 41 is missing"],
     ["was dropped", 1, 40, LOG, "entry 1 is missing"],
     ["is of another log", 30, 40, { epoch: 1, id: "", base: 0 }, "a different log"],
-  ])("a record that %s", async (_, from, to, log, message) => {
+  ])("fails for a record that %s", async (_, from, to, log, message) => {
     const { read, journal } = await world();
     await journal.dropThrough(20);
     await expect(read(from, to, log)).rejects.toThrow(message);
   });
 
-  test("a rotten byte: the record is missing", async () => {
+  test("reports a corrupted record as missing", async () => {
     const { read, folder } = await world();
     const newest = join(folder, readdirSync(folder).sort().at(-1) as string);
     const bytes = readFileSync(newest);
@@ -73,7 +73,7 @@ describe("reading a journal beside its server", () => {
   });
 });
 
-describe("records in pieces", () => {
+describe("decoding records from chunks", () => {
   const bytes = Buffer.concat(records(5, 30).map(encodeRecord));
 
   async function* inChunks(of: Uint8Array, size: number) {
@@ -86,11 +86,11 @@ describe("records in pieces", () => {
     return found;
   }
 
-  test.each([1, 3, 16, 100, 10_000])("of %i bytes", async (size) => {
+  test.each([1, 3, 16, 100, 10_000])("returns all records from chunks of %i bytes", async (size) => {
     expect(textOf(await all(inChunks(bytes, size)))).toEqual(textOf(records(5, 30)));
   });
 
-  test("cut at any byte: those that are whole", async () => {
+  test("returns only complete records from input that is truncated at any byte", async () => {
     for (let length = 0; length < bytes.length; length++) {
       const found = await all(inChunks(bytes.subarray(0, length), 50));
       expect(textOf(found)).toEqual(textOf(records(5, 30).slice(0, found.length)));
@@ -98,7 +98,7 @@ describe("records in pieces", () => {
     }
   });
 
-  test("one that is whole and wrong ends them, whatever follows", async () => {
+  test("stops at a corrupted record, even if valid records follow", async () => {
     const wrong = Buffer.from(bytes);
     wrong[encodeRecord(record(5)).length + 8] = 1;
     expect(textOf(await all(inChunks(wrong, 50)))).toEqual(textOf([record(5)]));

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { mayPurge } from "./truncate.ts";
 
-test("truncation: a replicated stream is purged only where a replay does not purge more", () => {
+test("a replicated stream may be purged only on nats-server 2.10 or later", () => {
   expect(mayPurge(1, "2.9.10")).toBe(true);
   expect(mayPurge(3, "2.9.10")).toBe(false);
   expect(mayPurge(3, "2.9.25")).toBe(false);

@@ -48,7 +48,7 @@ test.each([
   { name: "writes of one variable", some: variableWrites("a"), others: variableWrites("a"), share: false },
   { name: "writes of two variables", some: variableWrites("a"), others: variableWrites("b"), share: true },
   { name: "a job's write and a variable's", some: jobWrites("a"), others: variableWrites("a"), share: true },
-])("$name: share an entry, in either order: $share", ({ some, others, share }) => {
+])("whether $name may share an entry, in either order, is $share", ({ some, others, share }) => {
   const between: Kind = { $case: "Barrier", value: {} };
   for (const one of some) {
     for (const other of others) {

@@ -14,7 +14,7 @@ function waiters(deadlines: readonly number[]) {
   return { clock, left, late, alarm };
 }
 
-test("deadline alarm: deadlines in any order, each is let go in its time", async () => {
+test("deadlines that are added in any order each expire on time", async () => {
   const { clock, late } = waiters([300, 100, 200]);
   await clock.advance(1000);
   expect(late).toEqual([
@@ -24,14 +24,14 @@ test("deadline alarm: deadlines in any order, each is let go in its time", async
   ]);
 });
 
-test("deadline alarm: the earliest was answered in time, the next one is not missed", async () => {
+test("the next deadline expires on time after the earliest was removed", async () => {
   const { clock, left, late } = waiters([100, 200]);
   left.delete(100);
   await clock.advance(1000);
   expect(late).toEqual([[200, 200]]);
 });
 
-test("deadline alarm: a deadline two months ahead, is looked at again and again and kept", async () => {
+test("a deadline two months ahead expires on time", async () => {
   const twoMonths = 60 * 24 * 3_600_000;
   const { clock, late } = waiters([twoMonths]);
   await clock.advance(twoMonths - 1);
@@ -40,14 +40,14 @@ test("deadline alarm: a deadline two months ahead, is looked at again and again 
   expect(late).toEqual([[twoMonths, twoMonths]]);
 });
 
-test("deadline alarm: stopped, lets nobody go", async () => {
+test("a stopped alarm expires no deadline", async () => {
   const { clock, late, alarm } = waiters([100]);
   alarm.stop();
   await clock.advance(1000);
   expect(late).toEqual([]);
 });
 
-test("deadline alarm: the clock runs slower than timers, it is looked at a few times and then let go", async () => {
+test("a deadline expires after a few checks if the clock runs slower than the timers", async () => {
   const timers = createStepClock();
   const clock = {
     monotonicMs: () => timers.monotonicMs() * 0.4,

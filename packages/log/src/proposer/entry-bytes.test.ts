@@ -10,7 +10,7 @@ const command = fc.record({
   Message: fc.string({ maxLength: 300 }),
 });
 
-test("entry bytes: any time and commands, are what Entry.encode gives", () => {
+test("encodeEntry gives the same bytes as Entry.encode for any time and commands", () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 53 - 1 }), fc.array(command, { maxLength: 20 }), (time, drawn) => {
       const commands = drawn.map(({ RequestID, IDSeed, Message }) =>
@@ -34,7 +34,7 @@ test("entry bytes: any time and commands, are what Entry.encode gives", () => {
   );
 });
 
-test("entry bytes: commands whose length takes one, two, three and four bytes, decode again", () => {
+test("commands with length prefixes of one to four bytes round-trip", () => {
   const lengths = [10, 127, 128, 16_383, 16_384, 3_000_000];
   const parts = lengths.map((length) =>
     encodeCommand("x".repeat(length), new Uint8Array(16), { $case: "Barrier", value: { Keys: undefined } }),

@@ -65,7 +65,7 @@ function failure(code: SteppeError["code"]) {
 }
 
 describe("proposer", () => {
-  test("propose: the command is stamped, and answered when it is applied here", async () => {
+  test("a command is stamped, and resolves when it is applied locally", async () => {
     const { log, proposer, clock } = world();
     const outcome = proposer.propose(kind("x"), { requestId: "mine" });
     await settle();
@@ -78,7 +78,7 @@ describe("proposer", () => {
     expect((await outcome).Index).toBe(1);
   });
 
-  test("propose: stored but not applied here, is not answered yet", async () => {
+  test("a stored command does not resolve until it is applied locally", async () => {
     const { log, proposer } = world();
     let answered = false;
     const outcome = proposer.propose(kind()).then(() => {
@@ -92,7 +92,7 @@ describe("proposer", () => {
     await outcome;
   });
 
-  test("propose: the state machine refuses, the refusal is the outcome", async () => {
+  test("the state machine's refusal is returned as the outcome", async () => {
     const { log, proposer, machine } = world();
     const refused = Outcome.create({ Refusal: { Code: "refused", Message: "no" } });
     machine.apply = (index, entry) => {
@@ -105,7 +105,7 @@ describe("proposer", () => {
     expect((await outcome).Refusal?.Message).toBe("no");
   });
 
-  test("group commit: what is proposed in one turn is one entry, what comes while two are under way is the next", async () => {
+  test("commands of one turn share an entry, as do those that arrive while two entries are in flight", async () => {
     const { log, proposer } = world();
     const outcomes = [proposer.propose(kind()), proposer.propose(kind())];
     await settle();
@@ -123,7 +123,7 @@ describe("proposer", () => {
     expect(indexes).toEqual([1, 1, 2, 3, 3]);
   });
 
-  test("second entry: goes behind the first once half as many commands are there", async () => {
+  test("a second entry is sent once it has half as many commands as the entry in flight", async () => {
     const { log, proposer } = world();
     for (let i = 0; i < 5; i++) void proposer.propose(kind());
     await settle();
@@ -135,7 +135,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[1])).toEqual(["r6", "r7", "r8"]);
   });
 
-  test("crowd: the next entry waits until all of it have written again", async () => {
+  test("after a burst, the next entry waits until all the burst's callers have written again", async () => {
     const { log, proposer } = world();
     const answered = Array.from({ length: 8 }, () => proposer.propose(kind()));
     await settle();
@@ -149,7 +149,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[1]).length).toBe(8);
   });
 
-  test("crowd: does not come back, a write waits 10 ms from its answers", async () => {
+  test("after a burst whose callers do not write again, a write waits 10 ms", async () => {
     const { log, clock, proposer } = world();
     for (let i = 0; i < 8; i++) void proposer.propose(kind());
     await settle();
@@ -163,7 +163,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[1])).toEqual(["r9"]);
   });
 
-  test("crowd: plans are none, the next write goes at once", async () => {
+  test("plans do not count as a burst, so the next write is sent at once", async () => {
     const { log, proposer } = world();
     const plans = Array.from({ length: 8 }, () => proposer.propose({ $case: "ApplyPlan", value: Plan.create() }));
     await settle();
@@ -174,7 +174,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[1])).toEqual(["r9"]);
   });
 
-  test("second entry: none behind a slow one", async () => {
+  test("no second entry is sent while the first is slow", async () => {
     const { log, clock, proposer } = world();
     void proposer.propose(kind());
     await settle();
@@ -187,7 +187,7 @@ describe("proposer", () => {
     expect(log.appends.length).toBe(2);
   });
 
-  test("second entry: none while the first is sent again", async () => {
+  test("no second entry is sent while the first is being resent", async () => {
     const { log, clock, proposer } = world();
     void proposer.propose(kind());
     await settle();
@@ -201,7 +201,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[2])).toEqual(["r2"]);
   });
 
-  test("second entry: is stored while the first is not, both are answered", async () => {
+  test("both callers get their outcomes if the second entry is stored before the first", async () => {
     const { log, clock, proposer, machine } = world();
     const first = proposer.propose(kind("1"), { requestId: "1" });
     await settle();
@@ -216,7 +216,7 @@ describe("proposer", () => {
     expect(machine.counted).toEqual(["2", "1"]);
   });
 
-  test("group commit: two that set the same job, are in two entries, so that each version has an index of its own", async () => {
+  test("two writes of one job go into separate entries, so that each version has its own index", async () => {
     const { log, proposer } = world();
     const register = (id: string): Parameters<typeof proposer.propose>[0] => ({
       $case: "RegisterJob",
@@ -231,7 +231,7 @@ describe("proposer", () => {
     expect((await Promise.all(outcomes)).map(({ Index }) => Index)).toEqual([1, 1, 2, 2]);
   });
 
-  test("group commit: entries stay within the payload limit and the count limit", async () => {
+  test("entries stay within the limits on payload size and command count", async () => {
     const { log, proposer } = world({ commandsMax: 5 });
     log.payloadMax = 3000;
     for (let i = 0; i < 4; i++) proposer.propose(kind("x".repeat(1000))).catch(() => undefined);
@@ -244,14 +244,14 @@ describe("proposer", () => {
     for (const { payload } of log.appends) expect(payload.length).toBeLessThanOrEqual(3000);
   });
 
-  test("deferrable: goes at once while the log is quiet", async () => {
+  test("a deferrable write is sent at once while the log is idle", async () => {
     const { log, proposer } = world();
     void proposer.propose(report("a"));
     await settle();
     expect(log.appends.map(reports)).toEqual([["a"]]);
   });
 
-  test("deferrable: shortly after another entry, waits for the next one and goes with it", async () => {
+  test("a deferrable write shortly after an entry waits to share the next entry", async () => {
     const { log, clock, proposer } = world();
     void proposer.propose(kind());
     await settle();
@@ -267,7 +267,7 @@ describe("proposer", () => {
     expect(requestIds(log.appends[1])).toContain("wanted");
   });
 
-  test("deferrable: nothing comes to go with, goes alone 50 ms after the last entry", async () => {
+  test("a deferrable write is sent alone 50 ms after the last entry if no other write arrives", async () => {
     const { log, clock, proposer } = world();
     void proposer.propose(kind());
     await settle();
@@ -282,7 +282,7 @@ describe("proposer", () => {
     await outcome;
   });
 
-  test("deferrable: much of it does not wait", async () => {
+  test("deferrable writes are sent at once when they exceed gatherBytes", async () => {
     const { log, proposer } = world({ gatherBytes: 1000 });
     void proposer.propose(kind());
     await settle();
@@ -293,7 +293,7 @@ describe("proposer", () => {
     expect(reports(log.appends[1])).toEqual(reported);
   });
 
-  test("deferrable: the log refuses, it is tried again as anything else", async () => {
+  test("a deferrable write is retried if the log refuses it", async () => {
     const { log, clock, proposer } = world();
     const outcome = proposer.propose(report("a"));
     await settle();
@@ -303,7 +303,7 @@ describe("proposer", () => {
     await outcome;
   });
 
-  test("close: called twice while somebody waits, both calls end with the answer", async () => {
+  test("two calls of close both resolve once the pending write has its outcome", async () => {
     const { log, proposer } = world();
     const outcome = proposer.propose(kind());
     await settle();
@@ -312,7 +312,7 @@ describe("proposer", () => {
     await Promise.all([outcome, closed]);
   });
 
-  test("deferrable: the proposer closes, it goes before", async () => {
+  test("a deferrable write is flushed before the proposer closes", async () => {
     const { log, clock, proposer } = world();
     void proposer.propose(kind());
     await settle();
@@ -324,7 +324,7 @@ describe("proposer", () => {
     await Promise.all([outcome, closed]);
   });
 
-  test("larger than an entry: goes in pieces, and is answered with the last one", async () => {
+  test("a command that exceeds one entry is split into chunks, and resolves with the last chunk", async () => {
     const { log, proposer } = world();
     log.payloadMax = 1000;
     const large = proposer.propose(kind("x".repeat(2500)), { requestId: "large" });
@@ -345,7 +345,7 @@ describe("proposer", () => {
     expect(whole).toMatchObject({ RequestID: "large", Kind: kind("x".repeat(2500)) });
   });
 
-  test("larger than an entry: its caller gives up in between, nothing was done and the rest is not sent", async () => {
+  test("a split command that times out midway is refused, and its remaining chunks are not sent", async () => {
     const { log, clock, proposer } = world({ timeoutMs: 100 });
     log.payloadMax = 1000;
     const large = expect(proposer.propose(kind("x".repeat(2500)))).rejects.toSatisfy(failure("no-quorum"));
@@ -356,7 +356,7 @@ describe("proposer", () => {
     expect(log.appends.length).toBe(1);
   });
 
-  test("larger than an entry: not every server of the region knows pieces, is refused and says so", async () => {
+  test("a command that needs splitting is refused until all servers are upgraded", async () => {
     const { log, proposer } = world({}, false);
     log.payloadMax = 1000;
     await expect(proposer.propose(kind("x".repeat(2500)))).rejects.toThrow(
@@ -365,7 +365,7 @@ describe("proposer", () => {
     expect(log.appends).toEqual([]);
   });
 
-  test("too large: that command only is refused", async () => {
+  test("an oversized command is refused without affecting other commands", async () => {
     const { log, proposer } = world({ commandBytesMax: 1000 });
     const large = proposer.propose(kind("x".repeat(1000)));
     const small = proposer.propose(kind());
@@ -376,7 +376,7 @@ describe("proposer", () => {
     expect(log.appends.length).toBe(1);
   });
 
-  test("too large: the limit shrinks after it was taken, what fits goes again", async () => {
+  test("if the payload limit shrinks under a batch, the commands that still fit are resent", async () => {
     const { log, proposer } = world();
     const large = proposer.propose(kind("x".repeat(2000)));
     const small = [proposer.propose(kind(), { requestId: "a" }), proposer.propose(kind(), { requestId: "b" })];
@@ -390,7 +390,7 @@ describe("proposer", () => {
     expect(log.appends.map(requestIds)).toEqual([["a"], ["b"]]);
   });
 
-  test("too large: whose caller gave up before its turn came, is not sent", async () => {
+  test("an aborted command of an oversized batch is not resent", async () => {
     const { log, proposer } = world();
     const large = proposer.propose(kind("x".repeat(2000)));
     const first = proposer.propose(kind());
@@ -407,7 +407,7 @@ describe("proposer", () => {
     expect(log.appends.map(requestIds)).toEqual([["r2"]]);
   });
 
-  test("request ID: another server's entry brings it, the caller here is answered, and the own copy has no effect", async () => {
+  test("a request ID in another server's entry resolves the local caller, and takes effect only once", async () => {
     const { log, proposer, machine } = world();
     const outcome = proposer.propose(kind(), { requestId: "same" });
     const other = proposer.propose(kind());
@@ -421,7 +421,7 @@ describe("proposer", () => {
     expect(machine.counted).toEqual(["same", "r1"]);
   });
 
-  test("request ID: proposed twice while under way, is one command and both are answered", async () => {
+  test("concurrent proposals with one request ID share one command and its outcome", async () => {
     const { log, proposer } = world();
     const first = proposer.propose(kind(), { requestId: "same" });
     const second = proposer.propose(kind(), { requestId: "same" });
@@ -434,7 +434,7 @@ describe("proposer", () => {
     expect(log.appends.map(requestIds)).toEqual([["same"]]);
   });
 
-  test("unknown outcome: the same bytes are sent again, and both copies have one effect", async () => {
+  test("after an unknown outcome, the same bytes are resent, and take effect once", async () => {
     const { log, clock, proposer, machine } = world();
     const outcome = proposer.propose(kind());
     await settle();
@@ -452,7 +452,7 @@ describe("proposer", () => {
     expect(machine.counted).toEqual(["r1"]);
   });
 
-  test("unknown outcome: the lost copy comes up, is answered and not sent again", async () => {
+  test("an entry with an unknown outcome is not resent once it appears in the log", async () => {
     const { log, clock, proposer } = world();
     const outcome = proposer.propose(kind());
     await settle();
@@ -470,7 +470,7 @@ describe("proposer", () => {
     await next;
   });
 
-  test("unknown outcome: the acknowledgement hangs and the record comes up, the next entry does not wait", async () => {
+  test("an entry that appears in the log without an acknowledgement does not delay the next entry", async () => {
     const { log, proposer } = world();
     const first = proposer.propose(kind());
     await settle();
@@ -483,7 +483,7 @@ describe("proposer", () => {
     await second;
   });
 
-  test("unknown outcome: until the deadline, the callers of that entry are told so", async () => {
+  test("callers get outcome-unknown if the outcome is still unknown at their deadline", async () => {
     const { log, clock, proposer } = world({ timeoutMs: 1000 });
     const end = expect(proposer.propose(kind())).rejects.toSatisfy(failure("outcome-unknown"));
     await settle();
@@ -497,7 +497,7 @@ describe("proposer", () => {
     expect(log.appends.length).toBe(sent);
   });
 
-  test("log in doubt: a barrier goes first, and what expires meanwhile is refused and never sent", async () => {
+  test("after an unknown outcome, a barrier goes first, and commands that expire meanwhile are not sent", async () => {
     const { log, clock, proposer, machine } = world({ timeoutMs: 1000 });
     const lost = expect(proposer.propose(kind(), { requestId: "lost" })).rejects.toSatisfy(failure("outcome-unknown"));
     await settle();
@@ -522,7 +522,7 @@ describe("proposer", () => {
     expect(log.appends.flatMap(requestIds)).not.toContain("late");
   });
 
-  test("log silent: commands and barriers are refused at once and never sent; taken again when it is heard", async () => {
+  test("commands and barriers are refused unsent while the log is silent, and accepted again afterwards", async () => {
     const { log, proposer } = world();
     log.silence = 60_000;
     await expect(proposer.propose(kind())).rejects.toSatisfy(failure("no-quorum"));
@@ -535,7 +535,7 @@ describe("proposer", () => {
     await outcome;
   });
 
-  test("log goes silent: what is queued is refused; what was sent is awaited, and a retry of it too", async () => {
+  test("if the log falls silent, queued commands are refused, but sent commands and their retries wait", async () => {
     const { log, clock, proposer } = world();
     const sent = proposer.propose(kind(), { requestId: "sent" });
     await settle();
@@ -549,7 +549,7 @@ describe("proposer", () => {
     expect(await retried).toEqual(await sent);
   });
 
-  test("log refuses: until the deadline, no quorum; the commands that came later go when it is back", async () => {
+  test("a command that the log refuses until its deadline gets no-quorum, and later commands are sent", async () => {
     const { log, clock, proposer } = world();
     const short = expect(proposer.propose(kind(), { requestId: "short", timeoutMs: 500 })).rejects.toSatisfy(
       failure("no-quorum"),
@@ -567,7 +567,7 @@ describe("proposer", () => {
     await long;
   });
 
-  test("deadline: passes while the log is full, the refusal says so until the log takes a record again", async () => {
+  test("a timeout names the full log as its cause until the log accepts a record again", async () => {
     const { log, clock, proposer } = world({ timeoutMs: 500 });
     log.refusing = true;
     log.obstacle = "no room";
@@ -587,7 +587,7 @@ describe("proposer", () => {
     await refused;
   });
 
-  test("deadline: passes while queued behind other entries, is refused and never sent", async () => {
+  test("a command that expires in the queue is refused, and never sent", async () => {
     const { log, clock, proposer } = world();
     const first = proposer.propose(kind());
     await settle();
@@ -604,7 +604,7 @@ describe("proposer", () => {
     expect(log.appends.length).toBe(2);
   });
 
-  test("deadline: passes after it was stored, the caller is told that it will take effect", async () => {
+  test("the error for a stored command that times out says that it will take effect", async () => {
     const { log, clock, proposer } = world({ timeoutMs: 100 });
     const outcome = expect(proposer.propose(kind())).rejects.toThrow("is stored and will take effect");
     await settle();
@@ -613,7 +613,7 @@ describe("proposer", () => {
     await outcome;
   });
 
-  test("deadlines: a later proposal with an earlier one, each is told at its own time", async () => {
+  test("each proposal times out at its own deadline, even if a later proposal is due first", async () => {
     const { clock, proposer } = world();
     const told: string[] = [];
     proposer.propose(kind(), { timeoutMs: 300 }).catch(() => told.push(`long at ${clock.monotonicMs()}`));
@@ -622,7 +622,7 @@ describe("proposer", () => {
     expect(told).toEqual(["short at 100", "long at 300"]);
   });
 
-  test("signal: aborts while queued, the command is never sent; the others are", async () => {
+  test("a command that is aborted in the queue is never sent, and the other commands are", async () => {
     const { log, proposer } = world();
     const stop = new AbortController();
     const first = proposer.propose(kind());
@@ -639,7 +639,7 @@ describe("proposer", () => {
     await stays;
   });
 
-  test("signal: one of two callers of a request gives up, the other is answered", async () => {
+  test("if one of two callers of a request aborts, the other still gets the outcome", async () => {
     const { log, proposer } = world();
     const stop = new AbortController();
     const gone = proposer.propose(kind(), { requestId: "same", signal: stop.signal });
@@ -651,7 +651,7 @@ describe("proposer", () => {
     expect((await stays).Index).toBe(1);
   });
 
-  test("barrier: callers share the one that is queued, never one that was sent", async () => {
+  test("callers share a queued barrier, but never a barrier that was already sent", async () => {
     const { log, proposer } = world();
     const first = proposer.barrier();
     await settle();
@@ -666,7 +666,7 @@ describe("proposer", () => {
     expect(await Promise.all([second, third])).toEqual([2, 2]);
   });
 
-  test("barrier: its only caller gives up before it was sent, the next caller has its own", async () => {
+  test("the next caller gets a new barrier after a queued barrier's only caller has aborted", async () => {
     const { log, proposer } = world();
     const busy = proposer.propose(kind());
     await settle();
@@ -682,7 +682,7 @@ describe("proposer", () => {
     expect(await stays).toBe(2);
   });
 
-  test("barrier: has no request ID to be remembered by, and is not taken for another server's", async () => {
+  test("a barrier has no request ID, and is not confused with another server's barrier", async () => {
     const { log, proposer } = world();
     const barrier = proposer.barrier();
     await settle();
@@ -696,7 +696,7 @@ describe("proposer", () => {
     expect(await barrier).toBe(2);
   });
 
-  test("barrier: is not acknowledged in time, the refusal speaks of no write", async () => {
+  test("a barrier that times out fails with no-quorum instead of outcome-unknown", async () => {
     const { clock, proposer } = world({ timeoutMs: 1000 });
     const refused = expect(proposer.barrier()).rejects.toSatisfy(failure("no-quorum"));
     await settle();
@@ -704,7 +704,7 @@ describe("proposer", () => {
     await refused;
   });
 
-  test("close: what is under way finishes, new ones are refused", async () => {
+  test("close waits for pending commands, and refuses new commands", async () => {
     const { log, proposer } = world();
     const first = proposer.propose(kind());
     await settle();
@@ -724,7 +724,7 @@ describe("proposer", () => {
     await close;
   });
 
-  test("replica stops: what was sent is unknown, what was queued is refused", async () => {
+  test("when the replica stops, sent commands get outcome-unknown, and queued commands are refused", async () => {
     const { log, proposer, machine } = world();
     const unknown = () => expect(proposer.propose(kind())).rejects.toSatisfy(failure("outcome-unknown"));
     const sent = [unknown()];
@@ -760,7 +760,7 @@ describe("proposer over the embedded log", () => {
     return { log, machine, applier, proposer, close };
   }
 
-  test("two thousand proposals, repeats among them, and a restart: each request counts once", async () => {
+  test("each request takes effect once across 2,000 proposals with duplicates, and a restart", async () => {
     const folder = await mkdtemp(join(tmpdir(), "steppe-proposer-"));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const before = await replica(join(folder, "log.db"));

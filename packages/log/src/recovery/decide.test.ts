@@ -17,27 +17,27 @@ const log = (last: number, crc: number | undefined = 7, identity = FIRST): Obser
   mark: crc === undefined ? undefined : { index: 0, crc },
 });
 
-describe("what a server's copy and the log say about each other", () => {
+describe("comparing a server's journal with the log", () => {
   test.each<[string, Position, ObservedLog | undefined, string]>([
-    ["nothing held and no log", NOTHING, undefined, "new"],
-    ["nothing held", NOTHING, log(10), "follow"],
+    ["no journal and no log", NOTHING, undefined, "new"],
+    ["no journal", NOTHING, log(10), "follow"],
     ["the log goes further", own(10), log(20), "follow"],
-    ["the log ends where the copy does", own(10), log(10), "follow"],
+    ["the log ends where the journal does", own(10), log(10), "follow"],
     ["only a snapshot holds the last entry", own(10, undefined), log(10), "follow"],
-    ["the log was cut past the copy", own(10), { ...log(90, undefined), first: 60 }, "follow"],
+    ["the log was truncated past the journal", own(10), { ...log(90, undefined), first: 60 }, "follow"],
     ["the log lost its tail", own(10), log(9, undefined), "lost"],
-    ["the log was made again empty", own(10), log(0, undefined), "lost"],
+    ["the log was recreated empty", own(10), log(0, undefined), "lost"],
     ["the log is gone", own(10), undefined, "lost"],
     ["the log holds another record", own(10, 7), log(12, 8), "lost"],
     ["the log was rebuilt", own(50), log(60, undefined, SECOND), "adopt"],
-    ["the log is an older one", own(60, 7, SECOND), log(99), "lost"],
-    ["the log has the same epoch and is another", own(60, 7, SECOND), log(99, 7, { ...SECOND, id: "b" }), "lost"],
+    ["the log has an older epoch", own(60, 7, SECOND), log(99), "lost"],
+    ["the log has the same epoch and another ID", own(60, 7, SECOND), log(99, 7, { ...SECOND, id: "b" }), "lost"],
     ["the log has another base", own(10), log(99, 7, { ...FIRST, base: 4 }), "lost"],
-  ])("%s: %s", (_, position, sight, kind) => {
+  ])("gives the verdict for: %s (journal: %s)", (_, position, sight, kind) => {
     expect(judge(position, sight).kind).toBe(kind);
   });
 
-  test("a log rebuilt without some entries, tells how many", () => {
+  test("the verdict on a rebuilt log counts the server's entries that the log lacks", () => {
     expect(judge(own(57), log(60, undefined, SECOND))).toEqual({ kind: "adopt", orphans: 7 });
     expect(judge(own(40), log(60, undefined, SECOND))).toEqual({ kind: "adopt", orphans: 0 });
   });
@@ -45,15 +45,15 @@ describe("what a server's copy and the log say about each other", () => {
 
 const report = (name: string, position: Position): Report => ({ name, position });
 
-describe("who rebuilds", () => {
-  test("the larger epoch, then the furthest, then the first by name", () => {
+describe("choosing the server that rebuilds the log", () => {
+  test("the highest epoch wins, then the highest index, then the first name", () => {
     const reports = [report("c", own(90)), report("b", own(60, 7, SECOND)), report("a", own(60, 7, SECOND))];
     expect(mostAdvanced(reports)?.name).toBe("a");
     expect(mostAdvanced([...reports, report("d", own(61, 7, SECOND))])?.name).toBe("d");
     expect(mostAdvanced([report("x", NOTHING), report("y", own(1))])?.name).toBe("y");
   });
 
-  test("all that have the same reports, name the same one", () => {
+  test("servers with the same reports choose the same server", () => {
     const reports = [report("a", own(9)), report("b", own(12)), report("c", own(12))];
     const moves = reports.map(
       (it) =>
@@ -68,14 +68,14 @@ describe("who rebuilds", () => {
   });
 
   test.each<[string, Position, Position[], number | undefined, string, boolean]>([
-    ["too few hold a journal", own(9), [own(8)], 3, "wait", true],
-    ["one that holds nothing does not count", own(9), [own(8), NOTHING], 3, "wait", true],
-    ["no quorum configured", own(9), [own(8), own(7)], undefined, "wait", true],
-    ["one server of one", own(9), [], 1, "rebuild", false],
-    ["nothing anywhere, no quorum configured", NOTHING, [], undefined, "create", false],
-    ["nothing anywhere, not all there", NOTHING, [NOTHING], 3, "wait", false],
-    ["nothing anywhere, all there", NOTHING, [NOTHING, NOTHING], 3, "create", false],
-    ["nothing here, something elsewhere", NOTHING, [own(9)], 2, "wait", true],
+    ["waits if too few servers have a journal", own(9), [own(8)], 3, "wait", true],
+    ["a server without a journal does not count", own(9), [own(8), NOTHING], 3, "wait", true],
+    ["waits if no quorum is configured", own(9), [own(8), own(7)], undefined, "wait", true],
+    ["a single server rebuilds alone", own(9), [], 1, "rebuild", false],
+    ["creates a log if there is no journal and no configured quorum", NOTHING, [], undefined, "create", false],
+    ["empty servers wait until all are present", NOTHING, [NOTHING], 3, "wait", false],
+    ["empty servers create a log once all are present", NOTHING, [NOTHING, NOTHING], 3, "create", false],
+    ["an empty server waits if another has a journal", NOTHING, [own(9)], 2, "wait", true],
   ])("%s", (_, position, others, quorum, kind, operator) => {
     const rest = others.map((it, n) => report(`other-${n}`, it));
     const move = nextMove(report("first", position), rest, quorum, false);
@@ -84,9 +84,9 @@ describe("who rebuilds", () => {
   });
 
   test.each<[string, Position[], string, boolean]>([
-    ["one that was heard to hold more is not there", [own(12)], "wait", true],
-    ["one that was heard to hold less is not there", [own(7)], "rebuild", false],
-    ["one that was heard to be of a later log is not there", [own(5, 7, SECOND)], "wait", true],
+    ["a server that reported more entries is absent", [own(12)], "wait", true],
+    ["a server that reported fewer entries is absent", [own(7)], "rebuild", false],
+    ["a server that reported a later epoch is absent", [own(5, 7, SECOND)], "wait", true],
   ])("%s: %s", (_, known, kind, operator) => {
     const rest = [report("other-0", own(8))];
     const heard = known.map((it, n) => report(`known-${n}`, it));
@@ -97,7 +97,7 @@ describe("who rebuilds", () => {
     expect(nextMove(report("first", own(9)), rest, 2, false, [report("other-0", own(12))]).kind).toBe("rebuild");
   });
 
-  test("an operator asked, rebuilds whoever is there", () => {
+  test("an operator's request rebuilds the log without a quorum", () => {
     expect(nextMove(report("a", own(9)), [], 3, true).kind).toBe("rebuild");
   });
 });

@@ -95,7 +95,7 @@ function watched<T>(promise: Promise<T>): { state: "open" | "passed" | "failed";
 }
 
 describe("fence", () => {
-  test("the log holds what all say they hold: down as soon as the last of them has answered", async () => {
+  test("comes down as soon as all servers have reported positions that the log contains", async () => {
     const it = world(new FakeLog(12), held(10), { quorum: 3 });
     answering(it, { name: "b", position: held(12) });
     const passed = watched(it.fence.pass(it.signal));
@@ -108,8 +108,8 @@ describe("fence", () => {
   });
 
   test.each([
-    ["was silent all through the election, is not waited for again", 0, "passed"],
-    ["was asked only while the bus was down, is waited for", 5000, "open"],
+    ["was silent all through the election is not waited for again", 0, "passed"],
+    ["was polled only while the bus was down is waited for", 5000, "open"],
   ])("a server that %s", async (_, silentMs, state) => {
     const others = {
       known: () => ({ names: ["b", "dead"], mayBeMore: false }),
@@ -128,7 +128,7 @@ describe("fence", () => {
     expect(passed.state).toBe(state);
   });
 
-  test("nobody answers, is down after a second", async () => {
+  test("comes down after a second if no server responds", async () => {
     const it = world(new FakeLog(10), held(10), { quorum: 3 });
     const passed = watched(it.fence.pass(it.signal));
     await it.clock.advance(990);
@@ -139,14 +139,9 @@ describe("fence", () => {
 
   test.each<[string, number, (index: number) => number, string]>([
     ["ends before", 90, () => 1, "the log ends at 90; b applied 100"],
-    [
-      "holds another record than",
-      105,
-      (index) => (index > 90 ? 2 : 1),
-      "log entry 100 differs from the one that b applied",
-    ],
+    ["differs from", 105, (index) => (index > 90 ? 2 : 1), "log entry 100 differs from the one that b applied"],
   ])(
-    "the log %s what another server holds, is lost for this one too, whose own copy it goes on from",
+    "reports the log as lost if it %s another server's journal, although it matches the local journal",
     async (_, last, by, why) => {
       const log = new FakeLog(last);
       log.by = by;
@@ -163,7 +158,7 @@ describe("fence", () => {
     },
   );
 
-  test("the server that holds more falls silent, what it said still counts", async () => {
+  test("keeps the report of a more advanced server that has since fallen silent", async () => {
     const it = world(new FakeLog(90), held(85), { quorum: 2 });
     const report = { name: "b", position: held(100) };
     const restarting = new AbortController();
@@ -175,7 +170,7 @@ describe("fence", () => {
     expect(passed.error).toMatchObject({ evidence: report });
   });
 
-  test("a leader that was just elected has not taken in all yet, is waited for", async () => {
+  test("waits for a newly elected leader to catch up", async () => {
     const it = world(new FakeLog(90), held(95), { quorum: 1 });
     const passed = watched(it.fence.pass(it.signal));
     await it.clock.advance(3000);
@@ -189,7 +184,7 @@ describe("fence", () => {
     expect(passed.state).toBe("passed");
   });
 
-  test("a break ends what was passed, nothing is sent or told until it was compared again", async () => {
+  test("blocks appends and queries after a break, until the log is verified again", async () => {
     const it = world(new FakeLog(10), held(10), { quorum: 1 });
     const first = await it.fence.pass(it.signal);
     it.log.break();
@@ -203,7 +198,7 @@ describe("fence", () => {
     expect([sent.state, asked.state]).toEqual(["passed", "passed"]);
   });
 
-  test("an answer comes after a break, is asked for again behind the fence", async () => {
+  test("repeats a query whose response arrives after a break", async () => {
     const it = world(new FakeLog(10), held(10), { quorum: 1 });
     await it.fence.pass(it.signal);
     const answers = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
@@ -218,7 +213,7 @@ describe("fence", () => {
     expect(await told).toBe(12);
   });
 
-  test("it stays up, what was to be sent is given back unsent, and then the questions are", async () => {
+  test("refuses waiting appends, and later waiting queries, if it stays up", async () => {
     const it = world(new FakeLog(9), held(10), { quorum: 1 });
     const passed = watched(it.fence.pass(it.signal));
     const sent = watched(it.fence.append(async () => 1));
@@ -230,7 +225,7 @@ describe("fence", () => {
     expect(passed.state).not.toBe("passed");
   });
 
-  test("a break while it is compared, is compared again with what others hold by then", async () => {
+  test("starts over with fresh reports after a break during the verification", async () => {
     const it = world(new FakeLog(10), held(10), { quorum: 2 });
     const passed = watched(it.fence.pass(it.signal));
     await it.clock.advance(900);
@@ -248,7 +243,7 @@ describe("fence", () => {
   test.each([
     ["not on the bus yet", false, 5500],
     ["known and there may be more", true, 6500],
-  ])("another server is %s, is heard where it is reached directly", async (_, mayBeMore, afterMs) => {
+  ])("polls a server directly if it is %s", async (_, mayBeMore, afterMs) => {
     const report = { name: "b", position: held(100) };
     const others: OtherServers = { known: () => ({ names: ["b"], mayBeMore }), held: async () => report };
     const it = world(new FakeLog(90), held(85), { others });
@@ -257,7 +252,7 @@ describe("fence", () => {
     expect(passed.error).toMatchObject({ evidence: report });
   });
 
-  test("another server is reached only when it is asked again, is heard", async () => {
+  test("gets the report of a server that responds only to a retry", async () => {
     const report = { name: "b", position: held(100) };
     let tries = 0;
     const others: OtherServers = {
@@ -281,7 +276,7 @@ interface Given extends Partial<Pick<PollState, "waitedMs" | "quorum">> {
   readonly refused?: string[];
 }
 
-describe("who is still waited for", () => {
+describe("isPollComplete", () => {
   const hearing = (given: Given): PollState => ({
     waitedMs: given.waitedMs ?? 10,
     quorum: given.quorum,
@@ -292,19 +287,19 @@ describe("who is still waited for", () => {
 
   test.each<[string, PollState, boolean]>([
     ["nobody is known yet", hearing({}), false],
-    ["nobody is known yet, the second is over", hearing({ waitedMs: 1000 }), true],
+    ["nobody is known after 1 s", hearing({ waitedMs: 1000 }), true],
     ["nobody is known yet, one server of one", hearing({ quorum: 1 }), true],
     ["nobody is known yet, one of two others answered", hearing({ quorum: 3, answered: ["b"] }), false],
     ["nobody is known yet, both others answered", hearing({ quorum: 3, answered: ["b", "c"] }), true],
     ["alone", hearing({ names: [] }), true],
     ["alone, where three are configured", hearing({ names: [], quorum: 3 }), true],
     ["all known answered", hearing({ names: ["b", "c"], answered: ["c", "b"] }), true],
-    ["one is silent", hearing({ names: ["b", "c"], answered: ["b"], waitedMs: 990 }), false],
-    ["one is silent, the second is over", hearing({ names: ["b", "c"], answered: ["b"], waitedMs: 1000 }), true],
-    ["one was not reached a moment ago", hearing({ names: ["b"], refused: ["b"], waitedMs: 200 }), false],
-    ["one was not reached for a while", hearing({ names: ["b"], refused: ["b"], waitedMs: 300 }), true],
-    ["one was not reached, another is silent", hearing({ names: ["b", "c"], refused: ["b"], waitedMs: 300 }), false],
-  ])("%s: enough %s", (_, given, enough) => {
+    ["one server is silent", hearing({ names: ["b", "c"], answered: ["b"], waitedMs: 990 }), false],
+    ["one server is silent for 1 s", hearing({ names: ["b", "c"], answered: ["b"], waitedMs: 1000 }), true],
+    ["one server is unreachable for 200 ms", hearing({ names: ["b"], refused: ["b"], waitedMs: 200 }), false],
+    ["one server is unreachable for 300 ms", hearing({ names: ["b"], refused: ["b"], waitedMs: 300 }), true],
+    ["one server is unreachable, another silent", hearing({ names: ["b", "c"], refused: ["b"], waitedMs: 300 }), false],
+  ])("decides whether to stop waiting: %s (%s)", (_, given, enough) => {
     expect(isPollComplete(given)).toBe(enough);
   });
 });

@@ -96,8 +96,8 @@ function world(last: number) {
 
 const evidence: Report = { name: "a", position: held(100) };
 
-describe("a server from whose copy the log goes on, and that was shown that it lacks what another holds", () => {
-  test("takes part: with all there, the log is rebuilt from the one that holds most", async () => {
+describe("log selection when the log matches one server's journal, but lacks entries of another", () => {
+  test("with all servers present, the log is rebuilt from the most advanced journal", async () => {
     const { clock, logs, server } = world(90);
     const a = server("a", held(100));
     const b = server("b", held(97));
@@ -108,7 +108,7 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     expect([a, b, c].map(({ settled }) => settled?.verdict.kind)).toEqual(["adopt", "adopt", "adopt"]);
   });
 
-  test("the other one is silent since, waits and names it and the operator's command", async () => {
+  test("servers wait for the absent, most advanced server, and name it and the rebuild command", async () => {
     const { clock, server } = world(90);
     const b = server("b", held(97), { quorum: 2, evidence });
     const c = server("c", held(85), { quorum: 2, evidence });
@@ -119,7 +119,7 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     );
   });
 
-  test("an operator decides without it, no index that it was heard to hold is given out again", async () => {
+  test("an operator's rebuild reuses no index that an absent server has reported", async () => {
     const { clock, logs, server } = world(90);
     const c = server("c", held(85), { evidence, isAsked: true });
     await clock.advance(12_000);
@@ -127,7 +127,7 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     expect(logs.found.at(-1)?.identity.base).toBe(100 + INDEX_GAP);
   });
 
-  test("an operator decides without a server that was never heard, skips its indexes and counts its orphans", async () => {
+  test("an operator's rebuild skips the indexes of an unknown server, which later counts its orphans", async () => {
     const { clock, logs, server } = world(80);
     server("c", held(85), { isAsked: true });
     await clock.advance(12_000);
@@ -155,7 +155,7 @@ describe("a server from whose copy the log goes on, and that was shown that it l
     expect(logs.found.at(-1)?.identity.base).toBe(100);
   });
 
-  test("the log turns out to hold it, follows", async () => {
+  test("the server follows the log once the missing entries appear in it", async () => {
     const { clock, logs, server } = world(90);
     const c = server("c", held(85), { evidence });
     await clock.advance(3000);

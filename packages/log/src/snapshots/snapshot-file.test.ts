@@ -29,21 +29,21 @@ async function read(bytes: Uint8Array, size = 64): Promise<{ about: SnapshotMeta
   return { about, content: Buffer.concat(all).toString() };
 }
 
-test("snapshot file: in pieces of any size, gives back what went in", async () => {
+test("a snapshot file round-trips in chunks of any size", async () => {
   const file = await fileOf();
   for (const size of [1, 3, 64, file.length]) {
     expect(await read(file, size)).toEqual({ about: ABOUT, content: RECORDS.join("") });
   }
 });
 
-test("snapshot file: cut at any byte, is refused", async () => {
+test("a snapshot file that is truncated at any byte is rejected", async () => {
   const file = await fileOf();
   for (let size = 0; size < file.length; size++) {
     await expect(read(file.subarray(0, size)), `cut at ${size}`).rejects.toThrow("is truncated");
   }
 });
 
-test("snapshot file: any byte changed or one more, is refused as damaged", async () => {
+test("a snapshot file with any changed or extra byte is rejected", async () => {
   const file = await fileOf();
   for (let at = 0; at < file.length; at++) {
     const rotten = Buffer.from(file);
@@ -54,7 +54,7 @@ test("snapshot file: any byte changed or one more, is refused as damaged", async
   await expect(read(Buffer.concat([file, Buffer.from("x")]))).rejects.toThrow("has unexpected data after its end");
 });
 
-test("snapshot file: of one piece, however large, has chunks that a reader takes", async () => {
+test("a large buffer is split into chunks of at most 1 MiB", async () => {
   const whole = Buffer.alloc(2_500_000, "record");
   const chunks: Uint8Array[] = [];
   const { records } = await readSnapshotFile(encodeSnapshotFile(ABOUT, [whole]));
@@ -63,7 +63,7 @@ test("snapshot file: of one piece, however large, has chunks that a reader takes
   expect(Buffer.concat(chunks)).toEqual(whole);
 });
 
-test("snapshot file: of a later format, says which", async () => {
+test("a snapshot file of a later format is rejected with that format's number", async () => {
   const file = encodeFileHeader((await fileOf()).readUInt32BE(0), 9, ABOUT);
   await expect(read(file)).rejects.toThrow("has format 9; this version reads format 1");
 });

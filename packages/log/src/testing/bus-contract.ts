@@ -20,7 +20,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
   const failure = (code: BusError["code"]) => (error: unknown) => error instanceof BusError && error.code === code;
 
   describe(`bus contract: ${name}`, () => {
-    test("publish: every subscriber of the subject hears it, later, and nobody else", async () => {
+    test("a message is delivered asynchronously to every subscriber of its subject, and to no other", async () => {
       const { here, there, settled } = await createWorld();
       const heard: string[] = [];
       here.subscribe("node.changed", (payload) => heard.push(`here ${text(payload)}`), ever);
@@ -34,7 +34,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(heard.sort()).toEqual(["here a", "there a"]);
     });
 
-    test("publish: the payload is changed afterwards, what was published arrives", async () => {
+    test("a subscriber receives the payload as it was published", async () => {
       const { here, there, settled } = await createWorld();
       const heard: string[] = [];
       there.subscribe("s", (payload) => heard.push(text(payload)), ever);
@@ -46,7 +46,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(heard).toEqual(["before"]);
     });
 
-    test("subscribe: the signal aborts, hears no more", async () => {
+    test("a subscription ends when its signal aborts", async () => {
       const { here, there, settled } = await createWorld();
       const heard: string[] = [];
       const stop = new AbortController();
@@ -61,7 +61,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(heard).toEqual(["1"]);
     });
 
-    test("subscribe: one subscriber throws, the others hear it", async () => {
+    test("a subscriber that throws does not affect other subscribers", async () => {
       const { here, there, settled } = await createWorld();
       const heard: string[] = [];
       const broken = () => {
@@ -75,7 +75,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(heard).toEqual(["1"]);
     });
 
-    test("request: is answered by whoever serves the subject", async () => {
+    test("a request gets its response from the subject's handler", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("echo", async (payload) => bytes(`echo ${text(payload)}`), ever);
       await settled();
@@ -83,7 +83,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(text(await there.request("echo", new Uint8Array(0), DEADLINE_MS))).toBe("echo ");
     });
 
-    test("request: many at once, each gets its own answer", async () => {
+    test("concurrent requests each get their own response", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("echo", async (payload) => payload, ever);
       await settled();
@@ -94,7 +94,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(answers.map(text)).toEqual(questions);
     });
 
-    test("request: two serve the subject, one of them is asked", async () => {
+    test("a request goes to only one of two handlers", async () => {
       const { here, there, settled } = await createWorld();
       let asked = 0;
       for (const bus of [here, there]) {
@@ -112,12 +112,12 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       expect(asked).toBe(10);
     });
 
-    test("request: nobody serves the subject, rejects without waiting for its timeout", async () => {
+    test("a request without a handler fails without waiting for its timeout", async () => {
       const { here } = await createWorld();
       await expect(here.request("nobody", bytes("x"), DEADLINE_MS)).rejects.toSatisfy(failure("no-responders"));
     });
 
-    test("request: the one who served it has stopped, nobody serves it", async () => {
+    test("a request fails with no-responders after its handler has stopped", async () => {
       const { here, there, settled } = await createWorld();
       const stop = new AbortController();
       there.serve("s", async (payload) => payload, stop.signal);
@@ -128,21 +128,21 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       await expect(here.request("s", bytes("x"), DEADLINE_MS)).rejects.toSatisfy(failure("no-responders"));
     });
 
-    test("request: no answer in time, rejects with a timeout", async () => {
+    test("a request without a response times out", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("slow", () => new Promise(() => undefined), ever);
       await settled();
       await expect(here.request("slow", bytes("x"), 50)).rejects.toSatisfy(failure("timeout"));
     });
 
-    test("request: the handler rejects, the caller is left to its timeout", async () => {
+    test("a request times out if its handler rejects", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("broken", () => Promise.reject(new Error("broken handler")), ever);
       await settled();
       await expect(here.request("broken", bytes("x"), 50)).rejects.toSatisfy(failure("timeout"));
     });
 
-    test("request: the signal aborts, rejects with its reason", async () => {
+    test("an aborted request rejects with the signal's reason", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("slow", () => new Promise(() => undefined), ever);
       await settled();
@@ -153,7 +153,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       await expect(here.request("slow", bytes("x"), DEADLINE_MS, stop.signal)).rejects.toThrow("gone");
     });
 
-    test("close: requests under way and later ones reject, publishing does nothing", async () => {
+    test("close rejects pending and later requests, and makes publish a no-op", async () => {
       const { here, there, settled } = await createWorld();
       there.serve("slow", () => new Promise(() => undefined), ever);
       await settled();
@@ -165,7 +165,7 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       here.publish("slow", bytes("x"));
     });
 
-    test("subjects: wildcards, blanks and empty words are refused", async () => {
+    test("subjects with wildcards, spaces or empty tokens are rejected", async () => {
       const { here } = await createWorld();
       for (const subject of ["", "a.*", "a.>", "a b", "a..b", ".a", "a."]) {
         expect(() => here.publish(subject, bytes("x"))).toThrow("invalid bus subject");
@@ -174,14 +174,14 @@ export function describeBusContract(name: string, createWorld: () => Promise<Bus
       }
     });
 
-    test("payload: larger than a message may be, is refused", async () => {
+    test("an oversized payload is rejected", async () => {
       const { here } = await createWorld();
       const large = new Uint8Array(9 * 1024 * 1024);
       expect(() => here.publish("s", large)).toThrow(PayloadTooLargeError);
       await expect(here.request("s", large, 100)).rejects.toBeInstanceOf(PayloadTooLargeError);
     });
 
-    test("subscribe: with a signal that has aborted, hears nothing", async () => {
+    test("a subscription with an already aborted signal receives nothing", async () => {
       const { here, there, settled } = await createWorld();
       const heard: string[] = [];
       there.subscribe("s", (payload) => heard.push(text(payload)), AbortSignal.abort());

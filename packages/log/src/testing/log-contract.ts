@@ -31,7 +31,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
   };
 
   describe(`log contract: ${name}`, () => {
-    test("append: many at once, each has its own index and all read the same order", async () => {
+    test("concurrent appends get distinct indexes, and all readers see the same order", async () => {
       const log = await opened();
 
       const indexes = await Promise.all(Array.from({ length: 300 }, (_, i) => log.append(payload(i))));
@@ -43,14 +43,14 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       }
     });
 
-    test("append: one after another, indexes ascend by one", async () => {
+    test("sequential appends get consecutive indexes", async () => {
       const log = await opened();
       for (let i = 1; i <= 20; i++) expect(await log.append(payload(i))).toBe(i);
       expect(await endOf(log)).toBe(20);
       expect(await log.firstIndex()).toBe(1);
     });
 
-    test("empty log: last index is the base, first index one more", async () => {
+    test("an empty log's last index is its base, and its first index is one higher", async () => {
       const log = await opened({ base: 1000 });
       expect(await endOf(log)).toBe(1000);
       expect(await log.firstIndex()).toBe(1001);
@@ -58,14 +58,14 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect((await readAll(log, 1000, 1))[0]?.index).toBe(1001);
     });
 
-    test("append: the same bytes again after an unknown outcome, both copies come up", async () => {
+    test("the same bytes appended twice are stored twice", async () => {
       const log = await opened();
       const [first, second] = [await log.append(payload(7)), await log.append(payload(7))];
       expect(second).toBeGreaterThan(first);
       expect((await readAll(log, 0, 2)).map(numberOf)).toEqual([7, 7]);
     });
 
-    test("append: given up while under way, the outcome is unknown and the record is whole or absent", async () => {
+    test("an append aborted in flight has an unknown outcome, and its record is complete or absent", async () => {
       const log = await opened();
       const wait = new AbortController();
       const append = log.append(payload(1), wait.signal);
@@ -77,14 +77,14 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect([[2], [1, 2]]).toContainEqual(records.map(numberOf));
     });
 
-    test("append: given up before it was sent, it is refused and never comes up", async () => {
+    test("an append that is aborted before it is sent is refused, and never stored", async () => {
       const log = await opened();
       const append = log.append(payload(1), AbortSignal.abort());
       await expect(append).rejects.toSatisfy((error) => error instanceof AppendError && error.outcome === "refused");
       expect(await log.append(payload(2))).toBe(1);
     });
 
-    test("append: a payload at the limit is taken, one byte more is not", async () => {
+    test("a payload at the limit is accepted, and one byte more is rejected", async () => {
       const log = await opened();
       expect(log.payloadMax).toBeGreaterThan(900_000);
       await log.append(new Uint8Array(log.payloadMax).fill(3));
@@ -93,7 +93,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect((await readAll(log, 0, 1))[0]?.payload.length).toBe(log.payloadMax);
     });
 
-    test("append: a view into a larger buffer, only the view is stored", async () => {
+    test("appending a view into a larger buffer stores only the view", async () => {
       const log = await opened();
       const large = new Uint8Array(100_000).fill(9);
       await log.append(large.subarray(10, 14));
@@ -101,7 +101,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(large.length).toBe(100_000);
     });
 
-    test("tail: records that come later are delivered as they come", async () => {
+    test("a tail delivers new records as they are appended", async () => {
       const log = await opened();
       await log.append(payload(1));
       const tail = follow(log, 0);
@@ -114,13 +114,13 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(tail.records.map(numberOf)).toEqual([1, 2, 3]);
     });
 
-    test("tail: from the middle, starts with the next record", async () => {
+    test("a tail from an index starts with the next record", async () => {
       const log = await opened();
       for (let i = 1; i <= 10; i++) await log.append(payload(i));
       expect((await readAll(log, 6, 4)).map(({ index }) => index)).toEqual([7, 8, 9, 10]);
     });
 
-    test("tail: a slow reader, is not called again before it is done", async () => {
+    test("a tail does not call a slow reader again until the reader has finished", async () => {
       const log = await opened();
       const stop = new AbortController();
       let inside = 0;
@@ -143,21 +143,21 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(seen).toEqual(range(1, 200));
     });
 
-    test("tail: several megabytes behind, catches up in order", async () => {
+    test("a tail that is several megabytes behind catches up in order", async () => {
       const log = await opened();
       const large = new Uint8Array(200_000);
       for (let i = 0; i < 60; i++) await log.append(large);
       expect((await readAll(log, 0, 60)).map(({ index }) => index)).toEqual(range(1, 60));
     });
 
-    test("tail: the reader throws, the tail rejects with its error", async () => {
+    test("a tail rejects with the error that its reader throws", async () => {
       const log = await opened();
       await log.append(payload(1));
       const tail = log.tail(0, () => Promise.reject(new Error("bad record")), new AbortController().signal);
       await expect(tail).rejects.toThrow("bad record");
     });
 
-    test("tail: the log is closed, the tail ends", async () => {
+    test("closing the log ends its tails, and refuses appends", async () => {
       const log = await opened();
       const tail = log.tail(0, () => undefined, new AbortController().signal);
       const end = expect(tail).rejects.toThrow("closed");
@@ -168,13 +168,13 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       );
     });
 
-    test("tail: from beyond the end of the log, its tail was lost", async () => {
+    test("a tail from beyond the end of the log fails with a gap error", async () => {
       const log = await opened();
       await log.append(payload(1));
       await expect(log.tail(5, () => undefined, new AbortController().signal)).rejects.toBeInstanceOf(LogGapError);
     });
 
-    test("restart: closed and opened again, every record is there", async () => {
+    test("every record survives closing and reopening", async () => {
       await using place = await world();
       const before = await place.open();
       await Promise.all(Array.from({ length: 50 }, (_, i) => before.append(payload(i))));
@@ -185,7 +185,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(new Set((await readAll(log, 0, 51)).map(numberOf))).toEqual(new Set(range(0, 50)));
     });
 
-    test("restart: after a crash, every acknowledged record is there", async () => {
+    test("every acknowledged record survives a crash", async () => {
       await using place = await world();
       const before = await place.open();
       for (let i = 1; i <= 50; i++) await before.append(payload(i));
@@ -196,7 +196,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect((await readAll(log, 0, 50)).map(numberOf)).toEqual(range(1, 50));
     });
 
-    test("truncate: behind a snapshot, older records are gone and the rest stays", async () => {
+    test("truncating at a snapshot drops the older records, and keeps the rest", async () => {
       const log = await opened();
       for (let i = 1; i <= 10; i++) await log.append(payload(i));
       await log.saveSnapshot(6, payload(600));
@@ -210,7 +210,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       await expect(log.tail(3, () => undefined, new AbortController().signal)).rejects.toBeInstanceOf(LogGapError);
     });
 
-    test("truncate: some, and restarted, drops no more than it was told to", async () => {
+    test("a crash after a truncation drops no further records", async () => {
       await using place = await world();
       const before = await place.open();
       for (let i = 1; i <= 30; i++) await before.append(payload(i));
@@ -225,7 +225,7 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect((await readAll(log, 10, 26)).map(numberOf)).toEqual(range(11, 36));
     });
 
-    test("truncate: everything, and restarted, indexes go on", async () => {
+    test("indexes continue after a full truncation and a crash", async () => {
       await using place = await world();
       const before = await place.open();
       for (let i = 1; i <= 10; i++) await before.append(payload(i));
@@ -241,21 +241,21 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect((await readAll(log, 10, 1)).map(numberOf)).toEqual([11]);
     });
 
-    test("truncate: beyond the end, is refused and drops nothing", async () => {
+    test("truncating beyond the end is rejected, and drops nothing", async () => {
       const log = await opened();
       await log.append(payload(1));
       await expect(log.truncate(2)).rejects.toBeInstanceOf(RangeError);
       expect(await log.firstIndex()).toBe(1);
     });
 
-    test("truncate: again and with less, changes nothing", async () => {
+    test("truncating again at the same or a lower index changes nothing", async () => {
       const log = await opened();
       for (let i = 1; i <= 5; i++) await log.append(payload(i));
       for (const index of [3, 3, 1, 0]) await log.truncate(index);
       expect(await log.firstIndex()).toBe(4);
     });
 
-    test("truncate: while a tail follows, the tail misses nothing", async () => {
+    test("a tail misses nothing while the log is truncated behind it", async () => {
       const log = await opened();
       const tail = follow(log, 0);
       for (let i = 1; i <= 30; i++) {
@@ -267,11 +267,11 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(tail.records.map(numberOf)).toEqual(range(1, 30));
     });
 
-    test("snapshot: none was saved, there is none", async () => {
+    test("a new log has no snapshot", async () => {
       expect(await (await opened()).loadSnapshot()).toBeUndefined();
     });
 
-    test("snapshot: large and saved twice, the newest is loaded after a restart", async () => {
+    test("the newer of two large snapshots is loaded after a crash", async () => {
       await using place = await world();
       const before = await place.open();
       const data = new Uint8Array(3_300_000).map((_, i) => i % 251);
@@ -286,13 +286,13 @@ export function describeLogContract(name: string, createWorld: () => Promise<Log
       expect(Buffer.compare(snapshot?.data ?? new Uint8Array(0), data)).toBe(0);
     });
 
-    test("snapshot: empty, is loaded empty", async () => {
+    test("an empty snapshot round-trips", async () => {
       const log = await opened();
       await log.saveSnapshot(1, new Uint8Array(0));
       expect(await log.loadSnapshot()).toEqual({ index: 1, data: new Uint8Array(0) });
     });
 
-    test("silence: a log that works is in touch", async () => {
+    test("a working log reports no silence", async () => {
       const log = await opened();
       await log.append(payload(1));
       expect(log.silenceMs()).toBe(0);
