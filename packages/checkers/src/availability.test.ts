@@ -23,14 +23,14 @@ test.each<[string, Attempt[], (number | boolean)[][]]>([
   ["a hang that passes in the end", [pass(0), pass(200, 4_000), pass(4_200)], [[200, 4_200, false]]],
   ["a late response to an earlier attempt ends nothing", [pass(0, 900), fail(200)], [[200, 9_000, true]]],
   [
-    "two, the last still open",
+    "the second of two outages is still open",
     [fail(0), pass(200), fail(400)],
     [
       [0, 210, false],
       [400, 9_000, true],
     ],
   ],
-  ["overlapping ones are one", [fail(0), pass(200, 500), fail(400), pass(800)], [[0, 810, false]]],
+  ["overlapping outages are merged", [fail(0), pass(200, 500), fail(400), pass(800)], [[0, 810, false]]],
 ])("outages: %s", (_, history, expected) => {
   expect(findOutages(history, 9_000, 1_000).map((it) => [it.startMs, it.endMs, it.isOpen])).toEqual(expected);
 });
@@ -65,7 +65,7 @@ const histories = fc
   .map((drawn) => drawn.map(([start, latencyMs, isOk]) => (isOk ? pass : fail)(start, latencyMs)));
 const MILLISECONDS = [...Array(END_MS).keys()];
 
-test("availability: any history in any order, agrees with a count of each millisecond", () => {
+test("the availability of any history in any order agrees with a count of each millisecond", () => {
   fc.assert(
     fc.property(histories, fc.nat(20), (history, latencyMaxMs) => {
       const successes = history.filter(({ outcome }) => outcome === "ok");
@@ -80,7 +80,7 @@ test("availability: any history in any order, agrees with a count of each millis
   );
 });
 
-test("longest gap: any history, agrees with a count of each millisecond", () => {
+test("the longest gap of any history agrees with a count of each millisecond", () => {
   fc.assert(
     fc.property(histories, fc.nat(END_MS), (history, fromMs) => {
       let [gap, most] = [0, 0];
@@ -97,16 +97,16 @@ test.each([
   [[], 1_000],
   [[1_200, 1_900], 700],
   [[500, 1_999, 2_500], 999],
-])("longest gap: from 1,000 to 2,000 with acknowledgements at %j, is %i", (ends, expected) => {
+])("the longest gap from 1,000 to 2,000 with acknowledgements at %j is %i", (ends, expected) => {
   const history = ends.map((end) => pass(0, end));
   expect(longestGap(history, 1_000, 2_000)).toBe(expected);
 });
 
-test("latencies: are those of the successes that started in the period", () => {
+test("latencies cover only the successes that started in the period", () => {
   expect(latencies([pass(9, 1), pass(10, 2), fail(11, 3), pass(19, 4), pass(20, 5)], 10, 20)).toEqual([2, 4]);
 });
 
-test("percentile: is the smallest value that the share of all values does not exceed", () => {
+test("a percentile is the smallest value that the given share of values does not exceed", () => {
   const hundred = Array.from({ length: 100 }, (_, n) => n + 1);
   expect([percentile([], 0.99), percentile([3, 1, 2], 0.5), percentile(hundred, 0.99)]).toEqual([undefined, 2, 99]);
 });

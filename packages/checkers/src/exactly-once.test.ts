@@ -16,11 +16,11 @@ const [OK, UNKNOWN, FAILED] = [write("a", "ok"), write("b", "unknown"), write("c
 const REJECTED = write("d", "ok", { applied: false });
 const HISTORY = [READ, OK, UNKNOWN, FAILED, REJECTED];
 
-test.each([[["a"]], [["a", "b"]]])("exactly once: the effects %j, violate nothing", (effects) => {
+test.each([[["a"]], [["a", "b"]]])("exactly once: the effects %j violate nothing", (effects) => {
   expect(checkExactlyOnce(HISTORY, effects)).toEqual([]);
 });
 
-test("exactly once: each kind of violation, names its values and operations", () => {
+test("exactly once: each kind of violation names its values and operations", () => {
   expect(checkExactlyOnce(HISTORY, ["b", "b", "c", "d", "e"])).toEqual([
     { kind: "lost", text: "lost: a", operations: [OK] },
     { kind: "doubled", text: "doubled: b", operations: [UNKNOWN] },
@@ -29,7 +29,7 @@ test("exactly once: each kind of violation, names its values and operations", ()
   ]);
 });
 
-test("exactly once: many lost writes, are abbreviated in the text only", () => {
+test("exactly once: many lost writes are abbreviated in the text only", () => {
   const history = [..."abcdefg"].map((value) => write(value, "ok"));
   expect(checkExactlyOnce(history, [])).toEqual([
     { kind: "lost", text: "lost: a, b, c, d, e, … (7 in all)", operations: history },

@@ -15,7 +15,7 @@ const history: Operation<unknown, unknown>[] = [
   { client: "c1", key: "eu/web", call: { op: "register", value: "n" }, start: 3, end: 4, outcome: "failed" },
 ];
 
-test("history: written as JSON lines, is read back", () => {
+test("a history round-trips through JSON lines", () => {
   expect(parseHistory(`${formatHistory(history)}\n`)).toEqual(history);
 });
 
@@ -32,11 +32,11 @@ test.each([
     "line 2 of the history has an end before its start",
   ],
   ['{"client":"c","key":"k","call":1,"start":1,"end":1,"outcome":"ok"}', "line 2 of the history has no result"],
-])("history: a line that is no operation (%s), is named", (line, message) => {
+])("an invalid history line (%s) is rejected with its line number", (line, message) => {
   expect(() => parseHistory(`${JSON.stringify(history[0])}\n${line}`)).toThrow(message);
 });
 
-test("history: an acknowledged write or cas, needs no result, but a read does", () => {
+test("history: an acknowledged write or cas needs no result, but a read does", () => {
   const problems = ["write", "cas", "read"].map((op) =>
     recordProblem({ ...history[0], call: { op }, result: undefined }),
   );

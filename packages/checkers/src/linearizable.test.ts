@@ -78,7 +78,7 @@ const BAD: Record<string, JobOperation[]> = {
     at(2, 4, { op: "cas", value: "m2", index: 5 }, { applied: true, index: 6 }),
     at(2, 4, { op: "cas", value: "m3", index: 5 }, { applied: true, index: 7 }, "b"),
   ],
-  "a compare-and-set rejected for nothing": [
+  "a compare-and-set rejected without cause": [
     register(0, 1, "m1", 5),
     at(2, 3, { op: "cas", value: "m2", index: 5 }, { applied: false, index: 0 }),
   ],
@@ -98,22 +98,22 @@ const BAD: Record<string, JobOperation[]> = {
   "an index goes back": [register(0, 1, "m1", 5), register(2, 3, "m2", 4)],
 };
 
-test.each(Object.entries(GOOD))("linearizable: %s, is accepted", (_, history) => {
+test.each(Object.entries(GOOD))("a linearizable history is accepted: %s", (_, history) => {
   expect(checkLinearizable(history, jobRegister)).toEqual([]);
 });
 
-test.each(Object.entries(BAD))("linearizable: %s, is rejected", (_, history) => {
+test.each(Object.entries(BAD))("a non-linearizable history is rejected: %s", (_, history) => {
   expect(checkLinearizable(history, jobRegister)).toMatchObject([{ kind: "not linearizable", key: "web" }]);
 });
 
-test("linearizable: a violation in one of many keys, names the operations that have no valid order", () => {
+test("linearizable: a violation in one of many keys names the operations that have no valid order", () => {
   const good = Array.from({ length: 50 }, (_, n) => ({ ...register(n, n + 1, `m${n}`, n + 1), key: `job-${n}` }));
   const bad = [register(0, 1, "x", 5), read(2, 3, null, 0)];
   const violations = checkLinearizable([...good, ...bad], jobRegister);
   expect(violations).toMatchObject([{ key: "web", linearized: [bad[0]], operations: [bad[1]] }]);
 });
 
-test("linearizable: 2,000 operations of six clients with unknown ones among them, are decided in a moment", () => {
+test("linearizable: 2,000 operations of six clients, some unknown, are decided within the search limit", () => {
   const history: JobOperation[] = [];
   let index = 1;
   for (let n = 0; n < 2000; n++) {
@@ -124,13 +124,13 @@ test("linearizable: 2,000 operations of six clients with unknown ones among them
   expect(checkLinearizable(history, jobRegister, 200_000)).toEqual([]);
 });
 
-test("linearizable: a search that is too long, is undecided", () => {
+test("linearizable: a search that is too long is undecided", () => {
   const history = [...Array(12).keys()].map((n) => ({ ...register(0, 9, `m${n}`, 5), client: `c${n}` }));
   const violations = checkLinearizable([...history, read(10, 11, "nobody's", 5)], jobRegister, 100);
   expect(violations).toMatchObject([{ kind: "undecided" }]);
 });
 
-/** A register of small numbers, so that random histories are often right. */
+/** A register of small numbers, so that random histories are often linearizable. */
 interface Cell {
   readonly op: "read" | "write" | "swap";
   readonly value: number;
@@ -181,7 +181,7 @@ function bruteForce(history: readonly Operation<Cell, number | boolean>[], state
   });
 }
 
-test("linearizable: any small history, is judged as by trying every order", () => {
+test("linearizable: the verdict on any small history matches brute force", () => {
   const seen = { right: 0, wrong: 0 };
   fc.assert(
     fc.property(fc.array(cellOperation, { maxLength: 7 }), (history) => {

@@ -4,7 +4,7 @@ import { shrink } from "./shrink.ts";
 
 const lists = fc.uniqueArray(fc.nat(99), { maxLength: 30 });
 
-test("shrink: a failure that needs certain items, leaves exactly those", async () => {
+test("shrink keeps exactly the items that the failure needs", async () => {
   const cases = lists.chain((items) => fc.tuple(fc.constant(items), fc.subarray(items)));
   await fc.assert(
     fc.asyncProperty(cases, async ([items, needed]) => {
@@ -14,7 +14,7 @@ test("shrink: a failure that needs certain items, leaves exactly those", async (
   );
 });
 
-test("shrink: any predicate, is called within the limit and has accepted the result", async () => {
+test("shrink stays within its trial limit, and returns the last candidate that failed", async () => {
   await fc.assert(
     fc.asyncProperty(lists, fc.func(fc.boolean()), fc.nat(20), async (items, fails, trialsMax) => {
       const tried: (readonly number[])[] = [];
@@ -29,7 +29,7 @@ test("shrink: any predicate, is called within the limit and has accepted the res
   );
 });
 
-test("shrink: one cause among 1,000 items, is found by bisection", async () => {
+test("shrink finds one cause among 1,000 items by bisection", async () => {
   const { items, trials } = await shrink([...Array(1_000).keys()], (candidate) => candidate.includes(637), Infinity);
   expect(items).toEqual([637]);
   expect(trials).toBeLessThanOrEqual(20);

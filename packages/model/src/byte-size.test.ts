@@ -9,7 +9,7 @@ test.each([
   ["0", 0],
   ["x", undefined],
   ["1 parsec", undefined],
-])("a size %j, is %j bytes", (text, bytes) => expect(parseByteSize(text)).toBe(bytes));
+])("the size %j is parsed as %j bytes", (text, bytes) => expect(parseByteSize(text)).toBe(bytes));
 
 test.each([
   [0, "0 B"],
@@ -17,4 +17,4 @@ test.each([
   [1_000_000, "1.0 MB"],
   [2_000_123, "2.0 MB"],
   [700_000, "700 kB"],
-])("%j bytes, read %j", (bytes, text) => expect(formatByteSize(bytes)).toBe(text));
+])("%j bytes are formatted as %j", (bytes, text) => expect(formatByteSize(bytes)).toBe(text));

@@ -20,7 +20,7 @@ test.each([
   ["22,,80", undefined],
   ["-1", undefined],
   ["http", undefined],
-])("port ranges %j: %j", (text, expected) => {
+])("the port ranges %j are parsed as %j", (text, expected) => {
   expect(parsePortRanges(text)).toEqual(expected);
 });
 
@@ -31,7 +31,7 @@ test.each([
   ["nvidia/gpu/rtx", false],
   ["gpu/rtx", false],
   ["intel/gpu", false],
-])("device named %s: %s", (name, expected) => {
+])("matching the name %s against nvidia/gpu/rtx/4090 gives %s", (name, expected) => {
   expect(isDeviceKind(name, { Vendor: "nvidia", Type: "gpu", Name: "rtx/4090" })).toBe(expected);
 });
 
@@ -49,7 +49,7 @@ const group: DeepPartial<TaskGroup> = {
   ],
 };
 
-test("allocated resources: ports in the group's network and the list, the older form at the task, devices at theirs", () => {
+test("allocated resources have group ports under Shared, and legacy ports and devices under their tasks", () => {
   const device = { Vendor: "v", Type: "gpu", Name: "n", DeviceIDs: ["g0"] };
   const HostIPs = ["10.0.0.1", "10.0.0.1", "10.0.0.2"];
   const claims = { Ports: [80, 20001, 20002], HostIPs, Devices: [device], Cores: [] };

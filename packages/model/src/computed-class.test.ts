@@ -9,11 +9,11 @@ const gpu = (ID: string, Type = "gpu"): object => ({
 });
 
 describe("computedClass", () => {
-  it("a node: v1 and a decimal number", () => {
+  it("a class consists of v1: and a decimal number", () => {
     expect(classOf({})).toMatch(/^v1:\d{1,20}$/);
   });
 
-  it("nodes that differ in unique things only: one class", () => {
+  it("nodes that differ only in unique properties or status share a class", () => {
     expect(classOf({}, 1)).toBe(classOf({}, 2));
     expect(classOf({ Meta: { a: "b", "unique.x": "1" } })).toBe(classOf({ Meta: { "unique.x": "2", a: "b" } }));
     expect(classOf({ Status: "down" })).toBe(classOf({}));
@@ -29,11 +29,11 @@ describe("computedClass", () => {
     { Meta: { ab: "c" } },
     gpu("1"),
     gpu("1", "fpga"),
-  ])("%j: a class of its own", (fields) => {
+  ])("a node with %j gets a different class", (fields) => {
     expect(classOf(fields)).not.toBe(classOf({}));
   });
 
-  it("10,000 nodes that differ in one number: 10,000 classes", () => {
+  it("10,000 nodes that differ in one number get 10,000 classes", () => {
     const classes = Array.from({ length: 10_000 }, (_, i) => classOf({ Meta: { rack: String(i) }, Attributes: {} }));
     expect(new Set(classes).size).toBe(10_000);
   });

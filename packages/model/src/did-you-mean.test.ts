@@ -14,7 +14,7 @@ test.each([
   ["constraints", '"constraint"'],
   ["constr", '"constraint"'],
   ["stat", '"start" or "status"'],
-])("%s may be meant as %s", (typed, meant) => {
+])("the suggestion for %s is %s", (typed, meant) => {
   expect(didYouMean(typed, KNOWN)).toBe(`; did you mean ${meant}?`);
 });
 
@@ -22,6 +22,6 @@ test.each(["", "n", "us", "nope", "count", "constructor", "count".repeat(100)])(
   expect(didYouMean(typed, KNOWN)).toBe("");
 });
 
-test("many names that are equally close are no help", () => {
+test("nothing is suggested if many names are equally close", () => {
   expect(didYouMean("node-0", ["node-1", "node-2", "node-3", "node-4"])).toBe("");
 });

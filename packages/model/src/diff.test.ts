@@ -56,7 +56,7 @@ describe("specChanged", () => {
     ["tokens that are never stored", (job) => (job.VaultToken = "s")],
     ["id of a scaling policy", (_, group) => ((group.Scaling as { ID: string }).ID = "x")],
     ["order of keys", (job) => (job.Meta = { ...job.Meta })],
-  ])("%s: no change", (_, change) => {
+  ])("ignores a change of: %s", (_, change) => {
     expect(specChanged(base(), changed(change))).toBe(false);
   });
 
@@ -66,18 +66,18 @@ describe("specChanged", () => {
     ["meta", (job) => (job.Meta = { other: "x" })],
     ["deep in the config", (_, __, task) => (task.Config = { a: { b: [2] } })],
     ["payload", (job) => (job.Payload = new Uint8Array([1]))],
-    ["a group more", (job, group) => job.TaskGroups.push(group)],
-    ["a block less", (_, group) => (group.Update = undefined)],
-  ])("%s: changed", (_, change) => {
+    ["an added group", (job, group) => job.TaskGroups.push(group)],
+    ["a removed block", (_, group) => (group.Update = undefined)],
+  ])("detects a change of: %s", (_, change) => {
     expect(specChanged(base(), changed(change))).toBe(true);
   });
 
-  it("an empty free-form object for an absent one: no change", () => {
+  it("treats an empty free-form object like an absent one", () => {
     const config = (Config: object | undefined): Job => changed((_, __, task) => Object.assign(task, { Config }));
     expect(specChanged(config({}), config(undefined))).toBe(false);
   });
 
-  it("a job sent back as it was shown: no change", () => {
+  it("finds no change after a JSON or protobuf round trip", () => {
     const job = base();
     const again = fromJson<Job>("Job", JSON.parse(toJson("Job", job)));
     canonicalizeJob(again, { region: "global" });
@@ -104,12 +104,12 @@ describe("groupUpdate", () => {
       (_, __, task) => task.Affinities.push({ LTarget: "a", RTarget: "b", Operand: "=", Weight: 5 }),
     ],
     ["meta moved to another level", moveMetaInwards],
-  ])("%s: in place", (_, change) => {
+  ])("updates in place for a change of: %s", (_, change) => {
     expect(updateOf(change)).toBe("in-place");
   });
 
   it.each<[string, Change]>([
-    ["a task more", (_, group, task) => group.Tasks.push({ ...task, Name: "b" })],
+    ["an added task", (_, group, task) => group.Tasks.push({ ...task, Name: "b" })],
     ["another task name", (_, __, task) => (task.Name = "b")],
     ["disk", (_, group) => ((group.EphemeralDisk as { SizeMB: number }).SizeMB = 999)],
     ["network mode", (_, group) => ((group.Networks[0] as { Mode: string }).Mode = "bridge")],
@@ -167,17 +167,17 @@ describe("groupUpdate", () => {
         }),
     ],
     ["logs disabled", (_, __, task) => ((task.LogConfig as { Disabled: boolean }).Disabled = true)],
-  ])("%s: destructive", (_, change) => {
+  ])("updates destructively for a change of: %s", (_, change) => {
     expect(updateOf(change)).toBe("destructive");
   });
 
-  it("the same specification at another version: nothing to do", () => {
+  it("needs no update for the same specification at another version", () => {
     expect(updateOf((job) => (job.Version = 9))).toBe("none");
   });
 });
 
-// Catches: all tasks looked through for each of them, while others wait for the plan.
-it("two versions of a group of a thousand tasks: compared with a few looks at each", () => {
+// Catches a scan of all tasks for each task, which would block other requests during a plan.
+it("compares two groups of 1,000 tasks in linear time", () => {
   let looks = 0;
   const group = (last: string): Group => {
     const { TaskGroups } = base();

@@ -9,7 +9,7 @@ const after = { steppe_failover_after: "10s" };
 const jobWith = (Meta: Job["Meta"], fields: Partial<Job> = {}) =>
   mockJob({ Multiregion: { Strategy: undefined, Regions }, Meta, ...fields });
 
-test("a policy, with its default; a standby's copy has count 0", () => {
+test("a failover policy gets its defaults, and a standby's regional job has count 0", () => {
   const job = jobWith({ ...after, steppe_failover_standby: "eu" });
   expect(failoverProblems(job)).toEqual([]);
   expect(failoverPolicyOf(job)).toEqual({
@@ -21,7 +21,7 @@ test("a policy, with its default; a standby's copy has count 0", () => {
   expect(["us", "eu"].map((it) => regionalJob(job, it)?.TaskGroups[0]?.Count)).toEqual([job.TaskGroups[0]?.Count, 0]);
 });
 
-test("other meta, is the user's own", () => {
+test("unrelated meta keys are ignored", () => {
   const job = jobWith({ failover_after: "soon", steppe_team: "web" });
   expect([failoverProblems(job), failoverPolicyOf(job)]).toEqual([[], undefined]);
 });

@@ -7,7 +7,7 @@ describe("Fifo", () => {
   const moves = fc.array(fc.tuple(fc.constantFrom("push", "shift"), fc.integer({ min: 1, max: 3_000 })), {
     maxLength: 12,
   });
-  it("any numbers in and out: as a list is", () => {
+  it("behaves like an array under any sequence of pushes and shifts", () => {
     fc.assert(
       fc.property(moves, (moves) => {
         const fifo = new Fifo<number>();
@@ -32,7 +32,7 @@ describe("Fifo", () => {
     );
   });
 
-  it("one that left, others are there: nothing holds it any more", async () => {
+  it("releases a shifted item while other items remain", async () => {
     const fifo = new Fifo<object>();
     const left = new WeakRef({});
     fifo.push(left.deref() as object);

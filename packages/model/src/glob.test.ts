@@ -13,9 +13,9 @@ describe("globs", () => {
     ["a*b*c", "aXbYc", true],
     ["a*bb*c", "abc", false],
     ["a**c", "ac", true],
-    // Tried in every way it would take hours.
+    // Naive backtracking would take hours.
     [`${"a*".repeat(30)}b`, "a".repeat(60), false],
-  ])("%s on %s: %s", (pattern, text, expected) => {
+  ])("matching %s against %s gives %s", (pattern, text, expected) => {
     expect(matchesGlob(pattern, text)).toBe(expected);
   });
 });

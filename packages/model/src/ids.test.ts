@@ -6,7 +6,7 @@ import { deriveId, formatId, parseId } from "./ids.ts";
 const seed = fc.uint8Array({ minLength: 16, maxLength: 16 });
 
 describe("ids", () => {
-  it("any 16 bytes, through their text, are the same bytes", () => {
+  it("any 16 bytes round-trip through their text", () => {
     fc.assert(
       fc.property(seed, (bytes) => {
         expect(parseId(formatId(bytes))).toEqual(bytes);
@@ -15,18 +15,18 @@ describe("ids", () => {
     );
   });
 
-  it("inside a larger buffer: written and read at the offset, the rest untouched", () => {
+  it("an ID is written and read at an offset, without touching the rest of the buffer", () => {
     const buffer = new Uint8Array(20).fill(7);
     parseId("00112233-4455-6677-8899-aabbccddeeff", buffer, 2);
     expect(formatId(buffer, 2)).toBe("00112233-4455-6677-8899-aabbccddeeff");
     expect([buffer[0], buffer[1], buffer[18], buffer[19]]).toEqual([7, 7, 7, 7]);
   });
 
-  it.each(["", "not an id", "00112233-4455-6677-8899-aabbccddeef"])("%j: refused", (text) => {
+  it.each(["", "not an id", "00112233-4455-6677-8899-aabbccddeef"])("%j is rejected", (text) => {
     expect(() => parseId(text)).toThrow(/not an id/);
   });
 
-  it("ids derived from one seed: all different, and the same when derived again", () => {
+  it("IDs derived from one seed are distinct and deterministic", () => {
     fc.assert(
       fc.property(seed, (bytes) => {
         const ids = Array.from({ length: 200 }, (_, n) => deriveId(bytes, n));
@@ -37,7 +37,7 @@ describe("ids", () => {
     );
   });
 
-  it("a seed that is a view into a larger buffer: only its own bytes count", () => {
+  it("a seed that is a view into a larger buffer contributes only its own bytes", () => {
     const bytes = Uint8Array.from({ length: 32 }, (_, i) => i);
     expect(deriveId(bytes.subarray(8, 24), 3)).toBe(deriveId(bytes.slice(8, 24), 3));
   });

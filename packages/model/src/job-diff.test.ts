@@ -4,7 +4,7 @@ import { annotateDiff, diffJobs as diffSteps } from "./job-diff.ts";
 import { toJson } from "./json.ts";
 import { mockJob } from "./testing/fixtures.ts";
 
-/** All steps in one go. */
+/** Runs `diffSteps` to completion. */
 function diffJobs(a: Job | undefined, b: Job | undefined): JobDiff {
   const steps = diffSteps(a, b);
   for (;;) {
@@ -24,7 +24,7 @@ function changed(change: Change): Job {
   return job;
 }
 
-/** What is the same stands beside what changed, in objects. */
+/** An edited object also lists its unchanged fields. */
 const SAME_COMMAND = { Type: "None", Name: "command", Old: "/bin/date", New: "/bin/date" };
 const SAME_MEMORY = FieldDiff.create({ Type: "None", Name: "MemoryMB", Old: "256", New: "256" });
 const MORE_CPU = FieldDiff.create({ Type: "Edited", Name: "CPU", Old: "500", New: "600" });
@@ -34,17 +34,17 @@ const diffOf = (change: Change) => diffJobs(mockJob(), changed(change));
 const taskOf = (change: Change) => diffOf(change).TaskGroups[0]?.Tasks[0];
 
 describe("job diff", () => {
-  it("the same job: nothing, but its groups and tasks are named", () => {
+  it("an unchanged job has no differences, but its groups and tasks are listed", () => {
     const diff = diffOf(() => undefined);
     expect(diff).toMatchObject({ Type: "None", ID: "mock-service-0", Fields: [], Objects: [] });
     expect(diff.TaskGroups).toMatchObject([{ Type: "None", Name: "web", Tasks: [{ Type: "None", Annotations: [] }] }]);
   });
 
-  it("what the servers keep beside the specification: does not count", () => {
+  it("fields that the servers maintain are ignored", () => {
     expect(diffOf((job) => Object.assign(job, { Version: 9, ModifyIndex: 9, Status: "dead" })).Type).toBe("None");
   });
 
-  it("a new job: all of it added, and its tasks force creation", () => {
+  it("a new job is shown as added, and its tasks force creation", () => {
     const diff = diffJobs(undefined, mockJob());
     expect(diff).toMatchObject({ Type: "Added", ID: "mock-service-0" });
     expect(diff.Fields).toContainEqual({ Type: "Added", Name: "Priority", Old: "", New: "50", Annotations: [] });
@@ -62,7 +62,7 @@ describe("job diff", () => {
   it.each([
     [12, "forces create"],
     [3, "forces destroy"],
-  ])("count 10 to %i: %s", (count, annotation) => {
+  ])("changing the count from 10 to %i %s", (count, annotation) => {
     const [group] = diffOf((_, group) => (group.Count = count)).TaskGroups;
     expect(group).toMatchObject({ Type: "Edited" });
     expect(group?.Fields).toEqual([
@@ -73,7 +73,7 @@ describe("job diff", () => {
   it.each<[string, Change, object]>([
     ["a map", (job) => (job.Meta = { owner: "me" }), { Fields: [{ Type: "Edited", Name: "Meta[owner]", New: "me" }] }],
     [
-      "a list of texts",
+      "a list of strings",
       (job) => (job.Datacenters = ["dc2"]),
       {
         Objects: [
@@ -92,7 +92,7 @@ describe("job diff", () => {
       (job) => job.Constraints.push({ LTarget: "a", RTarget: "b", Operand: "=" }),
       { Objects: [{ Type: "Added", Name: "Constraint" }] },
     ],
-  ])("%s of the job", (_, change, expected) => {
+  ])("a change to %s of the job is listed", (_, change, expected) => {
     expect(diffOf(change)).toMatchObject({ Type: "Edited", ...expected });
   });
 
@@ -131,11 +131,11 @@ describe("job diff", () => {
       "forces create/destroy update",
       { Objects: [{ Type: "Edited", Name: "Resources", Fields: expect.arrayContaining([MORE_CPU, SAME_MEMORY]) }] },
     ],
-  ])("a task, %s: %s", (_, change, annotation, expected) => {
+  ])("a task is annotated for a change to %s (%s)", (_, change, annotation, expected) => {
     expect(taskOf(change)).toMatchObject({ Type: "Edited", Annotations: [annotation], ...expected });
   });
 
-  it("a group renamed: one deleted and one added", () => {
+  it("a renamed group is shown as deleted and added", () => {
     const groups = diffOf((_, group) => (group.Name = "api")).TaskGroups;
     expect(groups.map(({ Type, Name, Tasks }) => [Type, Name, Tasks[0]?.Annotations])).toEqual([
       ["Added", "api", ["forces create"]],
@@ -143,7 +143,7 @@ describe("job diff", () => {
     ]);
   });
 
-  it("annotated: the counts under the API's names, zeros left out", () => {
+  it("annotations use the API's names for counts, and omit zeros", () => {
     const diff = diffOf((_, group) => (group.Count = 12));
     annotateDiff(diff, { web: DesiredUpdates.create({ Place: 2, InPlaceUpdate: 10 }) });
     expect(diff.TaskGroups[0]?.Updates).toEqual({ create: 2, "in-place update": 10 });

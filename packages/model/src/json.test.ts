@@ -17,7 +17,7 @@ interface Codec {
 
 const codecs = proto as unknown as Readonly<Record<string, Codec | undefined>>;
 
-/** Have maps by number, which only the log and the wire between servers use. */
+/** Messages with numeric map keys, which appear only in the log and between servers. */
 const BINARY_ONLY = ["Placements"];
 
 /** Messages of the contract that have a codec in the index and no oneof, which JSON never shows. */
@@ -34,9 +34,9 @@ const messages = Object.keys(schema).filter((name) => {
   return codecs[name]?.encode !== undefined && visit(name);
 });
 
-/** What the API shows for a JSON that it was given: the oracle, written against the header of json.ts. */
+/** The oracle: the JSON that the API must return for the given JSON, by the rules in the header of json.ts. */
 function shown(message: string, given: unknown): unknown {
-  // Shown as the list that is its one field.
+  // A bare-list message is encoded as its only field.
   if (isBareList(message)) return shownField(fieldsOf(message)[0] as FieldSchema, given);
   const shownFields = fieldsOf(message).map((field) => {
     const value = shownField(field, (given as Json)[field.name]);
@@ -47,7 +47,7 @@ function shown(message: string, given: unknown): unknown {
   );
 }
 
-/** Absent or zero; false, empty and the zero time count. */
+/** Whether the value is null or its type's zero value. */
 function isShownUnset(value: unknown): boolean {
   return value === null || value === "" || value === 0 || value === false || value === "0001-01-01T00:00:00Z";
 }
@@ -86,7 +86,7 @@ const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 describe("json", () => {
   // Catches a field that the codec, the wire format or the schema table loses or changes.
-  it("any Job in JSON, through message and bytes and back, shows what was given and explicit defaults", () => {
+  it("any Job round-trips from JSON through protobuf, with its defaults made explicit", () => {
     fc.assert(
       fc.property(jsonOf("Job", 5), (given) => {
         const bytes = Job.encode(fromJson<Job>("Job", plain(given))).finish();
@@ -96,7 +96,7 @@ describe("json", () => {
     );
   });
 
-  it.each(messages)("%s in JSON, through message and bytes and back, is kept", (name) => {
+  it.each(messages)("%s round-trips from JSON through protobuf", (name) => {
     const codec = codecs[name] as Codec;
     fc.assert(
       fc.property(jsonOf(name, 2), (given) => {
@@ -107,18 +107,18 @@ describe("json", () => {
     );
   });
 
-  it("field names: another case, matched; unknown ones, ignored", () => {
+  it("field names match in any case, and unknown fields are ignored", () => {
     expect(fromJson<Job>("Job", { id: "a", NAME: "b", Nonsense: 1 })).toMatchObject({ ID: "a", Name: "b" });
   });
 
-  it("null: leaves a field at its default", () => {
+  it("null leaves a field at its default", () => {
     expect(fromJson<Job>("Job", { ID: null, TaskGroups: null, Meta: null, Update: null })).toEqual(Job.create());
   });
 
   it.each([
-    ["a number for a text", { ID: 5 }, "json: cannot unmarshal number 5 into Go struct field Job.ID of type string"],
+    ["a number for a string", { ID: 5 }, "json: cannot unmarshal number 5 into Go struct field Job.ID of type string"],
     [
-      "a text for a number",
+      "a string for a number",
       { Priority: "5" },
       "json: cannot unmarshal string into Go struct field Job.Priority of type int",
     ],
@@ -153,21 +153,21 @@ describe("json", () => {
       "json: cannot unmarshal array into Go struct field Job.Update of type UpdateStrategy",
     ],
     [
-      "deep inside",
+      "a wrong type in a nested field",
       { TaskGroups: [{ Tasks: [{ Leader: 1 }] }] },
       "json: cannot unmarshal number 1 into Go struct field Job.TaskGroups.Tasks.Leader of type bool",
     ],
     ["bad base64", { Payload: "?" }, "illegal base64 data in field Job.Payload"],
     [
-      "a text for an object",
+      "a string for an object",
       { TaskGroups: [{ Tasks: [{ Config: "x" }] }] },
       "json: cannot unmarshal string into Go struct field Job.TaskGroups.Tasks.Config of type map[string]interface {}",
     ],
-  ])("refused: %s", (_, given, text) => {
+  ])("invalid input is rejected with Go's message: %s", (_, given, text) => {
     expect(() => fromJson("Job", given)).toThrow(new SteppeError("invalid", text));
   });
 
-  it("null inside a map: an empty text or list, where a message would be no entry", () => {
+  it("null in a map becomes an empty string or list, and drops the entry of a message", () => {
     const job = fromJson<Job>("Job", {
       Meta: { a: null },
       TaskGroups: [{ Volumes: { v: null }, Services: [{ Checks: [{ Header: { h: null } }] }] }],
@@ -179,7 +179,7 @@ describe("json", () => {
     });
   });
 
-  it.each(["__proto__", "constructor", "hasOwnProperty"])("key %s: kept as any other, by JSON and the wire", (key) => {
+  it.each(["__proto__", "constructor", "hasOwnProperty"])("the key %s survives JSON and protobuf", (key) => {
     const given = { Meta: { [key]: "x" }, TaskGroups: [{ Tasks: [{ Config: { a: [{ [key]: 1 }] } }] }] };
     const job = fromJson<Job>("Job", JSON.parse(JSON.stringify(given)));
     const again = Job.decode(Job.encode(job).finish());
@@ -190,14 +190,14 @@ describe("json", () => {
     );
   });
 
-  it("free-form JSON nested beyond reason: refused instead of exhausting the stack", () => {
+  it("deeply nested free-form JSON is rejected without a stack overflow", () => {
     let config: unknown = 1;
     for (let i = 0; i < 100_000; i++) config = [config];
     const given = { TaskGroups: [{ Tasks: [{ Config: { config } }] }] };
     expect(() => fromJson("Job", given)).toThrow(/exceeded max depth/);
   });
 
-  it("lists: an empty one is [], where a field would be null", () => {
+  it("an empty top-level list is encoded as [], not null", () => {
     expect(listToJson("Job", [])).toBe("[]");
     expect(JSON.parse(listToJson("Job", [Job.create({ ID: "a" }), Job.create({ ID: "b" })]))).toMatchObject([
       { ID: "a" },
@@ -205,7 +205,7 @@ describe("json", () => {
     ]);
   });
 
-  it("large integers: all digits, no exponent", () => {
+  it("large integers are written in full, without an exponent", () => {
     expect(toJson("Job", Job.create({ SubmitTime: 1_700_000_000_000_000_000 }))).toContain(
       '"SubmitTime":1700000000000000000,',
     );

@@ -21,14 +21,14 @@ describe("a regional job", () => {
     expect(regional?.Multiregion).toEqual(job(0).Multiregion);
   });
 
-  test("where the region says nothing, has what the job says", () => {
+  test("keeps the job's values where the region sets none", () => {
     const regional = regionalJob(job(2), "us");
     expect(regional).toMatchObject({ Region: "us", Datacenters: ["*"], NodePool: "default", Meta: { where: "all" } });
     expect(regional?.TaskGroups.map(({ Count }) => Count)).toEqual([2]);
     expect(regionalJob(job(0), "us")?.TaskGroups.map(({ Count }) => Count)).toEqual([1]);
   });
 
-  test("leaves the job itself as it is, and there is none for another region", () => {
+  test("leaves the submitted job unchanged, and does not exist for an unlisted region", () => {
     const given = job(0);
     regionalJob(given, "eu");
     expect(given).toEqual({ ...job(0), ID: given.ID });

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { olderResources } from "./older-resources.ts";
 import { allocatedResources } from "./resources.ts";
 
-test("resources in the older form, of a group with two tasks: each task's, what they share, and the sum", () => {
+test("the legacy form of a group's resources has each task's, the shared ones and their sum", () => {
   const [group] = mockJob().TaskGroups;
   const [task] = group?.Tasks ?? [];
   if (group === undefined || task === undefined) throw new Error("the mock job has a group and a task");

@@ -8,7 +8,7 @@ const parent = () =>
 const launch = 1_700_000_000 * SECOND;
 
 describe("periodic", () => {
-  it("a launch: a child of its own, the parent untouched", () => {
+  it("a launch creates a child job, and leaves the parent unchanged", () => {
     const job = parent();
     const child = periodicChild(job, launch + 5e8);
     expect(child).toMatchObject({
@@ -27,11 +27,11 @@ describe("periodic", () => {
     expect(job).toEqual(parent());
   });
 
-  it("a child's ID: tells its launch", () => {
+  it("a child's ID contains its launch time", () => {
     expect(periodicChildId("a/b", launch)).toBe(`a/b/periodic-${launch / 1e9}`);
   });
 
-  it("launching: only enabled, not stopped, not a template for dispatches", () => {
+  it("a job is active only if it is enabled, not stopped, and not a parameterized parent", () => {
     expect(isPeriodicActive(parent())).toBe(true);
     expect(isPeriodicActive({ ...parent(), Stop: true })).toBe(false);
     expect(isPeriodicActive(mockBatchJob({ Periodic: { Enabled: false } }))).toBe(false);
@@ -40,7 +40,7 @@ describe("periodic", () => {
     expect(isPeriodicActive({ ...template, Dispatched: true })).toBe(true);
   });
 
-  it("cron expressions: one or several", () => {
+  it("cronSpecs reads either Spec or Specs", () => {
     expect(cronSpecs(parent())).toEqual(["0 3 * * *"]);
     expect(cronSpecs(mockBatchJob({ Periodic: { Specs: ["a", "b"] } }))).toEqual(["a", "b"]);
     expect(cronSpecs(mockBatchJob())).toEqual([]);

@@ -1,4 +1,4 @@
-// biome-ignore-all lint/suspicious/noTemplateCurlyInString: as people write them, not JavaScript's
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: Go's replacement syntax
 import { expect, test } from "vitest";
 import { compileRegexp, type Regexp } from "./regexp.ts";
 
@@ -9,7 +9,7 @@ test.each([
   ["$first$$", "b$ a$"],
   ["${nobody}$9", " "],
   ["$0", "bc ab"],
-])("replacement %s, groups stand where Go has them", (by, expected) => {
+])("the replacement %s expands groups as Go does", (by, expected) => {
   const pattern = compileRegexp("(?P<first>\\w)(\\w)") as Regexp;
   expect(pattern.replaceAll("bc ab", by)).toBe(expected);
 });

@@ -19,7 +19,7 @@ const tracker = (...events: [time: number, delay: number][]): RescheduleTracker 
 const now = 1_700_000_000 * SECOND;
 
 describe("nextReschedule", () => {
-  it("no policy, or one that never does: not eligible", () => {
+  it("an allocation is not eligible without a policy, or with zero attempts", () => {
     expect(nextReschedule(undefined, undefined, now).eligible).toBe(false);
     expect(nextReschedule(policy({ Unlimited: false }), undefined, now).eligible).toBe(false);
   });
@@ -49,11 +49,11 @@ describe("nextReschedule", () => {
       ],
       30 * SECOND,
     ],
-  ])("%s: after its delay", (_, fields, events, delay) => {
+  ])("computes the delay: %s", (_, fields, events, delay) => {
     expect(nextReschedule(policy(fields), tracker(...events), now)).toEqual({ eligible: true, at: now + delay, delay });
   });
 
-  it("limited attempts: those within the interval count", () => {
+  it("only attempts within the interval count toward the limit", () => {
     const limited = policy({ Unlimited: false, Attempts: 2, Interval: HOUR, DelayFunction: "constant" });
     const recent: [number, number] = [now - MINUTE, 30 * SECOND];
     const old: [number, number] = [now - 2 * HOUR, 30 * SECOND];
@@ -65,14 +65,14 @@ describe("nextReschedule", () => {
 describe("trackReschedule", () => {
   const event = { RescheduleTime: now, PrevAllocID: "a", PrevNodeID: "n", Delay: 1 };
 
-  it("unlimited: the last five and the new one", () => {
+  it("an unlimited policy keeps the last five events and the new event", () => {
     const past = tracker(...Array.from({ length: 9 }, (_, i): [number, number] => [now - 9 + i, i]));
     const { Events, LastReschedule } = trackReschedule(policy({}), past, event);
     expect(Events.map((it) => it.Delay)).toEqual([4, 5, 6, 7, 8, 1]);
     expect(LastReschedule).toBe("ok");
   });
 
-  it("limited: those of the interval", () => {
+  it("a limited policy keeps the events within its interval", () => {
     const limited = policy({ Unlimited: false, Attempts: 9, Interval: HOUR });
     const past = tracker([now - 2 * HOUR, 5], [now - MINUTE, 6]);
     expect(trackReschedule(limited, past, event).Events.map((it) => it.Delay)).toEqual([6, 1]);

@@ -9,7 +9,7 @@ const task = (Name: string, CPU: number, MemoryMB: number, Hook = "", Sidecar = 
 });
 
 describe("resources", () => {
-  it("tasks of all phases: the largest phase, sidecars beside the main tasks", () => {
+  it("a group needs the resources of its largest lifecycle phase, including sidecars", () => {
     const group = TaskGroup.create({
       EphemeralDisk: { SizeMB: 300 },
       Tasks: [
@@ -23,7 +23,7 @@ describe("resources", () => {
     expect(groupResources(group)).toEqual({ cpu: 1100, cores: 0, memoryMb: 500, memoryMaxMb: 500, diskMb: 300 });
   });
 
-  it("oversubscription and cores: kept apart", () => {
+  it("cores and maximum memory are summed separately from CPU and memory", () => {
     const group = TaskGroup.create({
       Tasks: [
         { Resources: { CPU: 0, Cores: 2, MemoryMB: 100, MemoryMaxMB: 400 } },
@@ -35,7 +35,7 @@ describe("resources", () => {
     expect(groupResources(unlimited).memoryMaxMb).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it("allocatedResources: an entry for every task", () => {
+  it("allocatedResources has an entry for every task", () => {
     const group = TaskGroup.create({
       EphemeralDisk: { SizeMB: 150 },
       Tasks: [task("a", 1, 2), task("b", 3, 4, "prestart", true)],

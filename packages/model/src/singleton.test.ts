@@ -11,7 +11,7 @@ const jobWith = (meta: Job["Meta"], fields: Partial<Job> = {}) =>
   mockJob({ ...block("us", "eu", "ap"), Meta: { steppe_singleton: "true", ...meta }, ...fields });
 const periodic = { Type: "batch", Periodic: PeriodicConfig.create() };
 
-test("its regions vote unless it names the voters, and it is no job with ordinary failover", () => {
+test("a singleton's regions vote unless it names its voters, and it has no ordinary failover policy", () => {
   const witnessed = jobWith(
     { steppe_failover_after: "15s", steppe_failover_voters: "us, sa,eu,us" },
     block("us", "eu"),
@@ -22,7 +22,7 @@ test("its regions vote unless it names the voters, and it is no job with ordinar
   expect([jobWith({}), witnessed, jobWith({}, periodic)].flatMap(failoverProblems)).toEqual([]);
 });
 
-test('"false" turns it off, on any job', () => {
+test("steppe_singleton set to false is valid on any job, and has no effect", () => {
   const job = jobWith({ steppe_singleton: "false" }, { Multiregion: undefined, Type: "batch" });
   expect([failoverProblems(job), singletonPolicyOf(job)]).toEqual([[], undefined]);
 });
@@ -40,6 +40,6 @@ test.each<[string, Job["Meta"], Partial<Job>?]>([
   ["service jobs and periodic batch jobs", {}, { Type: "batch" }],
   ["not parameterized", {}, { ...periodic, ParameterizedJob: ParameterizedJobConfig.create() }],
   ["cannot run canaries", {}, { TaskGroups: [TaskGroup.create({ Name: "db", Update: { Canary: 1 } })] }],
-])("rejected: %s", (reason, meta, fields) => {
+])("an invalid singleton is rejected: %s", (reason, meta, fields) => {
   expect(failoverProblems(jobWith(meta, fields))).toEqual([expect.stringContaining(reason)]);
 });

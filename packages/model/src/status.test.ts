@@ -11,7 +11,7 @@ import {
 } from "./status.ts";
 
 describe("statuses", () => {
-  it("allocations: final when the node is done with them or they are told to stop", () => {
+  it("an allocation is terminal once it has ended on its node, or should be stopped or evicted", () => {
     const final = DESIRED_STATUSES.flatMap((DesiredStatus) =>
       CLIENT_STATUSES.filter((ClientStatus) => isTerminalAllocation({ DesiredStatus, ClientStatus })).map(
         (it) => `${DesiredStatus} ${it}`,
@@ -31,11 +31,11 @@ describe("statuses", () => {
     ]);
   });
 
-  it("evaluations: blocked and pending are not final", () => {
+  it("an evaluation is terminal unless it is blocked or pending", () => {
     expect(EVALUATION_STATUSES.filter((Status) => !isTerminalEvaluation({ Status }))).toEqual(["blocked", "pending"]);
   });
 
-  it("an allocation ran successfully: when every task did, and there was one", () => {
+  it("an allocation ran successfully if it has tasks, and all of them succeeded", () => {
     const state = (State: string, Failed: boolean): TaskState => TaskState.create({ State, Failed });
     expect(ranSuccessfully({ TaskStates: {} })).toBe(false);
     expect(ranSuccessfully({ TaskStates: { a: state("dead", false) } })).toBe(true);

@@ -20,16 +20,16 @@ describe("targets", () => {
     ["${attr.toString}", undefined],
     ["${toString}", undefined],
     ["${env.X}", undefined],
-  ])("%s: %s", (target, expected) => {
+  ])("%s resolves to %s", (target, expected) => {
     expect(resolveTarget(target, node)).toBe(expected);
   });
 
-  it("targets that a constraint may name", () => {
+  it("isKnownTarget accepts only the targets that a constraint may name", () => {
     expect(["x", "${node.class}", "${attr.a}", "${device.model}"].every(isKnownTarget)).toBe(true);
     expect(["${node.rack}", "${env.X}", "${toString}"].some(isKnownTarget)).toBe(false);
   });
 
-  it("targets that a computed class says nothing of", () => {
+  it("isUniqueTarget accepts only the targets that a computed class does not cover", () => {
     expect(
       ["${node.unique.id}", "${attr.unique.hostname}", "${meta.unique.a}", "${unique.a}"].every(isUniqueTarget),
     ).toBe(true);

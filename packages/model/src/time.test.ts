@@ -2,19 +2,19 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { formatDuration, formatTime, HOUR, MINUTE, parseDuration, parseTime, SECOND } from "./time.ts";
 
-describe("points in time", () => {
+describe("timestamps", () => {
   it.each([
     [0, "0001-01-01T00:00:00Z"],
     [SECOND, "1970-01-01T00:00:01Z"],
     [1_700_000_000 * SECOND, "2023-11-14T22:13:20Z"],
     [1_582_934_400 * SECOND + 500_000_000, "2020-02-29T00:00:00.5Z"],
     [-SECOND, "1969-12-31T23:59:59Z"],
-  ])("%d: %s, both ways", (nanoseconds, text) => {
+  ])("%d is formatted as %s, and parsed back", (nanoseconds, text) => {
     expect(formatTime(nanoseconds)).toBe(text);
     expect(parseTime(text)).toBe(nanoseconds);
   });
 
-  it("any time a double can hold, through its text, is the same number", () => {
+  it("any timestamp round-trips through its text", () => {
     fc.assert(
       fc.property(fc.double({ min: 1, max: 4e18, noNaN: true }).map(Math.floor), (nanoseconds) => {
         expect(parseTime(formatTime(nanoseconds))).toBe(nanoseconds);
@@ -22,7 +22,7 @@ describe("points in time", () => {
     );
   });
 
-  it("any time, same date as the platform's calendar", () => {
+  it("any timestamp has the same date as in JavaScript's Date", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 4_000_000_000 }), (seconds) => {
         expect(formatTime(seconds * SECOND)).toBe(`${new Date(seconds * 1000).toISOString().slice(0, 19)}Z`);
@@ -30,7 +30,7 @@ describe("points in time", () => {
     );
   });
 
-  it("an offset: the same instant in UTC", () => {
+  it("a time with an offset is converted to UTC", () => {
     expect(parseTime("2023-11-15T00:13:20+02:00")).toBe(1_700_000_000 * SECOND);
   });
 
@@ -42,7 +42,7 @@ describe("points in time", () => {
     "2023-04-31T00:00:00Z",
     "2023-01-01T24:00:00Z",
     "x",
-  ])("%j: no time", (text) => {
+  ])("%j is not a timestamp", (text) => {
     expect(parseTime(text)).toBeUndefined();
   });
 });
@@ -58,7 +58,7 @@ describe("durations", () => {
     [HOUR, "1h0m0s"],
     [24 * HOUR + 30 * MINUTE, "24h30m0s"],
     [-2e6, "-2ms"],
-  ])("%d: %s, both ways", (nanoseconds, text) => {
+  ])("%d is formatted as %s, and parsed back", (nanoseconds, text) => {
     expect(formatDuration(nanoseconds)).toBe(text);
     expect(parseDuration(text)).toBe(nanoseconds);
   });
@@ -68,11 +68,11 @@ describe("durations", () => {
     ["+5s", 5 * SECOND],
     ["1.5h", 1.5 * HOUR],
     [".5s", 0.5 * SECOND],
-  ])("%s: read", (text, nanoseconds) => {
+  ])("%s is parsed", (text, nanoseconds) => {
     expect(parseDuration(text)).toBe(nanoseconds);
   });
 
-  it.each(["", "5", "5 s", "s", "1d", "-", "1h30"])("%j: no duration", (text) => {
+  it.each(["", "5", "5 s", "s", "1d", "-", "1h30"])("%j is not a duration", (text) => {
     expect(parseDuration(text)).toBeUndefined();
   });
 });

@@ -50,7 +50,7 @@ describe("version", () => {
     ["> 1.0", "1.1beta", false],
     ["> 1.0", "99999999999999999999", false],
     ["> 1.0", " 1.1", false],
-  ])("%s with %s: %s", (constraint, version, expected) => {
+  ])("checking %s against %s gives %s", (constraint, version, expected) => {
     expect(holds("version", constraint, version)).toBe(expected);
   });
 
@@ -68,7 +68,7 @@ describe("version", () => {
     [">= 1.0.0, < 2.0.0", "2.0.0-rc1", true],
     ["> 1.0.0-alpha", "1.0.0-alpha", false],
     ["> 1.0.0-9", "1.0.0-alpha", true],
-  ])("semver %s with %s: %s", (constraint, version, expected) => {
+  ])("checking semver %s against %s gives %s", (constraint, version, expected) => {
     expect(holds("semver", constraint, version)).toBe(expected);
   });
 
@@ -78,13 +78,13 @@ describe("version", () => {
     ["version", "=> 1", "Malformed constraint: => 1"],
     ["semver", "~> 1.0", "Malformed constraint: ~> 1.0"],
     ["version", "", "Malformed constraint: "],
-  ] as const)("%s constraint %j: refused", (kind, constraint, error) => {
+  ] as const)("the %s constraint %j is rejected", (kind, constraint, error) => {
     expect(parseConstraints(constraint, kind)).toEqual({ error });
   });
 });
 
 describe("regexp", () => {
-  it("found anywhere, in Go's syntax", () => {
+  it("supports Go's flags and POSIX classes", () => {
     const regexp = compileRegexp("(?i)^lin[[:alpha:]]+");
     if ("error" in regexp) throw new Error(regexp.error);
     expect([regexp.matches("Linux"), regexp.matches("a linux")]).toEqual([true, false]);
@@ -110,7 +110,7 @@ describe("regexp", () => {
     ["^\\Q1.2\\E$", "1x2", false],
     ["^\\d{1,3}$", "1234", false],
     ["^(a+)+$", `${"a".repeat(40)}b`, false],
-  ])("Go's syntax, %s with %j: %s", (expression, text, expected) => {
+  ])("matching %s against %j gives %s, as in Go", (expression, text, expected) => {
     const regexp = compileRegexp(expression);
     if ("error" in regexp) throw new Error(regexp.error);
     expect(regexp.matches(text)).toBe(expected);
@@ -127,11 +127,11 @@ describe("regexp", () => {
     ["a{1001}", "too often"],
     ["\\Z", "an escape of another dialect"],
     ["[[:nothing:]]", "no such class"],
-  ])("%s (%s): refused, and says what is wrong", (expression) => {
+  ])("%s (%s) is rejected with a reason", (expression) => {
     expect(compileRegexp(expression)).toMatchObject({ error: expect.stringMatching(/^error parsing regexp: .+/) });
   });
 
-  it("what Go refuses: refused in its words", () => {
+  it("an invalid pattern is rejected with Go's message", () => {
     expect(compileRegexp("[")).toEqual({ error: "error parsing regexp: missing closing ]: `[`" });
     expect(compileRegexp("(?=a)")).toHaveProperty("error");
   });

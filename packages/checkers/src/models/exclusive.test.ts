@@ -18,11 +18,11 @@ function rounds(instance: string, answers: string): Answer[] {
   );
 }
 
-test("exclusive: a holder that returns has changed twice, and one that misses a round has not", () => {
+test("exclusive: a holder that returns counts as two changes, and a missed round as none", () => {
   expect(countHolderChanges([...rounds("a", "TT?TffTT"), ...rounds("b", "ffffTTff")])).toBe(2);
 });
 
-test("exclusive: two holders, are named with the length of their first overlap", () => {
+test("exclusive: two holders are named with the length of their first overlap", () => {
   const history = [...rounds("__proto__", "TTTTTTTTTT"), ...rounds("b", "ffTTTTfTTT"), ...rounds("c", "ff??")];
   const judgement = checkModel("exclusive", history);
   expect(judgement).toMatchObject({ status: "violated", observed: "3 instances asked, 2 held the role" });
@@ -48,11 +48,11 @@ test.each([
   ["failures of both in turn", "TTxTTxTTx", "xTTxTTxTT", "unchecked"],
   ["timeouts of both at once", "T???T???T", "T???T???T", "unchecked"],
   ["no holder", "ff?", "???", "unchecked"],
-])("exclusive: %s (%s, %s), is %s", (_, a, b, status) => {
+])("exclusive: %s (%s, %s) is %s", (_, a, b, status) => {
   expect(checkModel("exclusive", [...rounds("a", a), ...rounds("b", b)]).status).toBe(status);
 });
 
-test("exclusive: a role that moves faster than it is asked, is violated only by a long overlap", () => {
+test("exclusive: if the role moves faster than it is polled, only a long overlap is a violation", () => {
   const random = seededRandom(1);
   const coinFlips = (): string => Array.from({ length: 5_000 }, () => (random() < 0.5 ? "T" : "f")).join("");
   const judged = (stuck: string) =>
@@ -61,7 +61,7 @@ test("exclusive: a role that moves faster than it is asked, is violated only by 
   expect(judged("T".repeat(25)).status).toBe("violated");
 });
 
-test("exclusive: a second holder for 60 rounds, is caught despite its timeouts", () => {
+test("exclusive: a second holder for 60 rounds is caught despite its timeouts", () => {
   expect(told(checkModel("exclusive", [...rounds("a", "T".repeat(60)), ...rounds("b", "TT?".repeat(20))]))).toEqual([
     'two holders: "a" and "b" both held the role for 5.71s.',
     '0 "a" held the role',
@@ -70,13 +70,13 @@ test("exclusive: a second holder for 60 rounds, is caught despite its timeouts",
   ]);
 });
 
-test("exclusive: a role that left and returned during one slow answer, is not accused", () => {
+test("exclusive: a role that left and returned during one slow response is not a violation", () => {
   const slow = ok(100, 450, { op: "read", instance: "a" }, true);
   const a = [...rounds("a", "TTTTTT").filter(({ start }) => start === 0 || start === 500), slow];
   expect(checkModel("exclusive", [...a, ...rounds("b", "ffTTTf")]).status).toBe("unchecked");
 });
 
-test("exclusive: a slow false answer, may have come in the middle of a streak", () => {
+test("exclusive: a slow denial that may have interrupted a streak leaves the history unchecked", () => {
   const slow = ok(-10, 150, { op: "read", instance: "a" }, false);
   expect(checkModel("exclusive", [slow, ...rounds("a", "TTT"), ...rounds("b", "TTT")]).status).toBe("unchecked");
 });
@@ -125,7 +125,7 @@ function hasTwoHolders(history: readonly Answer[]): boolean {
 
 const hasIntrusion = (history: readonly Answer[]) => stretchesOf(history).some((it) => it.intrusions.length > 0);
 
-test("exclusive: any small history, is judged as by trying all answers, and so is its witness", () => {
+test("exclusive: the verdict and the witness for any small history match brute force", () => {
   const random = seededRandom(SEED);
   const below = (n: number): number => Math.floor(random() * n);
   const histories = runs(3_000);

@@ -13,13 +13,13 @@ const call = (start: number, op: string, instance: string, isOk: boolean, final?
 const before = ["a", "b"].map((it) => call(0, "read", it, true));
 const finals = (...answers: boolean[]) => answers.map((isOk, n) => call(40, "read", "ab"[n] ?? "", isOk, true));
 
-test("liveness: a write and reads after the last fault, are the evidence", () => {
+test("liveness holds if a write and the final reads succeed after the last fault", () => {
   expect(
     checkLiveness("set", [...before, call(30, "write", "a", true, true), ...finals(true, true)], FAULT, WAITED),
   ).toMatchObject({ status: "held", observed: "a write was acknowledged, and 2 of 2 instances answered a final read" });
 });
 
-test("liveness: final writes that fail, violate it although an earlier one succeeded", () => {
+test("liveness is violated if the final writes fail, although an earlier write succeeded", () => {
   const writes = [call(21, "write", "a", true), ...[30, 32].map((ms) => call(ms, "write", "a", false, true))];
   const judgement = checkLiveness("set", [...writes, ...finals(true)], FAULT, WAITED);
   expect(judgement && told(judgement)).toEqual([
@@ -50,6 +50,6 @@ test.each<[string, Operation[], object, string | undefined]>([
 test.each([
   [true, "held"],
   [false, "violated"],
-])("liveness: a role that is claimed again (%s), is %s", (isClaimed, status) => {
+])("liveness of a role depends on whether it is claimed again: %s gives %s", (isClaimed, status) => {
   expect(checkLiveness("exclusive", [...before, ...finals(false, isClaimed)], FAULT, WAITED)?.status).toBe(status);
 });

@@ -18,12 +18,12 @@ test.each([
   ["exclusive", { op: "write" }, null, 'has a call whose op is not "read"'],
   ["exclusive", { op: "read" }, true, "has a read whose instance is not a string"],
   ["exclusive", { op: "read", instance: "a" }, "true", "has a read whose result is not true or false"],
-] as const)("%s: the call %j with the result %j, %s", (model, call, result, problem) => {
+] as const)("%s: validating the call %j with the result %j gives: %s", (model, call, result, problem) => {
   expect(operationProblem(model, ok(0, 1, call, result))).toBe(problem);
 });
 
 test.each(["set", "register", "exclusive"] as const)(
-  "%s: a history without an answer, is valid but unchecked",
+  "%s: a history without a response is valid but unchecked",
   (model) => {
     const read = ended("unknown", 0, 1, { op: "read", instance: "a" });
     expect(operationProblem(model, read)).toBeUndefined();
@@ -31,7 +31,7 @@ test.each(["set", "register", "exclusive"] as const)(
   },
 );
 
-test("quote: a value from a service, stays short and cannot act on a terminal", () => {
+test("quote shortens a service's value and escapes its control characters", () => {
   expect(quote("\u001b[2J\u009b\u202e\n")).toBe(String.raw`"\u001b[2J\u009b\u202e\n"`);
   expect(quote(`${"a".repeat(1_000)}z`)).toBe(`"${"a".repeat(24)}…${"a".repeat(11)}z"`);
 });

@@ -12,7 +12,7 @@ const write = (start: number, value: Value): Operation => ok(start, start + 1, {
 const read = (start: number, values: Value[]): Operation => ok(start, start + 1, { op: "read" }, values);
 const final = (start: number, values: Value[]): Operation => ok(start, start + 1, { op: "read", final: true }, values);
 
-test("set: lost values, are counted, and the first is shown", () => {
+test("set: lost values are counted, and the first is shown", () => {
   const judgement = checkModel("set", [final(9, ["a"]), write(4, "c"), write(2, "__proto__"), write(0, "a")]);
   expect(judgement).toMatchObject({ status: "violated", observed: "2 lost of 3 acknowledged" });
   expect(told(judgement)).toEqual([
@@ -26,11 +26,11 @@ test.each([
   [[], [], "2 acknowledged values are missing from both final reads."],
   [[1, 2], [1], "1 acknowledged value is missing from only some of the 2 final reads."],
   [[1], [], "2 acknowledged values are missing: 1 from both final reads, 1 from only some."],
-])("set: final reads of %j and %j, say where values are missing", (a, b, text) => {
+])("set: with final reads of %j and %j, the text says which reads lack values", (a, b, text) => {
   expect(checkModel("set", [write(0, 1), write(0, 2), final(5, a), final(5, b)]).anomalies).toMatchObject([{ text }]);
 });
 
-test("set: a value that is made up and one that is doubled, violate it even without a final read", () => {
+test("set: a never-written value and a doubled value are violations even without a final read", () => {
   const failed = ended("failed", 0, 1, { op: "write", value: "b" });
   expect(told(checkModel("set", [write(0, 1), failed, read(2, [1, "b", "1", 1]), write(5, 2)]))).toEqual([
     'never written: A read returned "b", whose write failed (the first of 2 such values).',
@@ -44,7 +44,7 @@ test("set: a value that is made up and one that is doubled, violate it even with
 
 const unknown = (start: number, value: Value): Operation => ended("unknown", start, start + 1, { op: "write", value });
 
-test("set: a value that was read and then vanishes, violates it although its write was not acknowledged", () => {
+test("set: a value that was read and then vanishes is a violation, even if it was never acknowledged", () => {
   expect(told(checkModel("set", [write(0, "a"), unknown(2, "b"), read(4, ["a", "b"]), final(6, ["a"])]))).toEqual([
     'vanished: A read returned "b", which is missing from the final read.',
     '2 write "b" had an unknown outcome',
@@ -53,13 +53,13 @@ test("set: a value that was read and then vanishes, violates it although its wri
   ]);
 });
 
-test("set: a history that ends with a write, is violated only if its last read lacks a value that was read", () => {
+test("set: a history that ends with a write is violated only if its last read lacks a value that was read", () => {
   const history = [write(0, "a"), read(4, []), write(6, "b")];
   expect(checkModel("set", history).status).toBe("unchecked");
   expect(checkModel("set", [...history, read(2, ["a"])]).anomalies).toMatchObject([{ kind: "lost" }]);
 });
 
-test("set: instances that end with different values, violate it unless they need not converge", () => {
+test("set: instances that end with different values are a violation, unless converges is false", () => {
   const history = [write(0, "a"), unknown(2, "b"), unknown(3, "c"), final(6, ["a", "b"]), final(6, ["c"])];
   expect(told(checkModel("set", history)).slice(3)).toEqual([
     'diverged: The instances ended with different data: only some of the 2 final reads have "b" (the first of 2 such values).',
@@ -71,7 +71,7 @@ test("set: instances that end with different values, violate it unless they need
   expect(checkModel("set", [...history, write(3, "d")], { converges: false }).status).toBe("violated");
 });
 
-test("set: a value that is missing for a while, is a lag, which may have a limit", () => {
+test("set: a value that is missing for a while is a lag, which may have a limit", () => {
   const history = [write(0, "a"), read(2, ["a"]), read(501, []), final(600, ["a"])];
   expect(checkModel("set", history, { maxLagMs: 500 })).toMatchObject({
     status: "held",
@@ -95,11 +95,11 @@ test.each([
     "no read followed 20 of the 21 acknowledged writes",
     [write(0, 0), final(2, [0]), ...Array.from({ length: 20 }, (_, n) => write(4, n + 1))],
   ],
-])("set: is unchecked if %s", (observed, history) => {
+])("a set is unchecked if %s", (observed, history) => {
   expect(checkModel("set", history)).toMatchObject({ status: "unchecked", observed, anomalies: [] });
 });
 
-/** Whole times from a small range, so that operations often touch. */
+/** Times are integers from a small range, so that starts and ends often coincide. */
 function anyOperation<Call>(
   calls: fc.Arbitrary<readonly [call: Call, result: unknown]>,
   lastStart: number,
@@ -153,7 +153,7 @@ function bruteForce(history: readonly SetOperation[]): string {
   return due.length > 0 && !ofSeenValues.includes("unchecked") ? "held" : "unchecked";
 }
 
-test("set: any small history, is judged as by trying every subset of the writes", () => {
+test("set: the verdict on any small history matches brute force", () => {
   const value = fc.constantFrom<Value>("constructor", 1);
   const writes = anyOperation<Write | Read>(
     value.map((value) => [{ op: "write", value }, undefined]),

@@ -32,7 +32,7 @@ const taskOf = (job: Job): Job["TaskGroups"][number]["Tasks"][number] =>
   groupOf(job).Tasks[0] as Job["TaskGroups"][number]["Tasks"][number];
 
 describe("canonicalize", () => {
-  it("the least job of each type: every default of the API, and valid", () => {
+  it("a minimal job gets every default of the API, and is valid for each type", () => {
     const job = canonical(minimal({}));
     expect(job).toMatchObject({
       Region: "here",
@@ -68,7 +68,7 @@ describe("canonicalize", () => {
     }
   });
 
-  it("batch: its own restart and reschedule policies, no update, no migrate", () => {
+  it("a batch job gets its own restart and reschedule policies, and no update or migrate block", () => {
     const group = groupOf(canonical(minimal({ Type: "batch" })));
     expect(group).toMatchObject({
       Update: undefined,
@@ -84,11 +84,11 @@ describe("canonicalize", () => {
     });
   });
 
-  it.each(["system", "sysbatch"])("%s: no reschedule policy", (Type) => {
+  it.each(["system", "sysbatch"])("a %s job gets no reschedule policy", (Type) => {
     expect(groupOf(canonical(minimal({ Type }))).ReschedulePolicy).toBeUndefined();
   });
 
-  it("blocks of the job: inherited by groups, what a group sets wins, input-only ones disappear", () => {
+  it("groups inherit and override the job's blocks, and input-only blocks are removed", () => {
     const job = canonical(
       minimal(
         { Update: { MaxParallel: 5, Canary: 1 }, Reschedule: { Delay: 7e9 }, Migrate: { MaxParallel: 3 } },
@@ -103,7 +103,7 @@ describe("canonicalize", () => {
     expect(job).toMatchObject({ Reschedule: undefined, Migrate: undefined });
   });
 
-  it("an Update of zeros: unset for every type of job; MaxParallel 0 alone is a choice", () => {
+  it("an Update of zeros counts as unset, but MaxParallel 0 alone is kept", () => {
     const zeros = { Stagger: 0, MaxParallel: 0 };
     expect(groupOf(canonical(minimal({ Update: zeros }))).Update?.MaxParallel).toBe(1);
     expect(canonical(minimal({ Type: "batch", Update: zeros })).Update).toBeUndefined();
@@ -111,7 +111,7 @@ describe("canonicalize", () => {
     expect(groupOf(canonical(minimal({ Update: { MaxParallel: 0 } }))).Update?.MaxParallel).toBe(0);
   });
 
-  it("count: the scaling minimum where one is given", () => {
+  it("the count defaults to the scaling minimum", () => {
     const job = canonical(minimal({}, { Scaling: { Min: 3, Max: 9 } }));
     expect(groupOf(job)).toMatchObject({
       Count: 3,
@@ -119,13 +119,13 @@ describe("canonicalize", () => {
     });
   });
 
-  it("cores: no CPU default beside them", () => {
+  it("a task with cores gets no default CPU", () => {
     const job = canonical(minimal({}, { Tasks: [{ ...task, Resources: { Cores: 2 } }] }));
     expect(taskOf(job).Resources).toMatchObject({ CPU: 0, Cores: 2 });
     expect(validateJob(job, limits)).toEqual([]);
   });
 
-  it("services: names made up and expanded, checks filled from their service", () => {
+  it("service names are generated and interpolated, and checks inherit from their service", () => {
     const job = canonical(
       minimal(
         {},
@@ -167,7 +167,7 @@ describe("canonicalize", () => {
     ]);
   });
 
-  it("templates, artifacts, vault, volumes, plugins: their defaults", () => {
+  it("templates, artifacts, Vault, volumes and plugins get their defaults", () => {
     const job = canonical(
       minimal(
         {},
@@ -222,7 +222,7 @@ describe("canonicalize", () => {
     expect(groupOf(job).Networks[0]?.DynamicPorts[0]?.HostNetwork).toBe("default");
   });
 
-  it("older disconnect fields: mean the block, and stay to be read", () => {
+  it("legacy disconnect fields fill the disconnect block, and are kept", () => {
     const group = groupOf(canonical(minimal({}, { MaxClientDisconnect: 60e9, PreventRescheduleOnLost: true })));
     expect(group).toMatchObject({
       MaxClientDisconnect: 60e9,
@@ -230,7 +230,7 @@ describe("canonicalize", () => {
     });
   });
 
-  it("periodic, parameterized, multiregion: their defaults", () => {
+  it("periodic, parameterized and multiregion blocks get their defaults", () => {
     expect(canonical({ Periodic: {} }).Periodic).toMatchObject({ Enabled: true, SpecType: "cron", TimeZone: "UTC" });
     expect(canonical({ ParameterizedJob: {} }).ParameterizedJob?.Payload).toBe("optional");
     const job = canonical({ Multiregion: { Regions: [{ Name: "eu" }] } });
@@ -244,11 +244,11 @@ describe("canonicalize", () => {
     ["the example of the API's page", SEED_JOB],
     ["a job with task networks", TASK_NETWORK_JOB],
     ["a periodic job", PERIODIC_JOB],
-  ])("a job of the 0.5 era, %s: valid", (_, given) => {
+  ])("a job of Nomad 0.5 is valid: %s", (_, given) => {
     expect(validateJob(canonical(given), limits)).toEqual([]);
   });
 
-  it("a job of the 0.5 era: the older fields are shown again", () => {
+  it("a job of Nomad 0.5 keeps its legacy fields in JSON", () => {
     const shown = JSON.parse(toJson("Job", canonical(TASK_NETWORK_JOB)));
     const { Resources } = shown.TaskGroups[0].Tasks[0];
     expect(Resources).toMatchObject({ IOPS: 5, DiskMB: 0, Networks: [{ MBits: 10 }] });
@@ -260,15 +260,15 @@ describe("canonicalize", () => {
     });
   });
 
-  it.each([mockJob(), mockBatchJob(), mockSystemJob()])("fixture $ID: canonical and valid", (job) => {
+  it.each([mockJob(), mockBatchJob(), mockSystemJob()])("the fixture $ID is canonical and valid", (job) => {
     const before = toJson("Job", job);
     canonicalizeJob(job, { region: "elsewhere" });
     expect(toJson("Job", job)).toBe(before);
     expect(validateJob(job, limits)).toEqual([]);
   });
 
-  // Catches a default that a later pass takes for a choice, or fills from something the first pass changed.
-  it("any job, canonicalized again, or sent back as a GET showed it, does not change", () => {
+  // Catches a default that a second pass mistakes for a user's value, or derives from a field that the first changed.
+  it("canonicalizing any job is idempotent, also after a JSON round trip", () => {
     const type = fc.constantFrom("", "service", "batch", "system", "sysbatch");
     fc.assert(
       fc.property(jsonOf("Job", 5), type, (given, Type) => {
@@ -283,7 +283,7 @@ describe("canonicalize", () => {
     );
   });
 
-  it("a canonical job through bytes: the same", () => {
+  it("a canonical job round-trips through protobuf", () => {
     const job = canonical(SEED_JOB);
     expect(toJson("Job", Job.decode(Job.encode(job).finish()))).toBe(toJson("Job", job));
   });

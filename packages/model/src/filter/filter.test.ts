@@ -107,7 +107,7 @@ describe("filter", () => {
     ["all Affinities as a { a.Weight == 1 }", true],
     ["any TaskGroups as g { any g.Tasks as t { t.Name == g.Name and t.Driver == exec } }", false],
     ["any TaskGroups as g { any g.Tasks as t { t.Name == web and t.Driver == exec } }", true],
-  ])("expression %s: gives %s", (expression, expected) => {
+  ])("the expression %s gives %s", (expression, expected) => {
     expect(passes(expression)).toBe(expected);
   });
 
@@ -159,22 +159,22 @@ describe("filter", () => {
     ["ID is nil", `${APPLY}cannot perform is-nil operations on type string for selector: "ID"`],
     ["Priority matches `5`", `${APPLY}value of type int is not convertible to []byte`],
     ["any ID as c { c == a }", `${APPLY}ID is not a list or a map`],
-  ])("expression %s: is refused with its place or reason", (expression, message) => {
+  ])("the expression %s is rejected with its position or reason", (expression, message) => {
     expect(failure(expression)).toBe(message);
   });
 
-  test("expression, bad regular expression: is refused with the expression", () => {
+  test("an invalid regular expression is quoted in the error", () => {
     expect(failure("ID matches `(`")).toContain('failed to compile regular expression "("');
   });
 
   test.each(["Region == a and VaultToken == b", "ConsulToken is empty"])(
-    "expression %s on a job's credentials: is refused as an unknown field",
+    "the expression %s on a job's credentials is rejected as an unknown field",
     (expression) => {
       expect(failure(expression)).toContain("couldn't find key");
     },
   );
 
-  test("expression on a node's secret, also by way of what holds one: is refused", () => {
+  test("an expression on a node's secret, or on a secret of a nested job, is rejected", () => {
     expect(() => compileFilter<Node>("SecretID matches `^a`", { message: "Node" })).toThrow(/couldn't find key/);
     expect(() => compileFilter("Job.VaultToken == a", { message: "Allocation" })).toThrow(/couldn't find key/);
   });
@@ -183,23 +183,23 @@ describe("filter", () => {
     ["AclAuthMethod", "Config.OIDCClientSecret matches `^a`"],
     ["VariableMetadata", "Lock.ID matches `^a`"],
     ["VariableMetadata", "VariableMetadata.Lock.ID matches `^a`"],
-  ])("expression on a secret of %s, %s: is refused", (message, expression) => {
+  ])("an expression on a secret of %s is rejected: %s", (message, expression) => {
     expect(() => compileFilter(expression, { message, isEmbedded: true })).toThrow(/with name "(Config|ID)"/);
   });
 
-  test("expression, thousands of parentheses or negations: is refused or read, and never exhausts the stack", () => {
+  test("thousands of parentheses or operators never overflow the stack", () => {
     expect(failure("(".repeat(10_000))).toContain("nested deeper than 100 levels");
     expect(passes(`${"not ".repeat(10_001)}ID == example`)).toBe(false);
     expect(passes(`${"ID == x or ".repeat(20_000)}ID == example`)).toBe(true);
   });
 
-  test("field given by the subject: is read through it", () => {
+  test("a computed field is read through its accessor", () => {
     const fields = { NodeName: () => "worker-1" };
     const test = compileFilter<Allocation>("NodeName == `worker-1`", { message: "Allocation", fields });
     expect(test(Allocation.create())).toBe(true);
   });
 
-  test("lists within maps and points in time: compare as the API shows them", () => {
+  test("a map can be tested for emptiness, and indexed by a key with a dot", () => {
     const deployment: Deployment = { ...Deployment.create(), TaskGroups: {} };
     expect(compileFilter<Deployment>("TaskGroups is empty", { message: "Deployment" })(deployment)).toBe(true);
     const node: Node = { ...mockNode(), Attributes: { "kernel.name": "linux" } };
@@ -229,7 +229,7 @@ function selectorFor(path: readonly string[]): string {
 
 const NOT_SHOWN = ["ConsulToken", "VaultToken", "Payload", "SubmittedBy", "Rollout", "Proved", "InterpolatesAsNomad"];
 
-describe("filter, any job, against a reading of its JSON", () => {
+describe("filter on generated input", () => {
   const job = jsonOf("Job", 2).map((json) => ({ json, job: fromJson<Job>("Job", json) }));
   const isPlain = ({ path, value }: Leaf) =>
     !/[`\r]/.test(path.join("")) &&
@@ -237,7 +237,7 @@ describe("filter, any job, against a reading of its JSON", () => {
     (typeof value !== "string" || !/[`\r]/.test(value)) &&
     (typeof value !== "number" || Number.isSafeInteger(value));
 
-  test("equality of each leaf with itself and with another: holds and does not", () => {
+  test("each leaf of any job equals its own value, and no other value", () => {
     fc.assert(
       fc.property(job, ({ job }) => {
         for (const { path, value } of leavesOf(job).filter(isPlain)) {
@@ -277,11 +277,11 @@ describe("filter, any job, against a reading of its JSON", () => {
           ? truthOf(it.of[0]) && truthOf(it.of[1])
           : truthOf(it.of[0]) || truthOf(it.of[1]);
 
-  test("boolean operators: combine as they say", () => {
+  test("any tree of not, and, or evaluates correctly", () => {
     fc.assert(fc.property(tree, (it) => passes(textOf(it)) === truthOf(it)));
   });
 
-  test("any text: is read or refused as invalid, and nothing else", () => {
+  test("any text either compiles or is rejected as invalid", () => {
     const words = [
       "ID",
       "Meta",

@@ -17,19 +17,19 @@ const limits: ValidationLimits = {
   cronError: (spec) => (spec === "bad" ? "missing field(s)" : undefined),
 };
 
-/** The reasons against a canonical job of which `change` made something else. */
+/** The validation errors of a canonical job after `change` has modified it. */
 function reasons(change: (job: Job, group: Group, task: Task) => void, base = mockJob()): string[] {
   const group = base.TaskGroups[0] as Group;
   change(base, group, group.Tasks[0] as Task);
   return validateJob(base, limits);
 }
 
-/** What a reason of a group, or of its task, is wrapped in. */
+/** Wraps errors as the validation of the group, or of its task, does. */
 const inGroup = (...texts: string[]): string => `Task group web validation failed: ${multiError(texts)}`;
 const inTask = (...texts: string[]): string => inGroup(`Task web validation failed: ${multiError(texts)}`);
 
 describe("multiError", () => {
-  it("one reason, several, and nested ones: as the API prints them", () => {
+  it("formats one, several and nested errors as Nomad does", () => {
     expect(multiError(["a"])).toBe("1 error occurred:\n\t* a\n\n");
     expect(multiError(["a", "b"])).toBe("2 errors occurred:\n\t* a\n\t* b\n\n");
     expect(multiError([`x failed: ${multiError(["a"])}`])).toBe(
@@ -41,7 +41,7 @@ describe("multiError", () => {
 const TASK_NAMED_UP = inGroup(`Task .. validation failed: ${multiError(['Task cannot be named ".."'])}`);
 
 describe("validateJob", () => {
-  it("an empty job: everything that is missing", () => {
+  it("lists every missing field of an empty job", () => {
     expect(validateJob(Job.create(), limits)).toEqual([
       "Missing job region",
       "Missing job ID",
@@ -65,9 +65,9 @@ describe("validateJob", () => {
       (job) => (job.Meta = { a: "\0" }),
       ['Meta key "a" has a value that contains a null character'],
     ],
-    ["task named as the folder above", (_, __, task) => (task.Name = ".."), [TASK_NAMED_UP]],
+    ["task named as the parent directory", (_, __, task) => (task.Name = ".."), [TASK_NAMED_UP]],
     [
-      "task named as the node agent's own folder",
+      "task named as the node agent's own directory",
       (_, __, task) => (task.Name = ".supervisor"),
       [inGroup(`Task .supervisor validation failed: ${multiError(['Task cannot be named ".supervisor"'])}`)],
     ],
@@ -384,7 +384,7 @@ describe("validateJob", () => {
       (_, __, task) => (task.Constraints = [{ LTarget: "", RTarget: "", Operand: "distinct_hosts" }]),
       [inTask("Constraint 1 has disallowed Operand at task level: distinct_hosts")],
     ],
-  ])("%s: refused in the API's words", (_, change, expected) => {
+  ])("gives exactly the expected errors for: %s", (_, change, expected) => {
     expect(reasons(change)).toEqual(expected);
   });
 
@@ -446,7 +446,7 @@ describe("validateJob", () => {
         'check "c" is missing a port',
       ]),
     ],
-  ])("%s: the task is refused in the API's words", (_, fields, expected) => {
+  ])("rejects an invalid task with the API's message: %s", (_, fields, expected) => {
     const job = mockJob({
       TaskGroups: [{ Name: "web", Count: 1, Tasks: [{ Name: "web", Driver: "exec", ...fields }] }],
     });
@@ -483,12 +483,12 @@ describe("validateJob", () => {
       ['Failed to convert RTarget "x" to uint64: strconv.ParseUint: parsing "x": invalid syntax'],
     ],
     [{ LTarget: "${node.rack}", Operand: "=", RTarget: "x" }, ['unsupported attribute "${node.rack}"']],
-  ])("constraint %j: refused", (constraint, expected) => {
+  ])("rejects the constraint %j", (constraint, expected) => {
     const job = mockJob({ Constraints: [constraint] });
     expect(validateJob(job, limits)).toEqual([`Constraint 1 validation failed: ${multiError(expected)}`]);
   });
 
-  it("affinities and spreads: refused, and not allowed at all in system jobs", () => {
+  it("rejects invalid affinities and spreads, and any in a system job", () => {
     const parts = {
       Affinities: [{ Operand: "distinct_hosts", Weight: 101 }],
       Spreads: [{ Weight: 0, SpreadTarget: [{ Value: "a", Percent: 101 }, { Value: "a" }] }],
@@ -503,7 +503,7 @@ describe("validateJob", () => {
     ]);
   });
 
-  it("system and batch jobs: what their type does not allow", () => {
+  it("rejects the settings that system and batch jobs do not allow", () => {
     expect(reasons((_, group) => (group.Count = 2), mockSystemJob())).toEqual([
       "Job task group web has count 2. Count cannot exceed 1 with system scheduler",
     ]);
@@ -522,12 +522,12 @@ describe("validateJob", () => {
     [{ Spec: "bad" }, ['Invalid cron spec "bad": missing field(s)']],
     [{ Spec: "a", TimeZone: "Mars/Olympus" }, ['Invalid time zone "Mars/Olympus": unknown time zone Mars/Olympus']],
     [{ Spec: "a", SpecType: "sundial" }, ['Unknown periodic specification type "sundial"']],
-  ])("periodic %j: refused", (Periodic, expected) => {
+  ])("rejects the periodic block %j, unless it is disabled", (Periodic, expected) => {
     expect(validateJob(mockBatchJob({ Periodic }), limits)).toEqual([multiError(expected)]);
     expect(validateJob(mockBatchJob({ Periodic: { ...Periodic, Enabled: false } }), limits)).toEqual([]);
   });
 
-  it("parameterized: refused", () => {
+  it("rejects an invalid parameterized block", () => {
     const job = mockBatchJob({ ParameterizedJob: { Payload: "x", MetaRequired: ["a", "b"], MetaOptional: ["b"] } });
     expect(validateJob(job, limits)).toEqual([
       multiError([
@@ -575,12 +575,12 @@ describe("validateJob", () => {
         "Set the interval to at least 1h40m0s to accommodate 10 attempts",
       ],
     ],
-  ])("reschedule %j: refused", (policy, expected) => {
+  ])("rejects the reschedule policy %j", (policy, expected) => {
     const errors = reasons((_, group) => (group.ReschedulePolicy = { Unlimited: false, MaxDelay: 0, ...policy }));
     expect(errors).toEqual([inGroup(multiError(expected))]);
   });
 
-  it("reschedule with billions of attempts: refused at once", () => {
+  it("rejects a reschedule policy with billions of attempts at once", () => {
     for (const DelayFunction of ["exponential", "fibonacci"]) {
       const policy = {
         Attempts: 2 ** 31 - 1,
@@ -594,7 +594,7 @@ describe("validateJob", () => {
     }
   });
 
-  it("networks and group services: refused", () => {
+  it("rejects invalid networks and group services", () => {
     const port = { Label: "http", Value: 80 };
     const job = mockJob({
       TaskGroups: [
@@ -629,7 +629,7 @@ describe("validateJob", () => {
     ]);
   });
 
-  it("a Connect Native service: must name its task only in a group of several", () => {
+  it("requires a Connect Native service to name its task only in a group of several tasks", () => {
     const problems = (...tasks: string[]): string[] => {
       const Services = [{ Name: "s", PortLabel: "80", Connect: { Native: true } }];
       const Tasks = tasks.map((Name) => ({ Name, Driver: "exec" }));
@@ -639,7 +639,7 @@ describe("validateJob", () => {
     expect(problems("a", "b")).toEqual([expect.stringContaining("is Connect Native and requires setting the task")]);
   });
 
-  it("volumes: refused", () => {
+  it("rejects invalid volumes", () => {
     const volumes = (Volumes: object): string[] => reasons((_, group) => Object.assign(group, { Volumes }));
     const volume = {
       Name: "v",
@@ -671,11 +671,11 @@ describe("validateJob", () => {
 });
 
 describe("jobWarnings", () => {
-  it("a plain job: none", () => {
+  it("a plain job has no warnings", () => {
     expect(jobWarnings(mockJob())).toEqual([]);
   });
 
-  it("dubious and older settings: named", () => {
+  it("questionable and deprecated settings get warnings", () => {
     const job = Job.create({
       ID: "a",
       Type: "batch",

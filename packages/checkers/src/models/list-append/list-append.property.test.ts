@@ -46,7 +46,7 @@ function isAllowed(left: TransactionOperation[], isolation: Isolation, states: S
   });
 }
 
-/** Each list has an order of its own, and each read returns some part of it. Now and then the database does worse. */
+/** Each list has its own order, and each read returns a prefix. Some histories have worse anomalies. */
 function randomHistory(seed: number, readsAll: boolean): TransactionOperation[] {
   const random = seededRandom(seed);
   const pick = (count: number) => Math.floor(random() * count);
@@ -118,7 +118,7 @@ test.for(ISOLATIONS)("list-append: the verdict is that of brute force, under %s"
 });
 
 // Under snapshot isolation, appends that nobody read may have no valid order although no dependency shows that.
-test.for(ISOLATIONS)("list-append: with appends that nobody read, no violation is made up, under %s", (isolation) => {
+test.for(ISOLATIONS)("list-append: unread appends cause no false violation under %s", (isolation) => {
   for (const seed of SEEDS) {
     const history = randomHistory(seed, false);
     const isViolated = checkModel("list-append", history, { isolation }).status === "violated";

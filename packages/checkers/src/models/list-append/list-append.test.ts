@@ -54,7 +54,7 @@ test.for([
   }
 });
 
-test("list-append: a cycle is told in sentences, with the fewest transactions", () => {
+test("list-append: the shortest cycle is reported, with a sentence for each dependency", () => {
   // The first three are a cycle too, which the last two shorten.
   const judgement = check("serializable", "a= b+1", "b= c+1", "c= a+1 d= e+1", "e= d+1", "a=1 b=1 c=1 d=1 e=1");
   expect(told(judgement)).toEqual([
@@ -76,7 +76,7 @@ test("list-append: the witness of a partial commit shows the part that was read"
   ]);
 });
 
-test("list-append: an append that is missing for good makes up no cycle", () => {
+test("list-append: a permanently missing append causes no false cycle", () => {
   const { anomalies } = check("strict-serializable", "x+1 y+1 unknown", "@2 x+2 y+2", "@4 x=1,2 y=2 final");
   expect(anomalies.map(({ kind }) => kind)).toEqual(["partial commit"]);
 });

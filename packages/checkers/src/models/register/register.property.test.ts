@@ -35,7 +35,7 @@ function isLinearizable(history: readonly RegisterOperation[]): boolean {
   );
 }
 
-/** A correct history with up to three changes, which makes for near misses. Whole times make operations touch. */
+/** A correct history with up to three changes, which makes for near misses. Integer times cause ties. */
 function smallHistory(seed: number, values: number | undefined, acknowledgesMismatches: boolean): RegisterOperation[] {
   const random = seededRandom(seed);
   const below = (n: number): number => Math.floor(random() * n);
@@ -65,7 +65,7 @@ test.each([
   ["unique values and mismatches", undefined, true],
   ["two values", 2, false],
   ["three values and mismatches", 3, true],
-])("register: small histories with %s, are judged as by trying every order", (_, values, mismatches) => {
+])("register: the verdict on small histories with %s matches brute force", (_, values, mismatches) => {
   let violated = 0;
   for (let seed = SEED; seed < SEED + RUNS; seed++) {
     const history = smallHistory(seed, values, mismatches);
@@ -99,8 +99,8 @@ function scarceHistory(seed: number): RegisterOperation[] {
   ];
 }
 
-// A small history seldom gets past the first sweep, so the later ones are compared on their own.
-test("register search: each approximation, errs only to its own side", () => {
+// A small history seldom gets past the first sweep, so the later sweeps are tested separately.
+test("register search: each approximation errs in only one direction", () => {
   const errors = { drop: 0, merge: 0 };
   for (let seed = SEED; seed < SEED + RUNS; seed++) {
     const history = searchable(seed % 2 === 0 ? scarceHistory(seed) : smallHistory(seed, 3, seed % 4 === 1));
@@ -123,7 +123,7 @@ test("register search: each approximation, errs only to its own side", () => {
   expect(Math.min(errors.drop, errors.merge)).toBeGreaterThan(0);
 });
 
-test("register search: any window of a linearizable history, is linearizable", () => {
+test("register search: any window of a linearizable history is linearizable", () => {
   for (let seed = SEED; seed < SEED + RUNS / 2; seed++) {
     const history = searchable(smallHistory(seed, 3, true));
     if (!isLinearizable(history)) continue;

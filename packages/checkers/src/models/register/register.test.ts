@@ -71,7 +71,7 @@ test.each<[string, Operation[], string[]]>([
       "2 cas from 1 to 2 found another value",
     ],
   ],
-])("register: %s, is explained", (_, history, lines) => {
+])("register: the witness explains %s", (_, history, lines) => {
   expect(told(checkModel("register", history))).toEqual(lines);
 });
 
@@ -88,11 +88,11 @@ test.each([
     "no read followed 500 of the 501 acknowledged writes",
     [write(0, 0), read(2, 0), ...Array.from({ length: 500 }, (_, n) => write(4 + 2 * n, n + 1))],
   ],
-])("register: is unchecked if %s", (observed, history) => {
+])("a register is unchecked if %s", (observed, history) => {
   expect(checkModel("register", history)).toMatchObject({ status: "unchecked", observed, anomalies: [] });
 });
 
-test("register: unique values with 50 clients and thousands of unknown writes, need no search", () => {
+test("register: unique values with 50 clients and thousands of unknown writes need no search", () => {
   const history = registerHistory({ operations: 20_000, clients: 50, unknownShare: 0.3 });
   const verdicts = [history, withStaleRead(history, 1_000), withFlipFlop(history)].map(
     (it) => checkModel("register", it, { timeoutMs: 0, memoryMb: 0 }).status,
@@ -100,7 +100,7 @@ test("register: unique values with 50 clients and thousands of unknown writes, n
   expect(verdicts).toEqual(["held", "violated", "violated"]);
 });
 
-test.each([3, 30, 300])("register: %d values with hundreds of unknown writes, are decided", (values) => {
+test.each([3, 30, 300])("register: %d values with hundreds of unknown writes are decided", (values) => {
   const history = registerHistory({
     operations: 3_000,
     clients: 10,
@@ -111,14 +111,14 @@ test.each([3, 30, 300])("register: %d values with hundreds of unknown writes, ar
   expect([history, withFlipFlop(history)].map((it) => checkModel("register", it).status)).toEqual(["held", "violated"]);
 });
 
-test("register: an unknown write that would have to act twice, far apart, violates it", () => {
+test("register: an unknown write that would have to take effect twice, far apart, is a violation", () => {
   const filler = Array.from({ length: 1_000 }, (_, n) => write(10 + 2 * n, 2));
   const history = [unknown(write(0, 1)), read(2, 1), ...filler, read(3_000, 1)];
   expect(checkModel("register", history).status).toBe("violated");
   expect(checkModel("register", [...history, unknown(write(5, 1))]).status).toBe("held");
 });
 
-test("register: a search that reaches a limit, is unchecked unless a violation needs none", () => {
+test("register: reaching a search limit gives unchecked, unless a violation is found without a search", () => {
   const history = registerHistory({ operations: 2_000, clients: 200, values: 50, unknownShare: 0.1 });
   let ms = 0;
   expect(
