@@ -18,25 +18,25 @@ const errorOf = (rules: string) => {
   return "no error";
 };
 
-describe("which rule counts", () => {
-  test("a rule for exactly the name, before any pattern", () => {
+describe("rule precedence", () => {
+  test("a rule for the exact name wins over any pattern", () => {
     const access = accessBy('namespace "*" { policy = "deny" }', 'namespace "default" { policy = "read" }');
     expect(access.allows("namespace", "default", "read-job")).toBe(true);
     expect(access.allows("namespace", "other", "read-job")).toBe(false);
   });
 
-  test("else the pattern with the most letters, be it a denial", () => {
+  test("the longest matching pattern wins, even if it denies", () => {
     const access = accessBy('namespace "prod-*" { policy = "read" }\nnamespace "prod-api-*" { policy = "deny" }');
     expect(access.allows("namespace", "prod-web", "read-job")).toBe(true);
     expect(access.allows("namespace", "prod-api-x", "read-job")).toBe(false);
   });
 
-  test("of equally close patterns the last by its letters", () => {
+  test("among equally long patterns, the last in sort order wins", () => {
     const access = accessBy('namespace "a*" { policy = "deny" }', 'namespace "*b" { policy = "read" }');
     expect(access.allows("namespace", "axb", "read-job")).toBe(false);
   });
 
-  test("of one pattern: what all policies grant together, and nothing where one denies", () => {
+  test("policies for one pattern add up their grants, unless one of them denies", () => {
     const read = 'namespace "a" { policy = "read" }';
     expect(
       accessBy(read, 'namespace "a" { capabilities = ["submit-job"] }').allows("namespace", "a", "submit-job"),
@@ -45,7 +45,7 @@ describe("which rule counts", () => {
   });
 });
 
-test("variables: by namespace and path together; reading brings listing, writing neither", () => {
+test("variable rules match namespace and path; read implies list, and write does not imply read", () => {
   const access = accessBy(`namespace "team-*" {
     variables {
       path "app/*" { capabilities = ["read"] }
@@ -76,7 +76,7 @@ test("a management token may do what rules deny", () => {
   expect(access.allows("namespace", "default", "submit-job")).toBe(true);
 });
 
-test("a refusal names what is missing, and ends as clients expect", () => {
+test("a denial names the missing capability, and ends with Permission denied", () => {
   expect(() => accessBy().require("namespace", "web", "submit-job", "register-job")).toThrow(
     'missing submit-job or register-job in namespace "web": Permission denied',
   );
@@ -95,6 +95,6 @@ test.each([
   ['namespace "a" { variables {} }', /^Invalid variable policy: no variable paths in namespace a$/],
   ['namespace "a" { variables { path "/x" { capabilities = ["read"] } } }', /cannot start with a leading '\/'/],
   ['namespace "a" { variables { path "x" { capabilities = ["submit"] } } }', /^Invalid variable capability 'submit'/],
-])("refused in the API's words: %s", (rules, message) => {
+])("an invalid policy is rejected with Nomad's message: %s", (rules, message) => {
   expect(errorOf(rules)).toMatch(message);
 });

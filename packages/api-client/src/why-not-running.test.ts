@@ -99,7 +99,7 @@ test.each<[string, Partial<JobState>]>([
   expect(texts(state)).toEqual([]);
 });
 
-test("a young replacement has the failure of the allocation before it, unless another instance is down", () => {
+test("a recent replacement reports its predecessor's failure, unless another instance is down", () => {
   const allocations = [REPLACED, since(JUST_NOW, [STARTED], { ...REPLACEMENT, ModifyIndex: 20 })];
   expect(texts({ allocations })).toEqual([
     'task "t" of group "g" failed on its previous attempt: Terminated: Exit Code: 2',
@@ -116,7 +116,7 @@ test("after a scaling, a failed allocation counts while its instance is wanted a
   expect([named("j.g[0]").length, named("j.g[1]").length]).toEqual([1, 0]);
 });
 
-test("a system job cannot be placed once its evaluation has found no node to ask for", () => {
+test("a system job is unplaceable once its evaluation completes without a candidate node", () => {
   const after = (Status: string, Place: number) => {
     const annotations = PlanAnnotations.create({ DesiredTGUpdates: { g: DesiredUpdates.create({ Place }) } });
     const evaluations = [Evaluation.create({ Status, ModifyIndex: 11, PlanAnnotations: annotations })];
@@ -132,7 +132,7 @@ test("a system job's failure on one node is not hidden by another node", () => {
   expect(texts({ allocations: [failed(on("a", 11)), running(on("b", 12))] })).toHaveLength(1);
 });
 
-test("of a task's allocations, the last failure is given", () => {
+test("the latest failure among a task's allocations is reported", () => {
   const last = failed({ Name: "j.g[1]", ModifyIndex: 20 });
   const reasons = whyNotRunning({ job: JOB, allocations: [last, failed({ ModifyIndex: 12 })], evaluations: [] });
   expect(reasons).toMatchObject([{ kind: "failed", allocation: last }]);

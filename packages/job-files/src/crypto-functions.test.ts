@@ -10,7 +10,7 @@ const functions = () =>
   );
 const call = (name: string, ...args: Parameters<HclFunction>[0]) => functions().get(name)?.(args);
 
-describe("functions that hash and make ids", () => {
+describe("hash and UUID functions", () => {
   test.each([
     ["md5", ["hello world"], "5eb63bbbe01eeed093cb22bb8f5acdc3"],
     ["sha1", ["hello world"], "2aae6c35c94fcfb415dbe95f408b9ce91ee846ed"],
@@ -25,7 +25,7 @@ describe("functions that hash and make ids", () => {
       ["743ac3c0-3bf7-4a5b-9e6c-59360447c757", "LIBS:diskfont.library"],
       "ede1a974-df7e-5f17-84b9-76208818b2c8",
     ],
-  ])("%s of %j, is %s", (name, args, expected) => expect(call(name, ...args)).toBe(expected));
+  ])("%s of %j is %s", (name, args, expected) => expect(call(name, ...args)).toBe(expected));
 
   test.each([
     ["md5", [], "takes 1 arguments, got 0"],
@@ -33,17 +33,17 @@ describe("functions that hash and make ids", () => {
     ["uuidv5", ["nope", "x"], 'the namespace must be dns, url, oid, x500 or a UUID, not "nope"'],
     ["bcrypt", ["x", 12], "the cost must be a whole number from 4 to 11"],
     ["bcrypt", ["x".repeat(73)], "bcrypt: password length exceeds 72 bytes"],
-  ])("%s of %j, is refused: %s", (name, args, text) => expect(() => call(name, ...args)).toThrow(text));
+  ])("%s of %j is refused: %s", (name, args, text) => expect(() => call(name, ...args)).toThrow(text));
 });
 
 describe("bcrypt", () => {
-  test("of a password, gives a hash in Go's form that the password fits", () => {
+  test("returns a hash in Go's format that matches the password", () => {
     const hash = String(call("bcrypt", "secret", 4));
     expect(hash).toMatch(/^\$2a\$04\$.{53}$/);
     expect([compareSync("secret", hash), compareSync("other", hash)]).toEqual([true, false]);
   });
 
-  test("called more often than a file may, is refused before it costs anything", () => {
+  test("rejects a call that exceeds the file's total cost limit", () => {
     const bcrypt = functions().get("bcrypt") as HclFunction;
     bcrypt(["a", 10]);
     bcrypt(["a", 10]);
@@ -57,14 +57,14 @@ describe("rsadecrypt", () => {
   const padding = constants.RSA_PKCS1_PADDING;
   const encrypted = publicEncrypt({ key: publicKey, padding }, Buffer.from("Hello, world!")).toString("base64");
 
-  test("with the key of the ciphertext, gives the clear text", () => {
+  test("returns the plaintext for the matching key", () => {
     expect(call("rsadecrypt", encrypted, pem)).toBe("Hello, world!");
   });
 
   test.each([
     ["not base64!", pem, "failed to decode ciphertext"],
     [encrypted, "no key", "failed to parse key"],
-  ])("of %.12s with %.12s, is refused", (text, key, message) => {
+  ])("rejects the ciphertext %.12s with the key %.12s", (text, key, message) => {
     expect(() => call("rsadecrypt", text, key)).toThrow(message);
   });
 });

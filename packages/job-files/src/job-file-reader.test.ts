@@ -13,7 +13,7 @@ const large = { ...small, text: `job "j" {\n${groups.join("")}}` };
 const jobOf = (json: Uint8Array): object => JSON.parse(new TextDecoder().decode(json));
 
 describe("a job file reader", () => {
-  test("gives answers in the order of the files, errors too", async () => {
+  test("returns each file's own result or error when several are queued", async () => {
     reader = new JobFileReader("eu");
     const answers = await Promise.allSettled([
       reader.read(large),
@@ -27,14 +27,14 @@ describe("a job file reader", () => {
     expect(jobOf((answers[2] as PromiseFulfilledResult<Uint8Array>).value)).toMatchObject({ ID: "j", Region: "eu" });
   });
 
-  test("a file that takes too long, is refused, and so is the next one", async () => {
+  test("rejects each file that exceeds the time limit", async () => {
     reader = new JobFileReader("eu", { timeMs: 1, heapMb: 512 });
     const refusal = { code: "invalid", message: "the job file is too complex: parsing took more than 0.001 s" };
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
     await expect(reader.read(large)).rejects.toMatchObject(refusal);
   });
 
-  test("a file that takes too much memory, is refused; the next one is read", async () => {
+  test("rejects a file that exceeds the memory limit, and still reads the next file", async () => {
     reader = new JobFileReader("eu", { timeMs: DEADLINE_MS, heapMb: 30 });
     await expect(reader.read({ ...large, canonicalize: true })).rejects.toMatchObject({
       code: "invalid",
@@ -43,20 +43,20 @@ describe("a job file reader", () => {
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j", Region: null });
   });
 
-  test("a fatal error of the engine fails only the file that was being read", async () => {
+  test("fails only the current file when V8 has a fatal error", async () => {
     using children = watchChildProcesses();
     reader = new JobFileReader("eu");
     await reader.read(small);
     const [parser] = children.running("job-file-process");
     const reading = reader.read(large);
-    // How V8 ends a process when one of its own checks fails.
+    // V8 ends a process with this signal when an internal check fails.
     parser?.kill("SIGTRAP");
 
     await expect(reading).rejects.toThrow("the process that parses job files exited with SIGTRAP");
     expect(jobOf(await reader.read(small))).toMatchObject({ ID: "j" });
   });
 
-  test("no process is kept while there is nothing to read", async () => {
+  test("stops its child process while idle", async () => {
     using children = watchChildProcesses();
     reader = new JobFileReader("eu", { idleMs: 1 });
     await reader.read(small);

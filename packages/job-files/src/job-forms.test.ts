@@ -1,4 +1,4 @@
-// Jobs as clients of all times send them: 0.5's JSON, and that of today, which is what a GET gives.
+// Jobs in the JSON of Nomad 0.5, and in the current JSON that a GET returns.
 
 import { type HttpRegion, openHttpRegion } from "@steppe/agent/internal";
 import { PERIODIC_JOB, SEED_JOB, TASK_NETWORK_JOB } from "@steppe/model/internal";
@@ -18,11 +18,11 @@ const jobOf = (form: unknown): { ID: string } => {
 };
 
 describe.each([
-  ["the seed document", SEED_JOB],
+  ["the example of the API documentation", SEED_JOB],
   ["networks at the task", TASK_NETWORK_JOB],
-  ["a periodic one", PERIODIC_JOB],
-])("a job of 0.5, %s", (_, form) => {
-  test("is registered; what a GET then gives, today's form, registers without a new version", async () => {
+  ["a periodic job", PERIODIC_JOB],
+])("a job in Nomad 0.5's format: %s", (_, form) => {
+  test("registers, and resubmitting the result of a GET creates no new version", async () => {
     const job = jobOf(form);
     expect(await region.call("PUT", "/v1/jobs", { Job: job })).toMatchObject({ status: 200 });
     const url = `/v1/job/${encodeURIComponent(job.ID)}`;

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { parseNamespace, parseNodePool, parseVariable, parseVolume } from "./object-files.ts";
 
-it("a namespace, has what its file says", () => {
+it("a namespace file is parsed into the API's fields", () => {
   const text = `
     name        = "shop"
     description = "For shops"
@@ -21,7 +21,7 @@ it("a namespace, has what its file says", () => {
   });
 });
 
-it("a namespace's extra claims, keep their references", () => {
+it("a namespace's extra claims keep their references", () => {
   const text = `required_extra_claims { team = "a" }\noptional_extra_claims { job = "\${job.id}" }`;
   expect(parseNamespace(text, "ns.hcl")).toEqual({
     RequiredExtraClaims: { team: "a" },
@@ -29,7 +29,7 @@ it("a namespace's extra claims, keep their references", () => {
   });
 });
 
-it("a node pool, has its label as its name", () => {
+it("a node pool takes its name from the block's label", () => {
   const text = `
     node_pool "gpu" {
       description       = "With cards"
@@ -57,12 +57,12 @@ it.each([
   ["JSON", '{"Path": "a", "ModifyIndex": 7, "Items": {"user": "me"}}', { ModifyIndex: 7, Items: { user: "me" } }],
   ["only items", '{"user": "me"}', { Items: { user: "me" } }],
   ["a dollar sign", 'items { "a.b" = "${x}" }', { Items: { "a.b": "${x}" } }],
-])("a variable's file with %s", (_, text, variable) => {
+])("a variable file with %s is parsed", (_, text, variable) => {
   expect(parseVariable(text, "v")).toMatchObject(variable);
 });
 
 it.each(['{"a": {"b": 1}}', '{"Items": {"a": [1]}}', '{"a": null}', "items { a { b = 1 } }"])(
-  "a variable's file with an item that is no string is refused: %s",
+  "a variable file with a non-string item is rejected: %s",
   (text) => {
     expect(() => parseVariable(text, "v")).toThrow(/^v:1:.*must be a string/);
   },
@@ -72,7 +72,7 @@ it.each([
   ["10G", 10e9],
   ["1.5 KiB", 1536],
   ["7", 7],
-])("a volume's capacity of %s", (size, bytes) => {
+])("a volume capacity of %s is converted to bytes", (size, bytes) => {
   expect(parseVolume(`type = "host"\ncapacity_max = "${size}"`, "v").RequestedCapacityMaxBytes).toBe(bytes);
 });
 

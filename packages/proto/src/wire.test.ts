@@ -1,4 +1,4 @@
-// The shorter ways give what the library gives, byte for byte and value for value.
+// The fast paths match the protobuf library, byte for byte and value for value.
 
 import { BinaryReader as LibraryReader, BinaryWriter as LibraryWriter } from "@bufbuild/protobuf/wire";
 import { runs } from "@steppe/runtime/internal";
@@ -18,7 +18,7 @@ const value: fc.Arbitrary<Value> = fc.oneof(
   fc.integer().map((it): Value => ({ kind: "int32", value: it })),
   fc.maxSafeInteger().map((it): Value => ({ kind: "int64", value: it })),
   fc.maxSafeNat().map((it): Value => ({ kind: "uint64", value: it })),
-  // Nanoseconds of a clock: beyond what integers of a double hold one by one.
+  // Timestamps in nanoseconds, which exceed Number.MAX_SAFE_INTEGER.
   fc.nat().map((it): Value => ({ kind: "int64", value: 1.76e18 + it * 1e6 })),
 );
 
@@ -40,7 +40,7 @@ function read(reader: LibraryReader, values: readonly Value[]): unknown[] {
 }
 
 describe("wire", () => {
-  test("any values: written as by the library, read as by the library", () => {
+  test("any values are written and read exactly as by the protobuf library", () => {
     fc.assert(
       fc.property(fc.array(value), (values) => {
         const bytes = write(new BinaryWriter(), values);
@@ -51,7 +51,7 @@ describe("wire", () => {
     );
   });
 
-  test("bytes that end early: refused as by the library", () => {
+  test("truncated input fails as it does in the protobuf library", () => {
     fc.assert(
       fc.property(fc.array(value, { minLength: 1 }), fc.nat(), (values, cut) => {
         const whole = write(new BinaryWriter(), values);
@@ -69,7 +69,7 @@ describe("wire", () => {
     );
   });
 
-  test("a writer begun before another is done: each keeps its own bytes", () => {
+  test("interleaved writers keep their own bytes", () => {
     const outer = new BinaryWriter().string("outer");
     const inner = new BinaryWriter().string("inner, longer").finish();
     const next = new BinaryWriter().string("next");
@@ -78,7 +78,7 @@ describe("wire", () => {
     expect(new BinaryReader(next.finish()).string()).toBe("next");
   });
 
-  test("finished into shared memory: the same bytes, which what comes later does not touch", () => {
+  test("finishShared returns the same bytes as finish, and later writers do not overwrite them", () => {
     fc.assert(
       fc.property(fc.array(fc.string({ maxLength: 20_000 }), { maxLength: 20 }), (texts) => {
         const shared = texts.map((text) => new BinaryWriter().string(text).finishShared());
@@ -88,7 +88,7 @@ describe("wire", () => {
     );
   });
 
-  test.each([-1, 2 ** 32, 1.5, Number.NaN])("%s as uint32: refused", (wrong) => {
+  test.each([-1, 2 ** 32, 1.5, Number.NaN])("%s is rejected as a uint32", (wrong) => {
     expect(() => new BinaryWriter().uint32(wrong)).toThrow(/invalid uint32/);
   });
 });

@@ -5,7 +5,7 @@ import { writeAtomic } from "./atomic-write.ts";
 import { smallDisk } from "./internal.ts";
 
 describe("atomic writes on a disk of 64 KiB", () => {
-  test.each([true, false])("that fills up (sync %s): the file is as it was, and the error says why", (sync) => {
+  test.each([true, false])("a full disk gives ENOSPC, and leaves the file unchanged (sync %s)", (sync) => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "state.json");
     writeAtomic(path, "as it was", { sync });
@@ -16,7 +16,7 @@ describe("atomic writes on a disk of 64 KiB", () => {
     expect(readFileSync(path, "utf8")).toBe("new");
   });
 
-  test("that turns read-only, the file is as it was, and the error says why", () => {
+  test("a read-only disk gives EROFS, and leaves the file unchanged", () => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "state.json");
     writeAtomic(path, "as it was");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
-/** A program of two chunks. With the argument `start`, it says that it has started. */
+/** A program of two chunks. With the argument `start`, it calls `saveCodeCache` to mark the end of its startup. */
 function program() {
   const folder = mkdtempSync(join(tmpdir(), "steppe-code-cache-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -23,7 +23,7 @@ function program() {
   };
 }
 
-test("code cache: is written once at exit, and once more by a process that has started", () => {
+test("the code cache is written once at exit, and once more by a process that completes its startup", () => {
   const { run, caches } = program();
   const inodes = (stage: string) => caches(stage).map((file) => statSync(file).ino);
   expect(run()).toBe("other.cjs");
@@ -39,7 +39,7 @@ test("code cache: is written once at exit, and once more by a process that has s
 test.each([
   ["empty", () => Buffer.alloc(0)],
   ["damaged", (bytes: Buffer) => Buffer.from(bytes).fill(0xff, 64, bytes.length - 16)],
-])("code cache: one that is %s is ignored, and replaced", (_, spoil) => {
+])("a code cache that is %s is ignored and replaced", (_, spoil) => {
   const { run, caches } = program();
   run("start");
   const [file = ""] = caches("started");

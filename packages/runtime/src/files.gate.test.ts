@@ -11,7 +11,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const textOf = async (path: string) => new TextDecoder().decode(await files.read(path));
 
 describe("files on a disk of 64 KiB", () => {
-  test("that fills up, reject with what to do; a replacement leaves the old content", async () => {
+  test("a replacement on a full disk fails with the remedy, and keeps the old content", async () => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "a");
     await replaceFile(files, path, bytes("as it was"));
@@ -24,7 +24,7 @@ describe("files on a disk of 64 KiB", () => {
     expect(await textOf(path)).toBe("as it was");
   });
 
-  test("that turns read-only, reject with what to do", async () => {
+  test("a replacement on a read-only disk fails, and keeps the old content", async () => {
     using disk = smallDisk(64);
     const path = join(disk.folder, "a");
     await replaceFile(files, path, bytes("as it was"));

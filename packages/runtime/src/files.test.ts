@@ -1,4 +1,4 @@
-// The real disk keeps the contract of `Files`, and says what is wrong with it.
+// The implementation of `Files` on a real disk, and its errors.
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ function temporaryFolder(): string {
 }
 
 describe("files", () => {
-  test("appended in pieces and opened again, hold the pieces in order", async () => {
+  test("appended chunks stay in order across a reopen", async () => {
     const path = join(temporaryFolder(), "a");
     const file = await files.create(path);
     await file.append(bytes("one,"));
@@ -35,7 +35,7 @@ describe("files", () => {
     expect(await files.read(path, 11, 100)).toHaveLength(2);
   });
 
-  test("cut, renamed and removed, are as told", async () => {
+  test("a file can be truncated, renamed and removed", async () => {
     const folder = temporaryFolder();
     await files.makeFolder(join(folder, "x/y"));
     await replaceFile(files, join(folder, "x/y/a"), bytes("abcdef"));
@@ -50,14 +50,14 @@ describe("files", () => {
     expect(await files.list(join(folder, "none"))).toEqual([]);
   });
 
-  test("absent, are told from those that cannot be read", async () => {
+  test("a missing file and an unreadable file have different error codes", async () => {
     const path = join(temporaryFolder(), "none");
     await expect(files.read(path)).rejects.toMatchObject({ code: "absent", path });
     await expect(files.open(path)).rejects.toThrow(`cannot open ${path}: there is no such file`);
     await expect(files.read(tmpdir())).rejects.toMatchObject({ code: "failed" });
   });
 
-  test("without permission, reject with what to do, and leave the old content", async () => {
+  test("a write without permission fails with the remedy, and keeps the old content", async () => {
     const folder = temporaryFolder();
     const path = join(folder, "a");
     await replaceFile(files, path, bytes("as it was"));

@@ -14,7 +14,7 @@ import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { removeTree } from "./remove-tree.ts";
 
-test("a directory that is swapped for a link during its removal: the link's target stays", async () => {
+test("swapping a directory for a symlink during its removal leaves the link's target intact", async () => {
   const dir = mkdtempSync(join(tmpdir(), "steppe-remove-"));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const [swapped, host] = [join(dir, "tree/swapped"), join(dir, "host")];

@@ -1,4 +1,4 @@
-// What is expected here is what Go's text/template makes of the same template and data.
+// The expected values are the output of Go's text/template for the same template and data.
 import { expect, test } from "vitest";
 import { GoMap, parseTemplate, STRING, TemplateError, type TemplateOptions } from "./index.ts";
 
@@ -51,7 +51,7 @@ test.each([
   ['{{ range .list }}{{ if eq . "b" }}{{ break }}{{ end }}{{ . }}{{ end }}', "a"],
   ['{{ define "t" }}<{{ . }}>{{ end }}{{ template "t" .text }}{{ template "t" }}', "<text><<no value>>"],
   ['{{ block "b" .text }}[{{ . }}]{{ end }}', "[text]"],
-])("control: %s", (source, expected) => {
+])("control flow: %s", (source, expected) => {
   expect(render(source)).toBe(expected);
 });
 
@@ -94,12 +94,12 @@ test.each([
   ["{{ index .list 9 }}", "index out of range: 9"],
   ["{{ .text.x }}", "can't evaluate field x in string"],
   ['{{ template "none" }}', 'template "none" not defined'],
-])("mistake %j, told with its line", (source, expected) => {
+])("the invalid template %j fails with its reason", (source, expected) => {
   expect(() => render(source)).toThrow(TemplateError);
   expect(() => render(source)).toThrow(expected);
 });
 
-test("options: other delimiters, functions of the caller, missing keys as errors", () => {
+test("options set other delimiters, add functions, and make missing keys errors", () => {
   const upper = (text: unknown) => String(text).toUpperCase();
   expect(render("[[ .text | upper ]] {{ }}", { leftDelimiter: "[[", rightDelimiter: "]]", functions: { upper } })).toBe(
     "TEXT {{ }}",
@@ -107,7 +107,7 @@ test("options: other delimiters, functions of the caller, missing keys as errors
   expect(() => render("{{ .missing }}", { failsOnMissingKey: true })).toThrow('map has no entry for key "missing"');
 });
 
-test("structs and maps with methods: own fields are reached, and nothing else of an object", () => {
+test("a template reaches own fields and declared methods, but no inherited properties", () => {
   const item = { Name: "a", [STRING]: () => "shown" };
   const items = new GoMap([["a", item]], { methods: { Keys: () => ["a"] }, zero: "" });
   const shown = (source: string) => parseTemplate(source).render({ items, item });
@@ -131,6 +131,6 @@ test.each([
     '{{ $x := "0123456789" }}{{ range 60 }}{{ $x = printf "%s%s" $x $x }}{{ end }}',
     "template produced more than 16 MiB of text",
   ],
-])("work without end: %s, given up", (_, source, expected) => {
+])("a runaway template is stopped at a limit: %s", (_, source, expected) => {
   expect(() => render(source)).toThrow(expected);
 });

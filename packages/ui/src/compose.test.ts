@@ -29,7 +29,7 @@ test.each([
   expect(rowsOf({ composeServices: [DB], faults }, [container])).toMatchObject([{ name: "db-1", state: shown }]);
 });
 
-test("the targets are the machines with a container, and single replicas", () => {
+test("fault targets are the machines that have a container, and their individual replicas", () => {
   const others = [
     { name: "sidecar" },
     { name: "app", machine: "us/service:app", replicas: 2 },
@@ -53,7 +53,7 @@ test("only a container outside the Compose project is called joined", () => {
   ]);
 });
 
-test("a port that had to change says so", () => {
+test("a replaced port is shown with the port that was in use", () => {
   const published = [80, 40_123].map((actual) => ({ wanted: 80, actual }));
 
   expect(describePorts({ ...DB, published })).toBe("80, 40123 (80 was in use)");

@@ -17,7 +17,7 @@ test.each([
   ["variables/path/a/b", ["variables"], "prefix=a%2Fb"],
   ["variables/var/log?region=eu", ["variables", "var", "log"], "region=eu"],
   ["variables/path/b?namespace=default", ["variables", "path", "b"], "namespace=default"],
-])("/ui/%s", (link, path, query) => {
+])("Nomad's link /ui/%s leads to the matching page", (link, path, query) => {
   const [given = "", search] = link.split("?");
   const address = fromNomadLink({ path: given.split("/"), query: new URLSearchParams(search) });
   expect([address.path, String(address.query)]).toEqual([path, query]);

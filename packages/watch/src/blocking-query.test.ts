@@ -49,12 +49,12 @@ function world(options: { minIndex: number; maxTime?: number; signal?: AbortSign
 }
 
 describe("blocking query", () => {
-  test("no index or a smaller one, answers at once", async () => {
+  test("returns at once without an index, or with an older index", async () => {
     expect((await world({ minIndex: 0 }).answer).value).toBe("as of 5");
     expect((await world({ minIndex: 4 }).answer).value).toBe("as of 5");
   });
 
-  test("a change of the key, wakes it; a change of another, does not", async () => {
+  test("wakes for a change of its own key, and not of another key", async () => {
     const { watches, answer, change } = world({ minIndex: 5 });
     change("default/other", 6);
     expect(watches.waiting).toBe(1);
@@ -63,7 +63,7 @@ describe("blocking query", () => {
     expect(watches.waiting).toBe(0);
   });
 
-  test("time is up, answers what there is", async () => {
+  test("returns the current value at its timeout", async () => {
     const { waits, answer, watches } = world({ minIndex: 5, maxTime: 16e9 });
     expect(waits[0]?.ms).toBe(16_500);
     waits[0]?.fire();
@@ -74,11 +74,11 @@ describe("blocking query", () => {
   test.each([
     ["no wait", 0, 300_000],
     ["more than ten minutes", 3600e9, 600_000],
-  ])("%s, waits five minutes unless asked and ten at most", (_, maxTime, ms) => {
+  ])("waits five minutes by default and ten at most: %s", (_, maxTime, ms) => {
     expect(world({ minIndex: 5, maxTime }).waits[0]?.ms).toBe(ms * (1 + 0.5 / 16));
   });
 
-  test("the client gone, rejects and leaves nothing behind", async () => {
+  test("rejects and unsubscribes when the client disconnects", async () => {
     const client = new AbortController();
     const { watches, answer } = world({ minIndex: 5, signal: client.signal });
     client.abort(new Error("client went away"));
@@ -86,7 +86,7 @@ describe("blocking query", () => {
     expect(watches.waiting).toBe(0);
   });
 
-  test("a thousand waiting for one key, all wake at one change", async () => {
+  test("one change wakes 1,000 queries for the same key", async () => {
     const watches = new Watches();
     let changedAt = 5;
     const find = () => ({ changedAt, index: changedAt, value: changedAt });

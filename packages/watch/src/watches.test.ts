@@ -2,7 +2,7 @@ import { Changes } from "@steppe/state";
 import { describe, expect, test } from "vitest";
 import { CROWD_MIN, Watches } from "./watches.ts";
 
-/** So many that wait for one job, on an event loop whose turns the test ends. */
+/** `count` watchers of one job, on an event loop whose turns the test ends. */
 function world(count: number) {
   const turns: (() => void)[] = [];
   const watches = new Watches({ afterTurn: (work) => void turns.push(work) });
@@ -24,13 +24,13 @@ function world(count: number) {
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
 
 describe("watches", () => {
-  test("a few that wait, are woken at once", () => {
+  test("a few watchers are woken at once", () => {
     const { woken, change } = world(CROWD_MIN - 1);
     change();
     expect(woken).toEqual(upTo(CROWD_MIN - 1));
   });
 
-  test("a crowd, is woken when the turn is over, once for all changes of the turn", () => {
+  test("many watchers are woken at the end of the event loop's turn, once for all its changes", () => {
     const { woken, change, endTurn } = world(CROWD_MIN);
     change();
     change();
@@ -42,7 +42,7 @@ describe("watches", () => {
     expect(woken).toHaveLength(2 * CROWD_MIN);
   });
 
-  test("one of a crowd that leaves before its turn, is not woken", () => {
+  test("a watcher that unsubscribes before its deferred wake-up is not woken", () => {
     const { watches, woken, leave, change, endTurn } = world(CROWD_MIN);
     change();
     leave[2]?.();
@@ -51,7 +51,7 @@ describe("watches", () => {
     expect(watches.waiting).toBe(CROWD_MIN - 1);
   });
 
-  test("a crowd of thousands, is woken a thousand in a turn", () => {
+  test("at most 1,000 watchers are woken per turn of the event loop", () => {
     const { woken, change, endTurn } = world(2_500);
     change();
     const told = [1, 2, 3].map(() => {

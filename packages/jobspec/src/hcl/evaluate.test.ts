@@ -79,7 +79,7 @@ describe("evaluate", () => {
       '{"a":123456789012345678,"b":[9007199254740993]}',
     ],
     ['yamldecode("a: 123456789012345678").a', "123456789012345678"],
-  ])("long whole number %s: keeps every digit", (source, text) => {
+  ])("the large integer %s keeps every digit", (source, text) => {
     expect(evaluated(`"a\${${source}}"`)).toBe(`a${text}`);
   });
 
@@ -142,7 +142,7 @@ describe("evaluate", () => {
     ["range(0, 1e9)", "e.hcl:1:1: range: the result would have more than 100000 items"],
     ['jsondecode("{")', "e.hcl:1:1: jsondecode: malformed JSON"],
     ['map["__proto__"]', 'e.hcl:1:4: the object has no attribute "__proto__"'],
-  ])("error of %s names place and reason", (source, message) => {
+  ])("the error for %s gives its position and reason", (source, message) => {
     expect(errorOf(source)).toContain(message);
   });
 });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { formatHcl } from "./format.ts";
 
-test("a job file, gets its indents and equals signs in order; what heredocs, strings and comments hold is left", () => {
+test("formatting aligns indents and equals signs, and leaves heredocs, strings and comments unchanged", () => {
   const written = `job "web" {
 type="service"
     priority =  50 # {
@@ -44,7 +44,7 @@ EOF
 `);
 });
 
-test("a file that is in order, stays as it is", () => {
+test("a formatted file stays unchanged", () => {
   const text = readFileSync(join(import.meta.dirname, "../../../../test/cli/files/web.nomad.hcl"), "utf8");
   expect(formatHcl(text, "a")).toBe(text);
   expect(formatHcl(formatHcl(text, "a"), "a")).toBe(text);

@@ -23,7 +23,7 @@ function errorOf(source: string, filename = "job.hcl"): string {
 }
 
 describe("parse", () => {
-  test("body: attributes, labelled and nested blocks, every comment style, keep names, labels and order", () => {
+  test("attributes and nested blocks keep their names, labels and order amid every style of comment", () => {
     const body = parseHcl(
       `# one
       // two
@@ -93,11 +93,11 @@ describe("parse", () => {
     ["/* a", 'job.hcl:1:1: comment is not closed; "*/" is missing'],
     ["a = 1e999", "job.hcl:1:5: number is too large"],
     ["job web", 'job.hcl:1:8: expected "=" or "{" after "job", found the end of the file'],
-  ])("error in %j names place and reason", (source, message) => {
+  ])("the error for %j gives its position and reason", (source, message) => {
     expect(errorOf(source).startsWith(message), errorOf(source)).toBe(true);
   });
 
-  test("error: shows the line with a mark under the column", () => {
+  test("an error shows the line with a caret under the column", () => {
     expect(errorOf("ok = 1\n\tcount = = 3\n")).toBe(
       'job.hcl:2:10: expected a value, found "="\n    \tcount = = 3\n    \t        ^',
     );
@@ -109,11 +109,11 @@ describe("parse", () => {
     ["blocks", "a {\n".repeat(100_000), "job.hcl"],
     ["templates", `a = ${'"${'.repeat(100_000)}`, "job.hcl"],
     ["JSON", "[".repeat(100_000), "job.json"],
-  ])("a hundred thousand nested %s: refused, not a stack overflow", (_, source, filename) => {
+  ])("100,000 nested %s are rejected without a stack overflow", (_, source, filename) => {
     expect(errorOf(source, filename)).toContain("nested more than 200 levels deep");
   });
 
-  test("a sum of twenty thousand terms: evaluates without running out of stack", () => {
+  test("a sum of 20,000 terms evaluates without a stack overflow", () => {
     expect(evaluated(Array(20_000).fill("1").join(" + "))).toBe(20_000);
   });
 
@@ -180,7 +180,7 @@ describe("parse", () => {
     );
   });
 
-  test("property: any text either parses or is refused with a place", () => {
+  test("property: any text either parses or is rejected with a position", () => {
     const words = [
       "a",
       "=",
@@ -214,7 +214,7 @@ describe("parse", () => {
   });
 });
 
-/** With whole numbers as JavaScript has them. */
+/** Converts every bigint to a number. */
 function rounded(value: Value): Value {
   if (typeof value === "bigint") return Number(value);
   if (Array.isArray(value)) return value.map(rounded);

@@ -11,7 +11,7 @@ describe("body reader", () => {
     ["objects", 'volume = { a = { path = "/a" }, b = { path = "/b" } }', "a.hcl"],
     ["JSON", '{"volume": {"a": {"path": "/a"}, "b": {"path": "/b"}}}', "a.json"],
     ["JSON lists", '{"volume": [{"a": [{"path": "/a"}]}, {"b": [{"path": "/b"}]}]}', "a.json"],
-  ])("labelled blocks written as %s: same labels and bodies", (_, text, filename) => {
+  ])("labelled blocks written as %s have the same labels and bodies", (_, text, filename) => {
     const blocks = read(text, filename).blocks("volume", 1);
 
     expect(blocks.map(({ labels }) => labels)).toEqual([["a"], ["b"]]);
@@ -21,7 +21,7 @@ describe("body reader", () => {
     ]);
   });
 
-  test("names nobody asked for: listed with their lines", () => {
+  test("names that were never read are listed as unknown, with their lines", () => {
     const reader = read("a = 1\nb {}\nc = 2\nb {}");
     reader.attribute("a");
 
@@ -31,7 +31,7 @@ describe("body reader", () => {
     ]);
   });
 
-  test("a block where an option is meant, and the other way round: refused with the place", () => {
+  test("a block in place of an option, or the reverse, is rejected with its position", () => {
     expect(() => read("a {}").attribute("a")).toThrow('a.hcl:1:1: "a" is an option, not a block');
     expect(() => read("a = 1").blocks("a")).toThrow('a.hcl:1:5: "a" is a block');
     expect(() => read('a "x" {}').blocks("a")).toThrow('a.hcl:1:1: block "a" takes no labels');

@@ -113,7 +113,7 @@ test.each<[string, () => void, string]>([
   ["endless redirects", () => replies.set(ARCHIVE, (it) => it.writeHead(302, { location: ARCHIVE }).end()), "redirect"],
   ["a program that does not run", () => publish("echo wrong format >&2; exit 1"), "wrong format"],
   ["no server", () => server.close(), "ECONNREFUSED"],
-])("%s: nothing is kept, and the reason is given", async (_name, prepare, reason) => {
+])("a download with %s fails with the reason, and caches nothing", async (_name, prepare, reason) => {
   prepare();
 
   const found = await provideNatsServer({ stallMs: 600_000 });
@@ -123,9 +123,9 @@ test.each<[string, () => void, string]>([
 });
 
 test.each<[string, Reply]>([
-  ["before its answer", () => undefined],
-  ["within its answer", (response) => response.write("x")],
-])("a server that stalls %s is given up", async (_name, reply) => {
+  ["before its response", () => undefined],
+  ["during its response", (response) => response.write("x")],
+])("a download times out if the server stalls %s", async (_name, reply) => {
   replies.set(ARCHIVE, reply);
 
   expect(await provideNatsServer({ stallMs: 200 })).toEqual({ reason: expect.stringContaining("no data for 0.2 s") });
@@ -193,7 +193,7 @@ test("without the tested version, the PATH comes first, and a program that does 
   expect(await provideNatsServer()).toEqual({ path, version: "2.11.0" });
 });
 
-test("for a cluster, an installed one that is too old is passed over", async () => {
+test("a NATS cluster skips an installed nats-server that is too old", async () => {
   replies.clear();
   const old = script("old/nats-server", "echo nats-server: v2.9.10");
   const current = script("current/nats-server", "echo nats-server: v2.12.0");

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { type EntryEvents, EventRing } from "./event-ring.ts";
 import { eventStream, topicFilter } from "./event-stream.ts";
 
-/** An entry that changed so many jobs, named after its index. */
+/** An entry that changed `size` jobs, which are named after the entry's index. */
 function entry(index: number, size = 1): EntryEvents {
   const events = Array.from({ length: size }, (_, n) =>
     Event.create({ Topic: "Job", Key: `job-${index}-${n}`, Namespace: "default", Index: index }),
@@ -16,7 +16,7 @@ function entry(index: number, size = 1): EntryEvents {
 interface WorldOptions {
   readonly from?: number;
   readonly bytesMax?: number;
-  /** Indexes of entries that the log can give again. */
+  /** Indexes of entries that the log can replay. */
   readonly kept?: readonly number[];
   readonly wanted?: (event: Event) => boolean;
 }
@@ -54,7 +54,7 @@ function world({ from = 0, bytesMax = 100, kept = [], wanted = () => true }: Wor
 const HEARTBEAT = EventBatch.create();
 
 describe("event stream", () => {
-  test("from nothing, begins with a heartbeat and then what is at hand, each entry once", async () => {
+  test("without an index, starts with a heartbeat, and then sends each buffered or new entry once", async () => {
     const { add, next } = world();
     add(11);
     add(12, 0);
@@ -65,7 +65,7 @@ describe("event stream", () => {
     expect(await waiting).toMatchObject({ Index: 13, Events: [{ Key: "job-13-0" }, { Key: "job-13-1" }] });
   });
 
-  test("no event for 30 s, a heartbeat", async () => {
+  test("sends a heartbeat after 30 s without an event", async () => {
     const { next, timers } = world();
     await next();
     const waiting = next();
@@ -74,7 +74,7 @@ describe("event stream", () => {
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 11 });
   });
 
-  test("only unwanted events for 30 s, a heartbeat all the same", async () => {
+  test("sends a heartbeat after 30 s in which all events were filtered out", async () => {
     const { add, next, time } = world({ wanted: () => false });
     await next();
     const waiting = next();
@@ -87,14 +87,14 @@ describe("event stream", () => {
     expect(await waiting).toEqual({ ...HEARTBEAT, ResumeIndex: 13 });
   });
 
-  test("from an index in the future, waits for it and gives none before", async () => {
+  test("waits for a future index, and sends no earlier events", async () => {
     const { add, next } = world({ from: 13 });
     await next();
     for (const index of [11, 12, 13]) add(index);
     expect((await next())?.Index).toBe(13);
   });
 
-  test("from an index that only the log has, goes over to what is at hand without a gap or a repeat", async () => {
+  test("replays an old index from the log, and switches to the buffer without a gap or a duplicate", async () => {
     const { add, next, asked } = world({ from: 7, kept: [5, 6, 7, 8, 9, 10, 11, 12] });
     add(11);
     add(12);
@@ -105,7 +105,7 @@ describe("event stream", () => {
     expect(asked).toEqual([7]);
   });
 
-  test("from an index that the log no longer has, is refused before the first word", async () => {
+  test("rejects an index that the log no longer has, before it sends anything", async () => {
     const { stream } = world({ from: 3, kept: [5, 6] });
     await expect(stream.next()).rejects.toMatchObject({
       code: "invalid",
@@ -113,7 +113,7 @@ describe("event stream", () => {
     });
   });
 
-  test("a reader that is too slow, is cut off and told where to go on", async () => {
+  test("disconnects a slow reader with the index to resume from", async () => {
     const { add, next, stream } = world({ bytesMax: 3 });
     await next();
     add(11);
@@ -122,14 +122,14 @@ describe("event stream", () => {
     await expect(stream.next()).rejects.toThrow("Reconnect with index=12");
   });
 
-  test("one entry of more than is kept, reaches a reader that keeps up", async () => {
+  test("delivers an entry that is larger than the buffer to a reader that keeps up", async () => {
     const { add, next } = world({ bytesMax: 3 });
     await next();
     add(11, 50);
     expect((await next())?.Events).toHaveLength(50);
   });
 
-  test("entries of which nothing is wanted, pass in silence", async () => {
+  test("skips entries without a matching event", async () => {
     const wanted = topicFilter([{ Name: "Job", Key: "job-12-0" }], "default");
     const { add, next } = world({ wanted });
     await next();
@@ -138,7 +138,7 @@ describe("event stream", () => {
     expect((await next())?.Index).toBe(12);
   });
 
-  test("the reader gone, ends and leaves nothing behind", async () => {
+  test("ends and unsubscribes when the reader disconnects", async () => {
     const { ring, next, reader } = world();
     await next();
     const waiting = next();
@@ -170,7 +170,7 @@ describe("topic filter", () => {
       ["web", "n1"],
     ],
   ];
-  test.each(rows)("%j in %s: %j", (topics, namespace, keys) => {
+  test.each(rows)("the topics %j in namespace %s match %j", (topics, namespace, keys) => {
     const wanted = topicFilter(
       topics.map(([Name, Key]) => ({ Name, Key })),
       namespace,
@@ -179,7 +179,7 @@ describe("topic filter", () => {
   });
 });
 
-test("the ring finds where a point in time begins, unless it has dropped events since then", () => {
+test("the ring finds the first index at or after a time, unless it has dropped events since then", () => {
   const ring = new EventRing(10, 2, 100);
   for (const index of [11, 12, 13]) ring.add(index, { index, time: index * 10, bytes: 1, events: () => [] });
   expect([110, 111, 130, 131].map((time) => ring.indexAt(time))).toEqual([undefined, 12, 13, 14]);

@@ -8,7 +8,7 @@ const scope: Scope = { variables: new Map(), functions: PURE_FUNCTIONS };
 const { evaluated, errorOf } = evaluating(scope);
 
 // Nomad's documentation gives these examples with these results.
-describe("functions, with arguments as documented, give what is documented", () => {
+describe("functions return the results of Nomad's documentation", () => {
   test.each<[source: string, value: Value]>([
     ['cidrhost("10.12.127.0/20", 16)', "10.12.112.16"],
     ['cidrhost("10.12.127.0/20", 268)', "10.12.113.12"],
@@ -58,7 +58,7 @@ describe("functions, with arguments as documented, give what is documented", () 
   ])("%s", (source, value) => expect(evaluated(source)).toEqual(value));
 });
 
-describe("functions, with what they cannot take, say so", () => {
+describe("functions reject invalid arguments with a reason", () => {
   test.each([
     ['cidrhost("10.0.0.0", 1)', "e.hcl:1:1: cidrhost: invalid CIDR address: 10.0.0.0"],
     ['cidrhost("10.1/16", 1)', "e.hcl:1:1: cidrhost: invalid CIDR address: 10.1/16"],
@@ -81,7 +81,7 @@ describe("functions, with what they cannot take, say so", () => {
     [`yamldecode("${"[".repeat(300)}${"]".repeat(300)}")`, "nested more than 200 levels deep"],
   ])("%.60s", (source, text) => expect(errorOf(source)).toContain(text));
 
-  test("aliases that stand for millions of values, are refused before they are followed", () => {
+  test("YAML aliases for millions of values are rejected before they are expanded", () => {
     const rows = Array.from({ length: 12 }, (_, i) => `x${i + 1}: &x${i + 1} [${`*x${i},`.repeat(9)}]`);
     const bomb = ["x0: &x0 [a]", ...rows].join("\\n");
     expect(errorOf(`yamldecode("${bomb}")`)).toContain("the aliases stand for more than 100000 values");

@@ -2,7 +2,7 @@ import { OPERATIONS, parseOperation } from "@steppe/cluster/operations";
 import { expect, test } from "vitest";
 import { conditionsOf } from "./link-conditions.ts";
 
-/** As the control API lists the fault's rules. */
+/** The fault's link rules, in the form that the control API returns. */
 function linksOf(line: string) {
   const operation = parseOperation(line.split(" "));
   return (OPERATIONS[operation.kind].rules?.(operation) ?? []).map(({ from, to, quality, reachesTasks = false }) => {
@@ -28,7 +28,7 @@ test.each([
   expect(conditionsOf({ links: linksOf(line), network: {} }, "eu", "us")).toEqual([{ label, description }]);
 });
 
-test.each(["partition ap", "partition eu -from ap", "degrade eu eu/client-1 -loss 5%"])("and not `%s`", (line) => {
+test.each(["partition ap", "partition eu -from ap", "degrade eu eu/client-1 -loss 5%"])("eu–us omits `%s`", (line) => {
   expect(conditionsOf({ links: linksOf(line), network: {} }, "eu", "us")).toEqual([]);
 });
 
@@ -37,6 +37,6 @@ test.each([
   ["40ms, us:eu=1s", ["1000 ms"]],
   ["eu:us=0ms,40ms", []],
   ["us:ap=80ms", []],
-])("the standing latency %s between eu and us", (latency, labels) => {
+])("the link between eu and us shows only its own part of the standing latency %s", (latency, labels) => {
   expect(conditionsOf({ links: [], network: { latency } }, "eu", "us").map((it) => it.label)).toEqual(labels);
 });
