@@ -3,7 +3,7 @@ import { earlyElections, lateAnswers, oldServerReturns } from "./mutants/plans.t
 import { planOf, run } from "./run.ts";
 import { expectNoFailure } from "./testing/expect-run.ts";
 
-test("simulator: one seed run twice, does the same to the last event", async () => {
+test("simulator: two runs of one seed have identical events", async () => {
   const plan = planOf(4);
   const first = await run(plan);
   const second = await run(plan);
@@ -26,6 +26,6 @@ test.each([1, 2, 3])("simulator: under read leases, early elections leave no rea
   expectNoFailure(earlyElections(seed)),
 );
 
-test.each([1, 2, 3])("simulator: in an outside NATS, late answers leave no read stale, seed %i", (seed) =>
+test.each([1, 2, 3])("simulator: in an outside NATS, late responses cause no stale read, seed %i", (seed) =>
   expectNoFailure(lateAnswers(seed)),
 );

@@ -3,7 +3,7 @@ import { runSeeds } from "./pool.ts";
 import { planOf, run } from "./run.ts";
 
 // `npm test` runs seeds 1 to 10, and `npm run sim` runs any seed.
-test("simulator: seeds 11 to 50, find nothing wrong", async () => {
+test("simulator: seeds 11 to 50 pass all checks", async () => {
   const plans = Array.from({ length: 40 }, (_, n) => planOf(11 + n));
   const reports: string[] = [];
   let operations = 0;
@@ -16,7 +16,7 @@ test("simulator: seeds 11 to 50, find nothing wrong", async () => {
 });
 
 test.each([40, 100_000])(
-  "simulator: regions apart for a minute under writes, a snapshot every %i entries: copies are fresh within a second",
+  "simulator: read replicas catch up within a second of a one-minute partition, with a snapshot every %i entries",
   async (snapshotEntries) => {
     const plan = planOf(1);
     const regions = ["eu", "us"].map((name) => ({ name, servers: 2, workers: 0, nodes: 3 }));

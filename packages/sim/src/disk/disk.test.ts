@@ -29,7 +29,7 @@ function machine(seed: number) {
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const SEEDS = Array.from({ length: 40 }, (_, n) => n);
 
-test("simulated disk: power is lost, what was synced stays and the rest may be anything", async () => {
+test("simulated disk: a power loss keeps synced data, and any amount of unsynced data", async () => {
   const tails = new Set<number>();
   for (const seed of SEEDS) {
     const { disk, life, run } = machine(seed);
@@ -48,7 +48,7 @@ test("simulated disk: power is lost, what was synced stays and the rest may be a
   expect([...tails].sort()).toEqual([3, 4, 5]);
 });
 
-test("simulated disk: power is lost, changes of a folder that were not synced are there or not", async () => {
+test("simulated disk: an unsynced rename may or may not survive a power loss", async () => {
   const seen = new Set<string>();
   for (const seed of SEEDS) {
     const { disk, life, run } = machine(seed);
@@ -70,7 +70,7 @@ test("simulated disk: power is lost, changes of a folder that were not synced ar
   expect([...seen].sort()).toEqual(["new,old o", "old n"]);
 });
 
-test("simulated disk: a process dies, its machine keeps what was appended", async () => {
+test("simulated disk: unsynced appends survive a process crash", async () => {
   const { disk, life, run } = machine(1);
   const first = life();
   const files = disk.files(first);
@@ -80,7 +80,7 @@ test("simulated disk: a process dies, its machine keeps what was appended", asyn
   expect([...(await run(disk.files(life()).read("/data/a")))]).toEqual([1, 2]);
 });
 
-test("simulated disk: it is full, writing fails and the file takes no more until it is cut", async () => {
+test("simulated disk: after a write fails on a full disk, the file rejects appends until it is truncated", async () => {
   const { disk, life, run } = machine(2);
   const files = disk.files(life());
   const file = await run(files.create("/data/a"));
@@ -96,7 +96,7 @@ test("simulated disk: it is full, writing fails and the file takes no more until
   expect([...(await run(files.read("/data/a")))]).toEqual([1, 2, 6]);
 });
 
-test("simulated disk: it is replaced, nothing is there", async () => {
+test("simulated disk: a replaced disk is empty", async () => {
   const { disk, life, run } = machine(3);
   const files = disk.files(life());
   await run(files.create("/data/a"));

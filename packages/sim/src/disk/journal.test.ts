@@ -102,12 +102,12 @@ class JournalRun {
   }
 }
 
-test("journal: processes die and power is lost at any moment, what was promised is there", async () => {
+test("journal: acknowledged records survive crashes and power losses at any moment", async () => {
   for (let seed = SEED; seed < SEED + runs(12); seed++)
     expect(await new JournalRun(seed, (files) => files).run(), `seed ${seed}`).toBeUndefined();
 });
 
-test("journal: records acknowledged before they are durable, are noticed as lost", async () => {
+test("journal: the check detects lost records if they are acknowledged without a sync", async () => {
   const unsynced = (file: AppendFile): AppendFile => ({
     get size() {
       return file.size;

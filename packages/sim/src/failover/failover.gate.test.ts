@@ -21,7 +21,7 @@ test.each<EpisodeName>([
 );
 
 // The other regions fail back about 2.5 s after the first drain ends, based on reports from before the second drain.
-test.each([2250, 2500])("simulator: a drain %i ms after the last one keeps the total", async (pauseMs) => {
+test.each([2250, 2500])("simulator: a drain %i ms after an undrain keeps the job's total", async (pauseMs) => {
   const { failover, ...plan } = failoverPlanOf(3, { episode: "drain" });
   if (failover === undefined) return expect.unreachable();
   const region = failover.commands[0]?.region ?? "";

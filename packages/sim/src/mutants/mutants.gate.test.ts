@@ -63,4 +63,4 @@ const MUTANTS: [string, Mutant][] = [
   ],
 ];
 
-test.each(MUTANTS)("simulator, where %s, notices", (_, mutant) => expectCaught(mutant));
+test.each(MUTANTS)("simulator: the checks notice that %s", (_, mutant) => expectCaught(mutant));

@@ -32,7 +32,7 @@ import { hideUnstarted, loseAssignments } from "./services.ts";
 
 const MUTANTS: [string, Mutant][] = [
   [
-    "a repeat is taken for a new request",
+    "a retry is applied as a new request",
     { parts: { apply: skipDeduplication }, caughtBy: ["exactly once", "linearizable"], plan: planOf, firstSeed: 7 },
   ],
   [
@@ -45,7 +45,7 @@ const MUTANTS: [string, Mutant][] = [
     { parts: { clock: slowLease }, caughtBy: ["lease", "settled"], plan: leadersCutOff },
   ],
   [
-    "any NATS node is believed where the log ends",
+    "any NATS node is trusted to know the log's last index",
     { parts: { log: believeAnyNode }, caughtBy: ["linearizable"], plan: leadingNodeCutOff, firstSeed: 6 },
   ],
   [
@@ -70,17 +70,17 @@ const MUTANTS: [string, Mutant][] = [
     "an allocation that was stopped before it started is not reported",
     { parts: { serve: hideUnstarted }, caughtBy: ["ends"], plan: planOf, firstSeed: 2 },
   ],
-  ["an index keeps what was collected", { parts: { apply: keepServiceNames }, caughtBy: ["empty"], plan: planOf }],
+  ["an index keeps deleted services", { parts: { apply: keepServiceNames }, caughtBy: ["empty"], plan: planOf }],
   [
     "a write is acknowledged before the journal is durable",
     { parts: { files: neverSync }, caughtBy: ["exactly once", "linearizable", "index"], plan: powerLost },
   ],
   [
-    "a rebuild takes a journal that is not the furthest",
+    "a rebuild does not use the most advanced journal",
     { parts: { bus: boast }, caughtBy: ["exactly once", "linearizable", "rebuild"], plan: lostToOneBehind },
   ],
   [
-    "an old server reads on past the first key",
+    "an old server keeps applying the log after the first root key",
     { parts: { log: admitOldVersions }, caughtBy: ["secrets"], plan: oldServerReturns },
   ],
   [
@@ -88,7 +88,7 @@ const MUTANTS: [string, Mutant][] = [
     { parts: { log: overlookLoss }, caughtBy: ["digest", "exactly once", "linearizable"], plan: logLost },
   ],
   [
-    "failback comes before health",
+    "a job fails back before the region is healthy",
     {
       parts: { planJob: failBackAtOnce },
       caughtBy: ["failback"],
@@ -109,7 +109,7 @@ const MUTANTS: [string, Mutant][] = [
   ],
 ];
 
-test.each(MUTANTS)("simulator, where %s, notices", (_, mutant) => expectCaught(mutant));
+test.each(MUTANTS)("simulator: the checks notice that %s", (_, mutant) => expectCaught(mutant));
 
 describe.each([3, 4, 5])("in %i regions", (regions) => {
   test.each<[string, string, Mutant["parts"], EpisodeName]>([
@@ -117,19 +117,19 @@ describe.each([3, 4, 5])("in %i regions", (regions) => {
     ["the status counts running instances as healthy", "status", { serve: showRunningAsHealthy }, "bad tasks"],
     ["rollouts trust only their own link", "rollout", { serve: relayNothing }, "update over a bad link"],
     [
-      "a regional job is taken for the submitted one",
+      "a regional job is mistaken for the submitted job",
       "regional job",
       { serve: takeRegionalForSubmitted },
       "GET and PUT",
     ],
-    ["a taker never passes its share on", "total", { planJob: keepShare }, "loss beside bad tasks"],
+    ["a region keeps a share that it cannot run", "total", { planJob: keepShare }, "loss beside bad tasks"],
     [
       "a version that is healthy nowhere multiplies",
       "multiply",
       { planJob: multiplyBadVersion },
       "bad update everywhere",
     ],
-  ])("simulator, where %s, notices", (_, check, parts, episode) =>
+  ])("simulator: the checks notice that %s", (_, check, parts, episode) =>
     expectCaught({ parts, caughtBy: [check], plan: (seed) => failoverPlanOf(seed, { episode, regions }) }),
   );
 });
