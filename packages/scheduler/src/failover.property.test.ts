@@ -36,7 +36,7 @@ const history = fc.record({
   steps: fc.array(fc.oneof(fc.nat(6), event, event), { maxLength: 30, size: "max" }),
 });
 
-test("any counts during any rollout: the wanted count runs at each step, and ends on the newest version", () => {
+test("when counts change during a rollout, the wanted count always runs and ends on the newest version", () => {
   fc.assert(
     fc.property(history, ({ seed, own, update, steps }) => {
       const world = new FailoverWorld(own, update, seed).submit().finish().submit();

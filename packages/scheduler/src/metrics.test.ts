@@ -48,7 +48,7 @@ const COUNTERS = {
 };
 
 describe("metrics", () => {
-  it("of a placement: which nodes were looked at, filtered and full", () => {
+  it("a placement counts the evaluated, filtered and exhausted nodes", () => {
     const world = mixed();
     const [placements] = world.process(world.register(job(1))).Placements;
     expect(placements?.Metrics).toMatchObject({
@@ -61,7 +61,7 @@ describe("metrics", () => {
     });
   });
 
-  it("of a group that found no place: the same, for the state after what was placed", () => {
+  it("a failed group counts nodes as they are after the successful placements", () => {
     const world = mixed();
     const plan = world.process(world.register(job(5, 3_000)));
     expect(plan.Placements[0]?.NameIndexes).toHaveLength(2);
@@ -75,7 +75,7 @@ describe("metrics", () => {
     });
   });
 
-  it("a distinct rule: its nodes count as filtered", () => {
+  it("nodes excluded by distinct_hosts count as filtered", () => {
     const world = mixed();
     const fields = { Constraints: [{ LTarget: "", Operand: "distinct_hosts", RTarget: "" }] };
     const plan = world.process(world.register(job(5, 500, fields)));
@@ -87,7 +87,7 @@ describe("metrics", () => {
     });
   });
 
-  it("the best nodes of a pass, best first, with what each scorer said", () => {
+  it("score metadata lists the best nodes first, with each scorer's result", () => {
     const world = mixed();
     const Affinities = [{ LTarget: "${node.unique.id}", Operand: "=", RTarget: id(1), Weight: 50 }];
     const Spreads = [{ Attribute: "${meta.rack}", Weight: 50, SpreadTarget: [{ Value: "r1", Percent: 100 }] }];
@@ -100,14 +100,14 @@ describe("metrics", () => {
     ]);
   });
 
-  it("no more than five nodes", () => {
+  it("score metadata lists at most five nodes", () => {
     const world = new World();
     world.addNodes(...Array.from({ length: 8 }, (_, i) => mockNode({}, i)));
     const [placements] = world.process(world.register(job(1))).Placements;
     expect(placements?.Metrics?.ScoreMetaData).toHaveLength(5);
   });
 
-  it("with a stopwatch: how long it took", () => {
+  it("the allocation time is measured if a stopwatch is given", () => {
     const world = mixed();
     let ns = 0;
     const stopwatch = () => (ns += 1_000);

@@ -243,7 +243,7 @@ function begin({ seed, nodes }: { seed: number; nodes: number }): World {
 }
 
 describe("any history of a cluster", () => {
-  it("no node over-committed, no name doubled, constraints hold, every evaluation ends", () => {
+  it("no node is over-committed, no name is used twice, constraints hold, and every evaluation ends", () => {
     fc.assert(
       fc.property(history, (given) => {
         const world = begin(given);
@@ -267,7 +267,7 @@ describe("any history of a cluster", () => {
     );
   });
 
-  it("same view, evaluation, time and random numbers: the same plan, with or without a cache", () => {
+  it("the same inputs give the same plan, with or without a cache", () => {
     fc.assert(
       fc.property(history, (given) => {
         const world = begin(given);
@@ -285,7 +285,7 @@ describe("any history of a cluster", () => {
     );
   });
 
-  it("workers that race on old states: nothing is broken, and each job comes to rest", () => {
+  it("workers that race on stale states break no invariant, and every job settles", () => {
     fc.assert(
       fc.property(history, fc.array(shape, { minLength: 2, maxLength: 4 }), (given, shapes) => {
         const world = begin(given);
@@ -305,7 +305,7 @@ describe("any history of a cluster", () => {
     );
   });
 
-  it("as many of the count are placed as brute force finds places for, at once or in two steps", () => {
+  it("as many allocations are placed as brute force can fit, at once or in two steps", () => {
     const twice = { first: fc.integer({ min: 0, max: 9 }), rules: fc.uniqueArray(constraint, { maxLength: 2 }) };
     fc.assert(
       fc.property(history, shape, fc.record(twice), (given, wanted, { first, rules }) => {
@@ -341,7 +341,7 @@ const rollout = fc.record({
 describe("any rollout on a cluster with room", () => {
   const names = ({ live }: { live: readonly AllocationView[] }) => live.map(({ NameIndex }) => NameIndex).sort();
 
-  it("ends with its count under its names, all of the new version and healthy", () => {
+  it("ends with the job's count and names, all healthy on the new version", () => {
     fc.assert(
       fc.property(rollout, ({ seed, count, parallel, canary, events }) => {
         const { world, job } = beginRollout({ seed, count, parallel, canary });
@@ -365,7 +365,7 @@ describe("any rollout on a cluster with room", () => {
     );
   });
 
-  it("while nothing fails, at most MaxParallel of its count are not available", () => {
+  it("without failures, at most MaxParallel allocations are unavailable", () => {
     const calm = fc.record({
       seed: fc.nat(),
       count: fc.integer({ min: 1, max: 8 }),

@@ -22,7 +22,7 @@ function world() {
 
 const placed = ({ Placements }: Plan) => Placements.reduce((sum, { NameIndexes }) => sum + NameIndexes.length, 0);
 
-test("a plan is on its way: what it takes is not given to another, until it is known what became of it", () => {
+test("an in-flight plan reserves its resources until its outcome is known", () => {
   const { underway, plan } = world();
   const first = plan(jobOf("first", 5));
   underway.add(first);
@@ -31,13 +31,13 @@ test("a plan is on its way: what it takes is not given to another, until it is k
   expect(placed(plan(jobOf("third", 5)))).toBe(5);
 });
 
-test("a plan that places nothing is on its way: nothing is taken", () => {
+test("an in-flight plan without placements reserves nothing", () => {
   const { underway, plan } = world();
   underway.add(plan(jobOf("none", 0)));
   expect(underway.isEmpty).toBe(true);
 });
 
-test("a plan is on its way to a node that is gone meanwhile: counts nowhere", () => {
+test("an in-flight plan for a removed node reserves nothing on other nodes", () => {
   const { world: it, underway, plan } = world();
   underway.add(plan(jobOf("first", 5)));
   it.run({ $case: "DeregisterNodes", value: { NodeIDs: [mockNode({}, 0).ID] } });

@@ -41,13 +41,13 @@ const devicesOf = (live: readonly AllocationView[]) =>
   live.flatMap(({ Claims }) => (Claims?.Devices ?? []).flatMap(({ DeviceIDs }) => DeviceIDs)).sort();
 
 describe("ports", () => {
-  it("dynamic: each a different one of the node's range, until there are none", () => {
+  it("dynamic ports are distinct and within the node's range, until the range is exhausted", () => {
     const { live, failed } = place(withNetwork(6, { DynamicPorts: [{ Label: "http" }] }), node(few));
     expect(portsOf(live)).toEqual([20_000, 20_001, 20_002, 20_003]);
     expect(failed?.DimensionExhausted).toEqual({ "network: dynamic port selection failed": 1 });
   });
 
-  it("dynamic: what the node reserves, in all or on the host network, is not given out", () => {
+  it("dynamic ports avoid the ports reserved by the node or its host network", () => {
     const reserving = node(
       {
         ...few,
@@ -63,7 +63,7 @@ describe("ports", () => {
     expect(live[0]?.Claims?.HostIPs).toEqual(["10.0.0.1"]);
   });
 
-  it("static: one allocation a node", () => {
+  it("a static port allows one allocation per node", () => {
     const { live, failed } = place(
       withNetwork(3, { ReservedPorts: [{ Label: "http", Value: 80 }] }),
       node({}),
@@ -73,7 +73,7 @@ describe("ports", () => {
     expect(failed?.DimensionExhausted).toEqual({ "network: reserved port collision http=80": 2 });
   });
 
-  it("static, collisions ignored: several on one node", () => {
+  it("allocations that ignore collisions share a static port on one node", () => {
     const port = { Label: "http", Value: 80, IgnoreCollision: true };
     const { world, live } = place(withNetwork(3, { ReservedPorts: [port] }), node({}));
     expect(portsOf(live)).toEqual([80, 80, 80]);
@@ -82,13 +82,13 @@ describe("ports", () => {
     expect(world.process(world.register(other)).Result?.FailedTGAllocs.web).toBeDefined();
   });
 
-  it("static: a reserved port of the node is in use", () => {
+  it("a static port collides with a port that the node reserves", () => {
     const { failed } = place(withNetwork(1, { ReservedPorts: [{ Label: "ssh", Value: 22 }] }), node({}));
     expect(failed?.DimensionExhausted).toEqual({ "network: reserved port collision ssh=22": 1 });
   });
 
   // Counts lookups of single ports, to catch a scan of all ports for each requested port.
-  it("thousands of one allocation: found with a few looks for each", () => {
+  it("an allocation with thousands of ports needs only a few lookups per port", () => {
     const looks = vi.spyOn(HoldingsOverlay.prototype, "isPortHeld");
     const ports = (count: number, from: number) =>
       Array.from({ length: count }, (_, i) => ({ Label: `p${from + i}`, Value: from === 0 ? 0 : from + i }));
@@ -99,7 +99,7 @@ describe("ports", () => {
     looks.mockRestore();
   });
 
-  it("the same port on two addresses; not on one under two names", () => {
+  it("a port can be used on two addresses, but not on two aliases of one address", () => {
     const addresses = (second: string) => [
       {
         Mode: "host",
@@ -139,7 +139,7 @@ describe("ports", () => {
     expect(world.live(next).map((it) => it.Job.Version)).toEqual([1]);
   });
 
-  it("networks of tasks, the older form: on the node's main address, beside the group's", () => {
+  it("legacy task networks get ports on the node's main address, distinct from the group's", () => {
     const task = {
       CPU: 20,
       MemoryMB: 32,
@@ -156,7 +156,7 @@ describe("ports", () => {
     expect(live[0]?.Claims?.HostIPs).toEqual(["192.168.0.100", "192.168.0.100", "192.168.0.100"]);
   });
 
-  it("system jobs: on each node where the port is free", () => {
+  it("a system job is placed on each node where its port is free", () => {
     const spec = mockSystemJob();
     for (const group of spec.TaskGroups)
       group.Networks = withNetwork(1, { ReservedPorts: [{ Label: "ssh", Value: 23 }] }).TaskGroups[0]?.Networks ?? [];
@@ -166,7 +166,7 @@ describe("ports", () => {
     expect(failed?.DimensionExhausted).toEqual({ "network: reserved port collision ssh=23": 1 });
   });
 
-  it("a plan whose port was taken meanwhile: its row is refused", () => {
+  it("a placement is rejected if another plan has taken its port", () => {
     const world = new World();
     world.addNodes(node({}));
     const network = { ReservedPorts: [{ Label: "http", Value: 80 }] };
@@ -180,7 +180,7 @@ describe("ports", () => {
     ["none", []],
     ["outside of the range", [19_999]],
     ["reserved by the node", [20_001]],
-  ])("a plan with a dynamic port that the node may not give (%s): its row is refused", (_, ports) => {
+  ])("a placement with an invalid dynamic port (%s) is rejected", (_, ports) => {
     const world = new World();
     world.addNodes(node(few, 0, { ReservedResources: { Networks: { ReservedHostPorts: "20001" } } }));
     const plan = world.plan(world.register(withNetwork(1, { DynamicPorts: [{ Label: "http" }] })));
@@ -209,7 +209,7 @@ describe("devices", () => {
     expect(place(asking(1, { Name, Count: 1 }), node({ Devices: [gpu(1)] })).live).toHaveLength(placed);
   });
 
-  it("each instance once, until there are none", () => {
+  it("each device instance is assigned once, until too few remain", () => {
     const { live, failed } = place(asking(3, { Name: "gpu", Count: 2 }), node({ Devices: [gpu(5)] }));
     expect(devicesOf(live)).toEqual(["a100-0", "a100-1", "a100-2", "a100-3"]);
     expect(failed?.DimensionExhausted).toEqual({ "devices: no devices match request": 1 });
@@ -242,7 +242,7 @@ describe("devices", () => {
     expect(devicesOf(place(spec, node({ Devices: devices })).live)).toEqual(expected);
   });
 
-  it("affinities choose the kind on a node, and the node", () => {
+  it("affinities choose both the node and the device model on it", () => {
     const request = (Weight: number) =>
       asking(1, {
         Name: "gpu",
@@ -257,7 +257,7 @@ describe("devices", () => {
     expect(devicesOf(place(request(-50), ...apart).live)).toEqual(["a100-0"]);
   });
 
-  it("a plan whose device was taken meanwhile: its row is refused", () => {
+  it("a placement is rejected if another plan has taken its device", () => {
     const world = new World();
     world.addNodes(node({ Devices: [gpu(1)] }));
     const plans = ["a", "b"].map((id) =>

@@ -25,7 +25,7 @@ const coresOf = (given: World, job: Job) => given.live(job).map(({ Claims }) => 
 const exhausted = (plan: Plan) => plan.Result?.FailedTGAllocs.web?.DimensionExhausted;
 
 describe("whole cores", () => {
-  it("are given to one allocation each, and take of the CPU what they run at", () => {
+  it("are each assigned to one allocation, and their MHz count as used CPU", () => {
     const given = world({});
     const job = withCores("pinned", 2, 1);
     given.process(given.register(job));
@@ -39,7 +39,7 @@ describe("whole cores", () => {
     expect(Object.values(Tasks).map((it) => it.Cpu)).toEqual([{ CpuShares: 1_000, ReservedCores: [0] }]);
   });
 
-  it("all cores taken: the rest waits, for cores", () => {
+  it("too few free cores are reported as exhausted cores", () => {
     const given = world({ ReservedResources: { Cpu: { CpuShares: 0, ReservedCpuCores: [3] } } });
     const job = withCores("pinned", 3, 2);
     const plan = given.process(given.register(job));
@@ -47,14 +47,14 @@ describe("whole cores", () => {
     expect(exhausted(plan)).toEqual({ cores: 1 });
   });
 
-  it("free cores whose MHz others have: the rest waits, for CPU", () => {
+  it("free cores without enough free MHz are reported as exhausted CPU", () => {
     const given = world({});
     given.process(given.register(withCores("plain", 1, 0, 3_000)));
     const job = withCores("pinned", 1, 1);
     expect(exhausted(given.process(given.register(job)))).toEqual({ cpu: 1 });
   });
 
-  it("what is stopped gives its cores back", () => {
+  it("a stopped allocation releases its cores", () => {
     const given = world({});
     const job = withCores("pinned", 3, 1);
     given.process(given.register(job));
@@ -65,7 +65,7 @@ describe("whole cores", () => {
     expect(coresOf(given, next).flat().sort()).toEqual([0, 1, 2]);
   });
 
-  it("two workers give the same core away: the later row is refused", () => {
+  it("if two plans assign the same core, the later placement is rejected", () => {
     const given = world({});
     const [a, b] = [withCores("a", 1, 1), withCores("b", 1, 1)];
     const evaluations = [given.register(a), given.register(b)];
@@ -88,7 +88,7 @@ describe("whole cores", () => {
     }
   });
 
-  it("a node registers again with faster cores: what they take moves along, and goes with them", () => {
+  it("used CPU follows a node's new core speed, and is fully released afterwards", () => {
     const given = world({});
     const job = withCores("pinned", 1, 2);
     given.process(given.register(job));

@@ -36,12 +36,12 @@ describe("device operands", () => {
   });
 
   it.each<[string, DeviceValue | undefined, string, string]>([
-    ["other dimension", int(11, "GiB"), "=", "11 GHz"],
-    ["other dimension does not even differ", int(11, "GiB"), "!=", "11 GHz"],
+    ["= across dimensions", int(11, "GiB"), "=", "11 GHz"],
+    ["!= across dimensions", int(11, "GiB"), "!=", "11 GHz"],
     ["a unit on one side only", int(11, "GiB"), ">", "10"],
     ["text against a number", text("abc"), "!=", "11"],
-    ["truth against text", bool(true), "=", "yes"],
-    ["expression over a number", int(11), "regexp", "11x?"],
+    ["a boolean against text", bool(true), "=", "yes"],
+    ["a regular expression against a number", int(11), "regexp", "11x?"],
     ["fraction as a version", float(1.5), "version", "> 1.0.0"],
     ["unknown operand", int(11), "~", "11"],
   ])("%s: does not hold", (_, left, operand, right) => {

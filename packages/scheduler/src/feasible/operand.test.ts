@@ -81,7 +81,7 @@ describe("operands of constraints", () => {
     expect(operandOf(word)?.(left, right)).toBe(expected);
   });
 
-  it("a word that is none: unknown", () => {
+  it("an unknown operand has no implementation", () => {
     expect(operandOf("resembles")).toBeUndefined();
     expect(operandOf("constructor")).toBeUndefined();
   });

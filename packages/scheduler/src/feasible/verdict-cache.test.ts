@@ -4,7 +4,7 @@ import { State } from "@steppe/state";
 import { expect, test } from "vitest";
 import { VerdictCache } from "./verdict-cache.ts";
 
-test("a few specifications with long constraints displace a small one", () => {
+test("a few jobs with long constraints evict a small job from the cache", () => {
   const [cache, { nodes }] = [new VerdictCache(), new State()];
   const verdictsOn = (RTarget: string) => {
     const job = { ...mockJob(), Constraints: [{ LTarget: "rack", Operand: "=", RTarget }] };
@@ -16,7 +16,7 @@ test("a few specifications with long constraints displace a small one", () => {
   expect(verdictsOn("small")).not.toBe(small);
 });
 
-test("nodes that come and go, each of its own class: what is kept of them is bounded", () => {
+test("the cache stays bounded while nodes of distinct classes come and go", () => {
   const [cache, { nodes }, job] = [new VerdictCache(), new State(), mockJob()];
   let most = 0;
   for (let n = 0; n < 3_000; n++) {

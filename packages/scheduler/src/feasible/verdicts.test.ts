@@ -19,7 +19,7 @@ const kernel = { LTarget: "${attr.kernel.name}", Operand: "=", RTarget: "plan9" 
 
 describe("feasibility", () => {
   it.each([
-    ["everything suits", mockJob(), mockNode(), {}],
+    ["all requirements met", mockJob(), mockNode(), {}],
     ["other datacenter", mockJob({ Datacenters: ["dc2"] }), mockNode(), { evaluated: 0 }],
     ["datacenter by glob", mockJob({ Datacenters: ["d*1"] }), mockNode(), {}],
     ["other pool", mockJob({ NodePool: "gpu" }), mockNode(), { evaluated: 0 }],
@@ -32,7 +32,7 @@ describe("feasibility", () => {
       { "missing drivers": 1, evaluated: 1 },
     ],
     ["driver known by attribute", mockJob(), mockNode({ Drivers: {} }), {}],
-    ["driver ill", mockJob(), withDrivers({ exec: driver(true, false) }), { "missing drivers": 1, evaluated: 1 }],
+    ["driver unhealthy", mockJob(), withDrivers({ exec: driver(true, false) }), { "missing drivers": 1, evaluated: 1 }],
     [
       "driver not detected",
       mockJob(),
@@ -61,7 +61,7 @@ describe("feasibility", () => {
     expect(reasons(job, node)).toEqual(expected);
   });
 
-  it.each(["group", "task"])("constraint of a %s: filters", (level) => {
+  it.each(["group", "task"])("a %s constraint filters nodes", (level) => {
     const job = mockJob();
     for (const group of job.TaskGroups) {
       if (level === "group") group.Constraints = [kernel];
@@ -70,7 +70,7 @@ describe("feasibility", () => {
     expect(reasons(job, mockNode())).toMatchObject({ "${attr.kernel.name} = plan9": 1 });
   });
 
-  it("a node that changes: judged again, cache or not", () => {
+  it("a changed node is checked again despite the cache", () => {
     const world = new World();
     const job = mockJob({ Constraints: [{ LTarget: "${meta.rack}", Operand: "=", RTarget: "r1" }] });
     world.addNodes(mockNode({ Meta: { rack: "r2" } }));
@@ -81,7 +81,7 @@ describe("feasibility", () => {
     expect(world.live(job).length).toBeGreaterThan(0);
   });
 
-  it("the class of a node that does not suit is named ineligible, and nothing escapes it", () => {
+  it("a blocked evaluation marks an infeasible node class ineligible, and does not escape computed classes", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0), mockNode({ Meta: { rack: "r1" } }, 1));
     const job = mockJob({ Constraints: [{ LTarget: "${meta.rack}", Operand: "is_set", RTarget: "" }] });
@@ -121,12 +121,12 @@ describe("networks and volumes", () => {
   const noVolume = { "missing compatible host volumes": 1, evaluated: 1 };
   it.each([
     ["network of the host", needing({ Mode: "host" }), mockNode(), {}],
-    ["no mode: the host's", needing({}), mockNode(), {}],
+    ["the mode defaults to host", needing({}), mockNode(), {}],
     ["bridge, missing", needing({ Mode: "bridge" }), mockNode(), { "missing network": 1, evaluated: 1 }],
-    ["bridge, there", needing({ Mode: "bridge" }), bridged, {}],
+    ["bridge, present", needing({ Mode: "bridge" }), bridged, {}],
     ["cni, missing", needing({ Mode: "cni/mynet" }), bridged, { "missing network": 1, evaluated: 1 }],
     ["none", needing({ Mode: "none" }), mockNode({ NodeResources: {} as never }), { evaluated: 1 }],
-    ["host network, there", onNetwork("default"), mockNode(), {}],
+    ["host network, present", onNetwork("default"), mockNode(), {}],
     [
       "host network, missing",
       onNetwork("public"),
@@ -140,12 +140,12 @@ describe("networks and volumes", () => {
       mockNode(),
       { 'invalid host network "${meta.net}" template for port "http"': 1, evaluated: 1 },
     ],
-    ["host volume, there", data(), withVolumes(["data", false]), {}],
+    ["host volume, present", data(), withVolumes(["data", false]), {}],
     ["host volume, missing", data(), mockNode(), noVolume],
     ["host volume, read-only", data(), withVolumes(["data", true]), noVolume],
-    ["host volume, read-only and only read", data({ ReadOnly: true }), withVolumes(["data", true]), {}],
-    ["one volume an allocation, of another", data({ PerAlloc: true }), withVolumes(["data[1]", false]), noVolume],
-    ["one volume an allocation", data({ PerAlloc: true }), withVolumes(["data[0]", false]), {}],
+    ["read-only volume, read-only request", data({ ReadOnly: true }), withVolumes(["data", true]), {}],
+    ["per_alloc volume, wrong index", data({ PerAlloc: true }), withVolumes(["data[1]", false]), noVolume],
+    ["per_alloc volume, matching index", data({ PerAlloc: true }), withVolumes(["data[0]", false]), {}],
     [
       "CSI volume",
       needing(undefined, { data: { Type: "csi", Source: "data" } }),
@@ -156,7 +156,7 @@ describe("networks and volumes", () => {
     expect(reasons(job, node)).toEqual(expected);
   });
 
-  it("volumes of one allocation each: every allocation where its own is", () => {
+  it("with per_alloc volumes, each allocation is placed on the node that has its volume", () => {
     const world = new World();
     const volumes = (...names: string[]) => Object.fromEntries(names.map((Name) => [Name, { Name }]));
     world.addNodes(

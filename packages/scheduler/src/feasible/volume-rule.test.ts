@@ -29,7 +29,7 @@ function jobOf(ID: string, Count: number, request: DeepPartial<VolumeRequest> = 
   return { ...job, TaskGroups: job.TaskGroups.map((group) => ({ ...group, Count, Volumes })) };
 }
 
-test("a volume with a single writer takes one allocation, of whichever job", () => {
+test("a single-writer volume allows one allocation across all jobs", () => {
   const world = worldOf(2);
   const [first, second] = [jobOf("first", 3, { AccessMode: ALONE }), jobOf("second", 1, { AccessMode: ALONE })];
   for (const job of [first, second]) world.process(world.register(job));
@@ -37,7 +37,7 @@ test("a volume with a single writer takes one allocation, of whichever job", () 
   expect([world.live(first).length, world.live(second).length]).toEqual([2, 0]);
 });
 
-test("a later evaluation plans no second writer beside the group's own, and an update replaces that one", () => {
+test("a later evaluation adds no second writer, but an update can replace the writer", () => {
   const world = worldOf(1);
   const job = jobOf("web", 2, { AccessMode: ALONE });
   world.process(world.register(job));
@@ -47,7 +47,7 @@ test("a later evaluation plans no second writer beside the group's own, and an u
   expect(world.live(job).map(({ ID }) => ID === before?.ID)).toEqual([false]);
 });
 
-test("of two plans for the same single writer's place, the log takes one", () => {
+test("if two plans claim one single-writer volume, only the first places its allocation", () => {
   const world = worldOf(1);
   const jobs = ["first", "second"].map((id) => jobOf(id, 1, { AccessMode: ALONE }));
   const plans = jobs.map((job) => world.register(job)).map((evaluation) => world.plan(evaluation));
@@ -56,13 +56,13 @@ test("of two plans for the same single writer's place, the log takes one", () =>
   expect(jobs.map((job) => world.live(job).length)).toEqual([1, 0]);
 });
 
-test("a mode that the volume lacks finds no node", () => {
+test("a request for an access mode that the volume lacks is not placed", () => {
   const world = worldOf(1);
   const { Result } = world.process(world.register(jobOf("web", 1, { AccessMode: "single-node-multi-writer" })));
   expect(Result?.QueuedAllocations).toEqual({ web: 1 });
 });
 
-test.each([true, false])("with sticky %s, the allocation of a node that is down waits for it", (Sticky) => {
+test.each([true, false])("an allocation waits for its down node only if its volume is sticky (%s)", (Sticky) => {
   const world = worldOf(2);
   const job = jobOf("web", 1, { Sticky });
   world.process(world.register(job));

@@ -28,13 +28,13 @@ function world(): { world: World; plan: Plan } {
 }
 
 describe("splitPlan", () => {
-  it("a plan that is small enough: as it is", () => {
+  it("a plan within the size limit is not split", () => {
     const { plan } = world();
     expect(splitPlan(plan, 1_000_000)).toEqual([plan]);
   });
 
   it.each([1_000, 1_500, 3_000])(
-    "at %i bytes: no part is larger, every part is taken whole, the last ends the evaluation",
+    "every part fits in %i bytes and applies in full, and only the last completes the evaluation",
     (bytes) => {
       const split = world();
       const whole = world();

@@ -52,13 +52,13 @@ const evicted = (given: World) =>
     .map(({ JobID }) => JobID)
     .sort();
 
-describe("preemption for what is held alone", () => {
+describe("preemption for exclusive resources", () => {
   it.each<[string, Asks, Asks, Asks]>([
     ["a static port", { port: 8080 }, { port: 9090 }, { port: 8080 }],
     ["a dynamic port", { dynamic: 1 }, { port: 8080 }, { dynamic: 2 }],
     ["a device", { gpus: 1 }, { port: 8080 }, { gpus: 2 }],
     ["whole cores", { cores: 2 }, { port: 8080 }, { cores: 3 }],
-  ])("%s: whoever holds it goes, and nobody else", (_name, holds, other, wants) => {
+  ])("only the holder of %s is evicted", (_name, holds, other, wants) => {
     const given = world();
     place(given, job("holder", 20, holds), job("other", 20, other), job("plain", 10, {}));
     const urgent = job("urgent", 80, wants);
@@ -68,14 +68,14 @@ describe("preemption for what is held alone", () => {
     expect(violations(given.state)).toEqual([]);
   });
 
-  it("two hold a device each and one would do: the one of lower priority goes", () => {
+  it("if either of two device holders would do, the one with the lower priority is evicted", () => {
     const given = world();
     place(given, job("higher", 40, { gpus: 1 }), job("lower", 30, { gpus: 1 }));
     place(given, job("urgent", 80, { gpus: 1 }));
     expect(evicted(given)).toEqual(["lower"]);
   });
 
-  it("the holder's priority is too near: waits, and nobody is evicted", () => {
+  it("nothing is evicted if the holder's priority is too close", () => {
     const given = world();
     place(given, job("holder", 75, { port: 8080 }), job("plain", 10, {}));
     const [plan] = place(given, job("urgent", 80, { port: 8080 }));
@@ -83,14 +83,14 @@ describe("preemption for what is held alone", () => {
     expect(plan?.Result?.QueuedAllocations).toEqual({ web: 1 });
   });
 
-  it("a port that the node keeps to itself: nobody is evicted for it", () => {
+  it("nothing is evicted for a port that the node reserves", () => {
     const given = world();
     place(given, job("plain", 10, {}));
     place(given, job("urgent", 80, { port: 22 }));
     expect(evicted(given)).toEqual([]);
   });
 
-  it("a system job takes the port on its node", () => {
+  it("a system job evicts the holder of its port", () => {
     const given = world();
     place(given, job("holder", 20, { port: 8080 }));
     const system = job("system", 80, { port: 8080 }, mockSystemJob);
@@ -100,7 +100,7 @@ describe("preemption for what is held alone", () => {
     expect(violations(given.state)).toEqual([]);
   });
 
-  it("the row is refused: the victim keeps its port", () => {
+  it("a preempting placement is rejected if a rival has taken the port first", () => {
     const given = world();
     place(given, job("holder", 20, { port: 8080 }));
     const urgent = given.plan(given.register(job("urgent", 80, { port: 8080 })));

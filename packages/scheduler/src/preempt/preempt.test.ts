@@ -41,7 +41,7 @@ const evicted = (world: World): AllocationView[] =>
   [...world.state.allocations.byId.values()].filter((it) => it.DesiredStatus === "evict");
 
 describe("preemption", () => {
-  it("no room: evicts one of lower priority, says so on both, and evaluates its job", () => {
+  it("on a full node, evicts a lower-priority allocation, links the two, and evaluates the victim's job", () => {
     const world = crowded(low("small", 20, 3, 1_200));
     const urgent = sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_200);
     world.process(world.register(urgent));
@@ -63,7 +63,7 @@ describe("preemption", () => {
   it.each([
     ["service", () => mockJob({ ID: "urgent", Priority: 90 })],
     ["batch", () => mockBatchJob({ ID: "urgent", Priority: 90 })],
-  ])("%s jobs: off unless configured", (_type, make) => {
+  ])("is off by default for %s jobs", (_type, make) => {
     const world = crowded(low("small", 20, 3, 1_200));
     configure(world, { ...PreemptionConfig.create(), ...EVERY });
     const plan = world.process(world.register(sized(make(), 1, 1_200)));
@@ -71,7 +71,7 @@ describe("preemption", () => {
     expect(evicted(world)).toEqual([]);
   });
 
-  it("system jobs: on from the start", () => {
+  it("is on by default for system jobs", () => {
     const world = new World();
     world.addNodes(mockNode());
     world.process(world.register(low("small", 20, 3, 1_200)));
@@ -79,31 +79,31 @@ describe("preemption", () => {
     expect(evicted(world)).toHaveLength(1);
   });
 
-  it("a priority less than ten lower: not touched", () => {
+  it("spares allocations whose priority is less than ten lower", () => {
     const world = crowded(low("near", 61, 3, 1_200));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_200)));
     expect(evicted(world)).toEqual([]);
   });
 
-  it("the lowest priority goes first, though a higher one comes closer", () => {
+  it("evicts the lowest priority first, even if a higher priority is a closer fit", () => {
     const world = crowded(low("lowest", 10, 1, 2_000), low("higher", 30, 1, 1_500));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_600)));
     expect(evicted(world).map(({ JobID }) => JobID)).toEqual(["lowest"]);
   });
 
-  it("of one priority the one that comes closest goes", () => {
+  it("evicts the closest fit among equal priorities", () => {
     const world = crowded(low("large", 20, 1, 2_000), low("close", 20, 1, 1_000), low("tiny", 20, 1, 500));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_300)));
     expect(evicted(world).map(({ JobID }) => JobID)).toEqual(["close"]);
   });
 
-  it("what turned out not to be needed stays", () => {
+  it("spares a candidate whose eviction turns out to be unnecessary", () => {
     const world = crowded(low("a", 10, 1, 600), low("b", 20, 1, 3_000));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 3_100)));
     expect(evicted(world).map(({ JobID }) => JobID)).toEqual(["b"]);
   });
 
-  it("a group beyond its migrate.max_parallel is spared while others can give", () => {
+  it("spares a group beyond its migrate.max_parallel while there are other candidates", () => {
     const world = crowded(low("web", 20, 2, 1_000), low("other", 20, 2, 900));
     world.process(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_800)));
     expect(
@@ -113,7 +113,7 @@ describe("preemption", () => {
     ).toEqual(["other", "web"]);
   });
 
-  it("another worker was faster and the victim is gone already: the row is refused, nothing is evicted", () => {
+  it("a placement whose victim another plan has evicted is rejected, and evicts nothing", () => {
     const world = crowded(low("small", 20, 3, 1_200));
     const plan = world.plan(world.register(sized(mockJob({ ID: "urgent", Priority: 70 }), 1, 1_200)));
     world.process(world.register(sized(mockJob({ ID: "rival", Priority: 80 }), 1, 1_200)));
@@ -122,7 +122,7 @@ describe("preemption", () => {
     expect(evicted(world)).toHaveLength(before);
   });
 
-  it("score: falls with the sum and the height of the priorities", () => {
+  it("the score falls with the sum and the maximum of the victims' priorities", () => {
     const of = (...priorities: number[]) =>
       preemptionScore(priorities.map((Priority) => ({ Job: { Priority } })) as never);
     expect(of(20)).toBeCloseTo(1 / (1 + Math.exp(0.0048 * (21 - 2048))), 12);
@@ -137,8 +137,8 @@ const filler = fc.record({
   memory: fc.constantFrom(500, 2_000, 4_000),
 });
 
-describe("preemption, any small cluster", () => {
-  it("places where brute force says that evictions make room, and evicts no more and no higher than it takes", () => {
+describe("preemption in random small clusters", () => {
+  it("places whenever brute force finds room, with no needless eviction or needlessly high priority", () => {
     fc.assert(
       fc.property(
         fc.array(filler, { maxLength: 7 }),

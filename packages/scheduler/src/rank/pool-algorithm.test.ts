@@ -24,6 +24,6 @@ it.each([
   ["binpack", "spread", 1],
   ["", "spread", 2],
   ["", "binpack", 1],
-])("pool %j, cluster %j: so many nodes are taken", (ofPool, ofCluster, taken) => {
+])("the pool's algorithm (%j), if set, overrides the cluster's (%j)", (ofPool, ofCluster, taken) => {
   expect(nodesTaken(ofPool, ofCluster)).toBe(taken);
 });

@@ -199,7 +199,7 @@ function configured(world: World, fields: Partial<SchedulerConfiguration>): void
 
 describe("ranking", () => {
   it.each([1, 2])(
-    "three groups of %i and a spread of the job over nodes: each allocation on a node of its own",
+    "a job-level spread over nodes gives each allocation its own node, with three groups of %i",
     (Count) => {
       const world = new World(1);
       world.addNodes(...Array.from({ length: 6 }, (_, i) => nodeOf(i)));
@@ -214,7 +214,7 @@ describe("ranking", () => {
   it.each([
     [3, 20],
     [9, 100],
-  ])("a target of 50 %% and two datacenters without one, %i nodes: they share the rest evenly", (length, cpu) => {
+  ])("beside a 50 %% target, two datacenters without a target share the rest evenly (%i nodes)", (length, cpu) => {
     const world = new World(1);
     world.addNodes(...Array.from({ length }, (_, i) => nodeOf(i)));
     const spreads = [{ attribute: "dc", weight: 100, targets: [["a", 50]] as [string, number][] }];
@@ -224,7 +224,7 @@ describe("ranking", () => {
     expect(["a", "b", "c"].map((dc) => on.filter((it) => it === dc).length)).toEqual([6, 3, 3]);
   });
 
-  it("with any spreads, affinities and algorithm: each placement on a node that scores best, and all that fit are placed", () => {
+  it("for any spreads, affinities and algorithm, everything that fits is placed on a best-scoring node", () => {
     fc.assert(
       fc.property(shape, fc.nat(), (given, seed) => {
         const world = new World(seed);

@@ -8,18 +8,18 @@ import { NodeHeap, slotColumns } from "./node-heap.ts";
 
 describe("bin-pack score", () => {
   it.each([
-    ["a full node", 0, 0, 1],
-    ["an empty one", 1, 1, 0],
+    ["a full node scores 1", 0, 0, 1],
+    ["an empty node scores 0", 1, 1, 0],
     ["half of both free: (20 - 2 × √10) / 18", 0.5, 0.5, (20 - 2 * Math.sqrt(10)) / 18],
     ["CPU free, memory full: (20 - 10 - 1) / 18", 1, 0, 0.5],
-    ["more free than there is: not below 0", 1.5, 1, 0],
+    ["a free fraction above 1 does not score below 0", 1.5, 1, 0],
   ])("%s", (_name, freeCpu, freeMemory, expected) => {
     expect(binPackScore(freeCpu, freeMemory)).toBeCloseTo(expected, 12);
   });
 });
 
 describe("anti-affinity", () => {
-  it("says nothing without collisions, else -(collisions + 1) / count", () => {
+  it("gives no score without collisions, and otherwise -(collisions + 1) / count", () => {
     const scorer = new AntiAffinity(2, 10);
     expect(scorer.score(0)).toBeNaN();
     scorer.add(0);
@@ -31,7 +31,7 @@ describe("anti-affinity", () => {
 });
 
 describe("scores of a plan", () => {
-  it("the second on a node: mean of bin-pack and anti-affinity", () => {
+  it("the second allocation on a node scores the mean of bin-pack and anti-affinity", () => {
     const world = new World();
     world.addNodes(mockNode());
     const job = mockJob();
@@ -44,7 +44,7 @@ describe("scores of a plan", () => {
 });
 
 describe("node heap", () => {
-  it("gives slots by score, and equal ones in an order that the seed chooses", () => {
+  it("returns slots by score, and breaks ties by the seed", () => {
     const order = (seed: number) => {
       const heap = new NodeHeap(50, seed, slotColumns(50, new Scratch()));
       for (let slot = 0; slot < 50; slot++) heap.append(slot, slot % 5);

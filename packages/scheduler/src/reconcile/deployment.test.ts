@@ -32,7 +32,7 @@ const versions = (world: World, job: Job) =>
 const groupOf = (world: World, job: Job) => world.deployment(job).TaskGroups.web;
 
 describe("deployments", () => {
-  it("a new job: all placed at once, complete and stable when all are healthy", () => {
+  it("a new job is placed at once, and becomes stable when all allocations are healthy", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0));
     const job = mockJob();
@@ -62,7 +62,7 @@ describe("deployments", () => {
     expect(world.state.jobs.get("default", job.ID)?.job.Stable).toBe(true);
   });
 
-  it("destructive update, MaxParallel 2: so many not healthy at a time", () => {
+  it("a destructive update with MaxParallel 2 replaces two allocations at a time", () => {
     const { world, job } = rolledOut(5, { MaxParallel: 2 });
     world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([0, 0, 0, 1, 1]);
@@ -77,7 +77,7 @@ describe("deployments", () => {
     expect(world.names(job)).toEqual(["web[0]", "web[1]", "web[2]", "web[3]", "web[4]"]);
   });
 
-  it("MaxParallel 0: all at once, without a deployment", () => {
+  it("MaxParallel 0 updates all allocations at once, without a deployment", () => {
     const { world, job } = rolledOut(4);
     const next = changed(job);
     for (const { Update } of next.TaskGroups) Object.assign(Update ?? {}, { MaxParallel: 0 });
@@ -86,7 +86,7 @@ describe("deployments", () => {
     expect(world.deployment(job).JobVersion).toBe(0);
   });
 
-  it("an unhealthy allocation: nothing else is updated", () => {
+  it("an unhealthy allocation halts further updates", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 3 });
     world.process(world.register(changed(job)));
     const [bad, ...good] = world.live(job).filter(({ Job }) => Job.Version === 1);
@@ -97,7 +97,7 @@ describe("deployments", () => {
     expect(groupOf(world, job)).toMatchObject({ HealthyAllocs: 2, UnhealthyAllocs: 1 });
   });
 
-  it("paused: nothing else is updated, what is lost is replaced; resumed: goes on", () => {
+  it("a paused deployment replaces lost allocations, but updates none until it is resumed", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 1 });
     world.process(world.register(changed(job)));
     const { ID } = world.deployment(job);
@@ -114,7 +114,7 @@ describe("deployments", () => {
     expect(versions(world, job)).toEqual([1, 1, 1, 1]);
   });
 
-  it("a plan made before the deployment was paused: refused", () => {
+  it("a plan made before the deployment was paused is rejected", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 1 });
     world.process(world.register(changed(job)));
     for (const it of world.live(job)) world.report(it, "running", {}, true);
@@ -123,7 +123,7 @@ describe("deployments", () => {
     expect(world.apply(plan).Refusal?.Code).toBe("stale-plan");
   });
 
-  it("failed: stays half way", () => {
+  it("a failed deployment updates no further allocations", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 1 });
     world.process(world.register(changed(job)));
     const value = { Term: 0, DeploymentID: world.deployment(job).ID, StatusDescription: "", Rollback: false };
@@ -134,7 +134,7 @@ describe("deployments", () => {
     expect(world.deployment(job)).toMatchObject({ Status: "failed", StatusDescription: "Deployment marked as failed" });
   });
 
-  it("failed with AutoRevert: the newest stable version again, as a new one", () => {
+  it("a failure with AutoRevert registers the newest stable version as a new version", () => {
     const { world, job } = rolledOut(3, { MaxParallel: 1, AutoRevert: true });
     world.process(world.register(changed(job)));
     const failed = world.deployment(job).ID;
@@ -150,7 +150,7 @@ describe("deployments", () => {
     expect(world.state.jobs.get("default", job.ID)?.job).toMatchObject({ Version: 2, Stable: true });
   });
 
-  it("only in-place changes: all at once, and healthy again", () => {
+  it("an in-place update changes all allocations at once, and resets their health", () => {
     const { world, job } = rolledOut(3);
     const plan = world.process(world.register({ ...job, Priority: 70 }));
     expect(plan.InPlaceUpdates[0]?.AllocIDs).toHaveLength(3);
@@ -160,7 +160,7 @@ describe("deployments", () => {
     expect(world.deployment(job)).toMatchObject({ JobVersion: 1, Status: "successful" });
   });
 
-  it("a newer version, then the stop of the job: the one under way is cancelled", () => {
+  it("a newer version or a job stop cancels the running deployment", () => {
     const { world, job } = rolledOut(3);
     world.process(world.register(changed(job, "1")));
     const first = world.deployment(job).ID;
@@ -187,7 +187,7 @@ describe("canaries", () => {
   const canaries = (world: World, job: Job) =>
     world.live(job).filter(({ DeploymentStatus }) => DeploymentStatus?.Canary === true);
 
-  it("so many are placed beside the others, under their names; the rest is held", () => {
+  it("canaries run beside the old allocations, under the same names, and hold back the update", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 2, Canary: 2 });
     world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([0, 0, 0, 0, 1, 1]);
@@ -199,7 +199,7 @@ describe("canaries", () => {
     expect(versions(world, job)).toEqual([0, 0, 0, 0, 1, 1]);
   });
 
-  it("not healthy yet: promotion refused; healthy: the others follow", () => {
+  it("promotion is rejected until the canaries are healthy, and then continues the update", () => {
     const { world, job } = rolledOut(4, { MaxParallel: 2, Canary: 1 });
     world.process(world.register(changed(job)));
     expect(world.promote(job).Refusal?.Message).toContain('Task group "web" has 0/1 healthy allocations');
@@ -217,7 +217,7 @@ describe("canaries", () => {
     expect(world.promote(job).Refusal?.Message).toBe("can't promote terminal deployment");
   });
 
-  it("more than the count: the surplus goes at promotion", () => {
+  it("canaries beyond the group's count are stopped at promotion", () => {
     const { world, job } = rolledOut(2, { Canary: 3 });
     world.process(world.register(changed(job)));
     expect(world.names(job)).toEqual(["web[0]", "web[0]", "web[1]", "web[1]", "web[2]"]);
@@ -228,7 +228,7 @@ describe("canaries", () => {
     expect(versions(world, job)).toEqual([1, 1]);
   });
 
-  it("the node of an older allocation goes: replaced by the older version", () => {
+  it("a lost allocation of the old version is replaced with the old version", () => {
     const { world, job } = rolledOut(3, { Canary: 1 });
     world.process(world.register(changed(job)));
     const old = world.live(job).find(({ Job, NameIndex }) => Job.Version === 0 && NameIndex === 2);
@@ -240,7 +240,7 @@ describe("canaries", () => {
     expect([after?.Job.Version, after?.DeploymentID]).toEqual([0, ""]);
   });
 
-  it("the node of a canary goes: another canary", () => {
+  it("a lost canary is replaced by another canary", () => {
     const { world, job } = rolledOut(3, { Canary: 1 });
     world.process(world.register(changed(job)));
     const [before] = canaries(world, job);
@@ -251,7 +251,7 @@ describe("canaries", () => {
     expect(world.live(job).filter(({ Job }) => Job.Version === 0)).toHaveLength(3);
   });
 
-  it("a failed canary that may be replaced: by a canary", () => {
+  it("a failed canary is replaced by a canary once rescheduling is allowed", () => {
     const { world, job } = rolledOut(3, { Canary: 1 });
     world.process(world.register(changed(job)));
     const [before] = canaries(world, job);
@@ -267,7 +267,7 @@ describe("canaries", () => {
     expect(versions(world, job)).toEqual([0, 0, 0, 1]);
   });
 
-  it("AutoPromote: the description says so", () => {
+  it("the deployment's description mentions automatic promotion", () => {
     const { world, job } = rolledOut(3, { Canary: 1, AutoPromote: true });
     world.process(world.register(changed(job)));
     expect(world.deployment(job).StatusDescription).toBe("Deployment is running pending automatic promotion");

@@ -78,7 +78,7 @@ function lived({ before, reports, down, seed }: History): World {
 }
 
 describe("a planned registration", () => {
-  it("any history: changes nothing, and says what the registration then does", () => {
+  it("changes nothing, and predicts the real registration, after any history", () => {
     fc.assert(
       fc.property(history, (given) => {
         const world = lived(given);

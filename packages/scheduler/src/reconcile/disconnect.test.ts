@@ -44,7 +44,7 @@ describe("a client that reconnects", () => {
     ["keep_original", "original"],
     ["keep_replacement", "replacement"],
     ["longest_running", "original"],
-  ])("%s: goes on with the %s", (strategy, expected) => {
+  ])("%s keeps the %s", (strategy, expected) => {
     const { world, job, original, replacement } = reunited(strategy);
     world.setStatus(original.NodeID, "ready");
     world.report(original, "running", started(1 * SECOND));
@@ -55,10 +55,10 @@ describe("a client that reconnects", () => {
   });
 
   it.each([
-    ["better on the new node", 0.9, true, "replacement"],
-    ["better, but it does not run yet", 0.9, false, "original"],
-    ["worse on the new node", 0.1, true, "original"],
-  ])("best_score, %s: goes on with the right one", (_, score, replacementRuns, expected) => {
+    ["the replacement scores higher", 0.9, true, "replacement"],
+    ["the replacement scores higher but is pending", 0.9, false, "original"],
+    ["the replacement scores lower", 0.1, true, "original"],
+  ])("best_score keeps the best running allocation: %s", (_, score, replacementRuns, expected) => {
     const { world, job, original, replacement } = reunited("best_score", { replacementRuns });
     Object.assign(original, { Score: 0.5 });
     Object.assign(replacement, { Score: score });
@@ -68,7 +68,7 @@ describe("a client that reconnects", () => {
     expect(world.live(job)).toEqual([expected === "original" ? original : replacement]);
   });
 
-  it("keep_original, but the job changed meanwhile: goes on with the one of the new version", () => {
+  it("keep_original keeps the replacement if the job was updated meanwhile", () => {
     const { world, job, original, replacement } = reunited("keep_original", { update: true });
     world.setStatus(original.NodeID, "ready");
     world.report(original, "running");
@@ -76,7 +76,7 @@ describe("a client that reconnects", () => {
     expect(world.live(job)).toEqual([replacement]);
   });
 
-  it("it speaks before its node counts as ready: nothing is settled until it does", () => {
+  it("both allocations stay until the node is ready, even if the original reports earlier", () => {
     const { world, job, original } = reunited("keep_original");
     world.report(original, "running");
     world.settle();
@@ -86,7 +86,7 @@ describe("a client that reconnects", () => {
     expect(world.live(job)).toEqual([original]);
   });
 
-  it("it failed meanwhile: its replacement is the replacement", () => {
+  it("the replacement is kept if the original has failed meanwhile", () => {
     const { world, job, original, replacement } = reunited("keep_original");
     world.setStatus(original.NodeID, "ready");
     world.report(original, "failed");
@@ -95,7 +95,7 @@ describe("a client that reconnects", () => {
   });
 
   it.each([true, false])(
-    "a batch allocation ended well while unknown, replaced: %s: none runs on or is placed",
+    "a batch allocation that completed while unknown leaves nothing running (replace: %s)",
     (Replace) => {
       const world = new World();
       world.addNodes(mockNode({}, 0), mockNode({}, 1));
@@ -113,14 +113,14 @@ describe("a client that reconnects", () => {
     },
   );
 
-  it("the job is stopped meanwhile: told to stop, and the job is dead", () => {
+  it("stopping the job stops its unknown allocation, and the job is dead", () => {
     const { world, job, original } = reunited("keep_original");
     world.process(world.deregister(job));
     expect([original.DesiredStatus, original.ClientStatus]).toEqual(["stop", "unknown"]);
     expect(world.state.jobs.get("default", job.ID)?.job.Status).toBe("dead");
   });
 
-  it("a system job: unknown on its node, and taken up there again", () => {
+  it("a system allocation becomes unknown, and resumes when its node returns", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0), mockNode({}, 1));
     const job = withDisconnect(mockSystemJob(), {});
@@ -137,7 +137,7 @@ describe("a client that reconnects", () => {
     expect([it.UnknownSince, world.live(job).length]).toEqual([0, 2]);
   });
 
-  it("a system job, gone for too long: lost, and placed again when the node is back", () => {
+  it("a system allocation is lost after a long disconnect, and placed again when its node returns", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0));
     const job = withDisconnect(mockSystemJob(), {});
@@ -162,7 +162,7 @@ const step = fc.record({
 });
 
 describe("any history of nodes that come and go", () => {
-  it("never two that hold one name, and in the end the count of them, each known", () => {
+  it("no name is held twice, and the job ends at its count with no unknown allocation", () => {
     const given = fc.record({
       seed: fc.nat(),
       steps: fc.array(step, { maxLength: 25 }),

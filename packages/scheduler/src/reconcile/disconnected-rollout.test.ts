@@ -52,11 +52,11 @@ function one(list: readonly AllocationView[]): AllocationView {
   return first;
 }
 
-describe("a rollout on nodes that are cut off", () => {
+describe("a rollout on disconnected nodes", () => {
   it.each([
     ["keep_original", true],
     ["keep_replacement", false],
-  ])("a canary's, %s: another canary takes its name, and one of the two stays", (Reconcile, original) => {
+  ])("with %s, a disconnected canary is replaced, and only one of the two stays", (Reconcile, original) => {
     const { world, job } = begun({ count: 2, canaries: 1, strategy: { Reconcile } });
     const canary = one(canariesOf(world, job));
     world.report(canary, "running");
@@ -72,7 +72,7 @@ describe("a rollout on nodes that are cut off", () => {
     expect([held(world, job), violations(world.state)]).toEqual([["0 v0", "0 v1", "1 v0"], []]);
   });
 
-  it("an older allocation's whose name a canary has: replaced by an older one, and taken up again", () => {
+  it("an old allocation that shares a canary's name is replaced with the old version, and later resumes", () => {
     const { world, job } = begun({ count: 2, canaries: 1, strategy: { Reconcile: "keep_original" } });
     const canary = one(canariesOf(world, job));
     const older = one(world.live(job).filter((it) => it !== canary && it.NameIndex === 0));
@@ -86,7 +86,7 @@ describe("a rollout on nodes that are cut off", () => {
     expect(violations(world.state)).toEqual([]);
   });
 
-  it("not to be replaced, not healthy yet: counts as under way until it is back", () => {
+  it("without replace, a disconnected allocation that is not yet healthy holds up the rollout", () => {
     const { world, job } = begun({ count: 2, canaries: 0, strategy: { Replace: false } });
     const first = one(world.live(job).filter(({ Job }) => Job.Version === 1));
     world.report(first, "running");
@@ -102,7 +102,7 @@ describe("a rollout on nodes that are cut off", () => {
     expect(world.live(job)).toContain(first);
   });
 
-  it("a canary's, not to be replaced, gives it up in the end: one canary follows it, whichever evaluation comes first", () => {
+  it("without replace, each lost canary gets one successor, whichever evaluation comes first", () => {
     const { world, job } = begun({ count: 2, canaries: 2, strategy: { Replace: false } });
     const [first, second] = canariesOf(world, job) as [AllocationView, AllocationView];
     world.report(first, "running");
@@ -121,7 +121,7 @@ describe("a rollout on nodes that are cut off", () => {
     ).toEqual([first.ID, second.ID].sort());
   });
 
-  it("a canary's, replaced, and then given up: its replacement stays the only one", () => {
+  it("a replaced canary gets no second replacement when it becomes lost", () => {
     const { world, job } = begun({ count: 1, canaries: 2, strategy: {} });
     const [first] = canariesOf(world, job) as [AllocationView];
     world.report(first, "running");
@@ -134,7 +134,7 @@ describe("a rollout on nodes that are cut off", () => {
     expect([held(world, job), canariesOf(world, job).length]).toEqual([before, 2]);
   });
 
-  it("a canary's node drains: moved as a canary, under its name", () => {
+  it("a canary on a draining node migrates as a canary, under the same name", () => {
     const { world, job } = begun({ count: 2, canaries: 1, strategy: {} });
     const canary = one(canariesOf(world, job));
     world.drain(canary.NodeID);
@@ -161,8 +161,8 @@ const event = fc.record({
   which: fc.nat(20),
 });
 
-describe("any rollout on nodes that are cut off, drain and come back", () => {
-  it("never two that hold one name but a canary; in the end all are healthy and of the new version", () => {
+describe("any rollout on nodes that disconnect, drain and return", () => {
+  it("only canaries share a name, and all allocations end healthy on the new version", () => {
     const given = fc.record({
       seed: fc.nat(),
       count: fc.integer({ min: 1, max: 6 }),

@@ -38,18 +38,18 @@ describe("while a new version is unproved", () => {
     ["failed", () => stable(2).submit().takeTurn().fail(), [0, 0, 0, 1]],
     ["with a canary", () => stable(2, 1).submit().takeTurn().turnHealthy(), [0, 0, 0, 0, 1]],
   ])("%s", (_, begin, versions) => {
-    it("extra instances run the proven one", () => {
+    it("extra instances run the proved version", () => {
       expect(begin().extra(2).versions).toEqual(versions);
     });
 
-    it("a drain stops everything, and the proven one comes back", () => {
+    it("a drain stops everything, and the proved version starts after the drain", () => {
       const world = begin().extra(-2);
       expect(world.versions).toEqual([]);
       expect(world.extra(0).versions).toEqual([0, 0]);
     });
   });
 
-  it("a standby runs the stable one, and catches up once the other regions are done", () => {
+  it("a standby runs the stable version, and catches up once the other regions are done", () => {
     const world = stable(0, 1).submit().takeTurn().extra(2).turnHealthy();
     expect([world.status, world.versions]).toEqual(["blocked", [0, 0]]);
     expect(world.move("blocked", "successful").versions).toEqual([0, 1]);
@@ -102,7 +102,7 @@ describe("an update of the groups", () => {
       .sort()
       .join(" ");
 
-  it("renames one like any update: in the region's turn, one by one, and with takeovers on the proved version", () => {
+  it("renames a group like any update: in the region's turn, one by one, with takeovers on the proved version", () => {
     const world = regroup(latest(2).extra(1).turnHealthy(), "api");
     expect(groups(world)).toBe("web web web");
     expect(groups(world.extra(2).turnHealthy())).toBe("web web web web");
@@ -110,21 +110,21 @@ describe("an update of the groups", () => {
     expect(groups(world.finish())).toBe("api api api api");
   });
 
-  it("renames one although the same update adds a group and changes the counts", () => {
+  it("renames a group although the same update adds another and changes the counts", () => {
     const world = latest(2).extra(1).turnHealthy();
     for (const group of world.job.TaskGroups) group.Count = 3;
     expect(groups(regroup(world, "api", "side"))).toBe("web web web web");
   });
 
-  it("does not start an added one in a takeover, although the same update renames another", () => {
+  it("does not start an added group in a takeover, although the same update renames another", () => {
     expect(groups(regroup(latest(2), "api", "side").extra(1))).toBe("web web web");
   });
 
-  it("tries canaries of a renamed one", () => {
+  it("places canaries for a renamed group", () => {
     expect(groups(regroup(latest(2, 1), "api").takeTurn().turnHealthy())).toBe("api web web");
   });
 
-  it("keeps a removed one until the region's turn, and then while added ones are not healthy", () => {
+  it("keeps a removed group until the region's turn, and then until the added groups are healthy", () => {
     const world = latest(4);
     for (const group of world.job.TaskGroups) group.Count = 2;
     expect(groups(regroup(world, "a", "b"))).toBe("web web web web");
@@ -148,12 +148,12 @@ describe("proof", () => {
     expect([world.status, current(world)]).toMatchObject(["successful", { Version: 1, Stable: false, Proved: false }]);
   });
 
-  it("a scaling does not take a failed version past its turn, and starts the proved one", () => {
+  it("scaling after a failed deployment starts the proved version, not the failed version", () => {
     const world = updated(2).fail().scale(3);
     expect([world.status, world.versions]).toEqual(["pending", [0, 0, 0]]);
   });
 
-  it("what a version that was given up has left goes back to the proved one, which outlasts any number of others", () => {
+  it("allocations of an abandoned version return to the proved version, however many versions follow", () => {
     const world = updated(2).takeTurn();
     expect(world.versions).toEqual([0, 1]);
     for (let n = 0; n < 8; n++) world.submit();
@@ -167,7 +167,7 @@ describe("a deployment", () => {
     expect([world.status, world.versions]).toEqual(["blocked", [1, 1]]);
   });
 
-  it("follows the count", () => {
+  it("adjusts its desired total to the extra count", () => {
     const world = stable(2).submit().takeTurn();
     expect([3, 1, -1, -2].map((extra) => groupOf(world.extra(extra))?.DesiredTotal)).toEqual([5, 3, 1, 0]);
   });

@@ -20,7 +20,7 @@ const rollout: fc.Arbitrary<GroupRollout> = fc.record({
   pending: fc.boolean(),
 });
 
-test("a group without allocations, any rollout: decided in short as at length", () => {
+test("for a group without allocations, the fast path matches the full comparison in any rollout", () => {
   const job = mockJob();
   const [mock] = job.TaskGroups as [TaskGroup];
   const view = new World(1).state;

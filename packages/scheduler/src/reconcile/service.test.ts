@@ -60,7 +60,7 @@ function placedOfTwoGroups(of: { job?: Constraint[]; group?: Constraint[] }, cou
 const names = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => `web[${from + i}]`);
 
 describe("service jobs", () => {
-  it("a new job: placed under the lowest names, spread over the nodes", () => {
+  it("a new job is placed under the lowest name indexes", () => {
     const world = cluster(4);
     const job = sized(mockJob(), 4);
     const plan = world.process(world.register(job));
@@ -73,7 +73,7 @@ describe("service jobs", () => {
     });
   });
 
-  it("scaled up: the missing are placed, the others take the new version in place", () => {
+  it("scaling up places the missing allocations, and updates the others in place", () => {
     const world = cluster(4);
     const job = sized(mockJob(), 2);
     world.process(world.register(job));
@@ -83,7 +83,7 @@ describe("service jobs", () => {
     expect(world.live(job).every(({ Job }) => Job.Version === 1)).toBe(true);
   });
 
-  it("scaled down: the highest names stop", () => {
+  it("scaling down stops the highest name indexes", () => {
     const world = cluster(4);
     const job = sized(mockJob(), 5);
     world.process(world.register(job));
@@ -95,7 +95,7 @@ describe("service jobs", () => {
     expect(world.names(job)).toEqual(names(0, 2));
   });
 
-  it("count 0: all stop", () => {
+  it("a count of 0 stops all allocations", () => {
     const world = cluster(2);
     const job = sized(mockJob(), 3);
     world.process(world.register(job));
@@ -103,7 +103,7 @@ describe("service jobs", () => {
     expect(world.live(job)).toEqual([]);
   });
 
-  it("destructive update, MaxParallel 0: all replaced at once under their names", () => {
+  it("a destructive update with MaxParallel 0 replaces all allocations at once, keeping their names", () => {
     const world = cluster(4);
     const job = inParallel(sized(mockJob(), 4), 0);
     world.process(world.register(job));
@@ -115,7 +115,7 @@ describe("service jobs", () => {
     expect(plan.Result?.NextEval).toBe("");
   });
 
-  it("destructive update on full nodes: uses the room of what it replaces", () => {
+  it("a destructive update on full nodes reuses the capacity of the replaced allocations", () => {
     const world = cluster(2);
     const job = inParallel(sized(mockJob(), 14), 0);
     world.process(world.register(job));
@@ -124,7 +124,7 @@ describe("service jobs", () => {
     expect(world.live(job).filter(({ Job }) => Job.Version === 1)).toHaveLength(14);
   });
 
-  it("destructive update to what fits nowhere: what runs goes on", () => {
+  it("a destructive update that fits no node leaves the old allocations running", () => {
     const world = cluster(2);
     const job = inParallel(sized(mockJob(), 2), 0);
     world.process(world.register(job));
@@ -141,7 +141,7 @@ describe("service jobs", () => {
     });
   });
 
-  it("an in-place change that its node no longer suits: moved instead", () => {
+  it("an in-place update moves an allocation whose node is no longer feasible", () => {
     const world = cluster(2);
     const job = sized(mockJob(), 1);
     world.process(world.register(job));
@@ -151,7 +151,7 @@ describe("service jobs", () => {
     expect(world.state.nodes.get(world.live(job)[0]?.NodeID ?? "")?.Meta.rack).not.toBe(rack);
   });
 
-  it("no room: blocked, woken, and blocked again under the same ID", () => {
+  it("a blocked evaluation that still lacks capacity after waking is blocked again under the same ID", () => {
     const world = cluster(1);
     const job = sized(mockJob(), 20);
     const plan = world.process(world.register(job));
@@ -174,7 +174,7 @@ describe("service jobs", () => {
     expect(world.names(job)).toHaveLength(20);
   });
 
-  it("distinct_hosts: one a node, even across a rolling update", () => {
+  it("distinct_hosts keeps one allocation per node, even during a rolling update", () => {
     const world = cluster(3);
     const constraint = { LTarget: "", Operand: "distinct_hosts", RTarget: "true" };
     const job = inParallel(sized(mockJob({ Constraints: [constraint] }), 4), 1);
@@ -185,29 +185,29 @@ describe("service jobs", () => {
     expect(new Set(world.live(job).map(({ NodeID }) => NodeID)).size).toBe(3);
   });
 
-  it.each(["", "true", "yes", "1"])("distinct_hosts with %j: one of the job a node", (value) => {
+  it.each(["", "true", "yes", "1"])("distinct_hosts with %j allows one allocation per node", (value) => {
     expect(placedOfTwoGroups({ job: [hosts(value)] })).toEqual([1, 1]);
   });
 
-  it.each(["false", "False", "FALSE", "f", "F", "0"])("distinct_hosts with %j: as if it were not there", (value) => {
+  it.each(["false", "False", "FALSE", "f", "F", "0"])("distinct_hosts with %j has no effect", (value) => {
     expect(placedOfTwoGroups({ job: [hosts(value)] })).toEqual([2, 2]);
   });
 
-  it("distinct_hosts of a group: binds its own allocations alone", () => {
+  it("a group's distinct_hosts applies only to that group", () => {
     expect(placedOfTwoGroups({ group: [hosts("")] }, 3)).toEqual([2, 3]);
   });
 
-  it("distinct_property of the job: counts all of its groups", () => {
+  it("a job's distinct_property counts all its groups", () => {
     expect(placedOfTwoGroups({ job: [racks("1")] })).toEqual([1, 1]);
     expect(placedOfTwoGroups({ job: [racks("2")] })).toEqual([2, 2]);
   });
 
-  it("distinct_property of a group: counts the group alone", () => {
+  it("a group's distinct_property counts only that group", () => {
     expect(placedOfTwoGroups({ group: [racks("1")] }, 3)).toEqual([2, 3]);
     expect(placedOfTwoGroups({ group: [racks("1")], job: [racks("2")] }, 3)).toEqual([2, 2]);
   });
 
-  it("distinct_property of something that a node does not have: it takes none", () => {
+  it("distinct_property filters nodes that lack the property", () => {
     const world = cluster(2);
     const job = sized(mockJob({ Constraints: [{ ...racks("2"), LTarget: "${meta.zone}" }] }), 1);
     const plan = world.process(world.register(job));
@@ -217,7 +217,7 @@ describe("service jobs", () => {
   it.each([
     ["", 2],
     ["3", 6],
-  ])("distinct_property with %j: so many a value", (most, expected) => {
+  ])("distinct_property with %j limits the allocations per value", (most, expected) => {
     const world = cluster(6);
     const constraint = { LTarget: "${meta.rack}", Operand: "distinct_property", RTarget: most };
     const job = sized(mockJob({ Constraints: [constraint] }), 20);
@@ -225,7 +225,7 @@ describe("service jobs", () => {
     expect(world.live(job)).toHaveLength(expected);
   });
 
-  it("an unknown trigger: the evaluation fails", () => {
+  it("an evaluation with an unknown trigger fails", () => {
     const world = cluster(1);
     const job = mockJob();
     const evaluation = world.register(job);
@@ -236,7 +236,7 @@ describe("service jobs", () => {
     });
   });
 
-  it("a job that is gone: complete, nothing to do", () => {
+  it("an evaluation of a missing job completes without placements", () => {
     const world = cluster(1);
     const evaluation = Evaluation.create({
       ID: world.random.id(),
@@ -250,7 +250,7 @@ describe("service jobs", () => {
 });
 
 describe("batch jobs", () => {
-  it("default policy: replaced once, then not again", () => {
+  it("the default policy reschedules a failed allocation only once", () => {
     const world = cluster(3);
     const job = sized(mockBatchJob(), 1);
     world.process(world.register(job));

@@ -29,7 +29,7 @@ const versions = (world: World, job: Job) =>
 const state = (world: World, job: Job) => world.deployment(job).TaskGroups.web;
 
 describe("a system job's deployment", () => {
-  it("first version: all nodes at once, complete when all are healthy, and stable", () => {
+  it("the first version starts on all nodes at once, and becomes stable when all are healthy", () => {
     const { world, job } = begin({ Canary: 50 });
     expect(versions(world, job)).toEqual([0, 0, 0, 0, 0]);
     expect(state(world, job)).toMatchObject({ DesiredTotal: 5, DesiredCanaries: 0, PlacedAllocs: 5 });
@@ -39,7 +39,7 @@ describe("a system job's deployment", () => {
     expect(world.state.jobs.get(job.Namespace, job.ID)?.job.Stable).toBe(true);
   });
 
-  it("an update: MaxParallel nodes at a time, the next when those are healthy", () => {
+  it("an update takes MaxParallel nodes at a time, and waits for them to be healthy", () => {
     const { world, job } = rolledOut();
     world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([0, 0, 0, 1, 1]);
@@ -52,7 +52,7 @@ describe("a system job's deployment", () => {
     expect(world.deployment(job)).toMatchObject({ Status: "successful", JobVersion: 1 });
   });
 
-  it("canaries: on so many per cent of the nodes, rounded up; the rest follows their promotion", () => {
+  it("canaries run on a percentage of the nodes, rounded up, and the rest wait for promotion", () => {
     const { world, job } = rolledOut({ Canary: 50, MaxParallel: 5 });
     const plan = world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([0, 0, 1, 1, 1]);
@@ -69,7 +69,7 @@ describe("a system job's deployment", () => {
     expect(world.deployment(job).Status).toBe("successful");
   });
 
-  it("canaries beyond MaxParallel: in steps", () => {
+  it("canaries beyond MaxParallel are placed in steps", () => {
     const { world, job } = rolledOut({ Canary: 60, MaxParallel: 2 });
     world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([0, 0, 0, 1, 1]);
@@ -79,7 +79,7 @@ describe("a system job's deployment", () => {
     expect(versions(world, job)).toEqual([0, 0, 1, 1, 1]);
   });
 
-  it("one turns out unhealthy: no further node is updated", () => {
+  it("an unhealthy allocation halts further updates", () => {
     const { world, job } = rolledOut();
     world.process(world.register(changed(job)));
     const [first] = world.live(job).filter(({ Job }) => Job.Version === 1);
@@ -88,7 +88,7 @@ describe("a system job's deployment", () => {
     expect(versions(world, job)).toEqual([0, 0, 0, 1, 1]);
   });
 
-  it("failed, with a rollback: the nodes go back to the stable version, MaxParallel at a time", () => {
+  it("a rollback returns all nodes to the stable version", () => {
     const { world, job } = rolledOut({ AutoRevert: true });
     world.process(world.register(changed(job)));
     const DeploymentID = world.deployment(job).ID;
@@ -104,7 +104,7 @@ describe("a system job's deployment", () => {
     expect(world.live(job).every(({ Job }) => Job.Meta.changed === undefined)).toBe(true);
   });
 
-  it("paused: nodes that come get theirs, none is updated; resumed: it goes on", () => {
+  it("while paused, new nodes get an allocation, but no node is updated until the deployment resumes", () => {
     const { world, job } = rolledOut();
     world.process(world.register(changed(job)));
     const DeploymentID = world.deployment(job).ID;
@@ -120,7 +120,7 @@ describe("a system job's deployment", () => {
     expect(world.deployment(job).Status).toBe("successful");
   });
 
-  it("a node goes down meanwhile: complete without it", () => {
+  it("completes without a node that goes down meanwhile", () => {
     const { world, job } = rolledOut();
     world.process(world.register(changed(job)));
     world.setStatus(mockNode({}, 4).ID, "down");
@@ -130,7 +130,7 @@ describe("a system job's deployment", () => {
     expect(world.deployment(job).Status).toBe("successful");
   });
 
-  it("MaxParallel 0: all at once, without a deployment", () => {
+  it("MaxParallel 0 updates all nodes at once, without a deployment", () => {
     const { world, job } = begin({ MaxParallel: 0 });
     world.process(world.register(changed(job)));
     expect(versions(world, job)).toEqual([1, 1, 1, 1, 1]);

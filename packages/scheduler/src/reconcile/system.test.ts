@@ -23,7 +23,7 @@ const sysbatch = () => mockSystemJob({ Type: "sysbatch" });
 const changed = (job: Job): Job => ({ ...job, Meta: { changed: "yes" } });
 
 describe("system jobs", () => {
-  it("one on every node that suits, and on those that come", () => {
+  it("every feasible node gets one allocation, including nodes that join later", () => {
     const { world, job } = running();
     expect(nodesOf(world, job)).toEqual(["node-0", "node-1", "node-2"]);
     world.addNodes(mockNode({}, 3), mockNode({ Datacenter: "dc2" }, 4));
@@ -32,7 +32,7 @@ describe("system jobs", () => {
     expect(world.names(job)).toEqual(Array(4).fill("web[0]"));
   });
 
-  it("a node that goes down: lost, and back: placed again", () => {
+  it("an allocation is lost with its node, and placed again when the node returns", () => {
     const { world, job } = running();
     const node = mockNode({}, 1).ID;
     world.setStatus(node, "down");
@@ -55,27 +55,27 @@ describe("system jobs", () => {
     }
   });
 
-  it("a node made ineligible: keeps what it has", () => {
+  it("an ineligible node keeps its allocation", () => {
     const { world, job } = running();
     world.setEligibility(mockNode({}, 1).ID, "ineligible");
     world.process(world.evaluate(job));
     expect(nodesOf(world, job)).toHaveLength(3);
   });
 
-  it("a constraint that excludes a node: stopped there", () => {
+  it("a new constraint stops the allocation on a node that it excludes", () => {
     const { world, job } = running();
     const constraint = { LTarget: "${meta.rack}", Operand: "!=", RTarget: "r1" };
     world.process(world.register({ ...job, Constraints: [...job.Constraints, constraint] }));
     expect(nodesOf(world, job)).toEqual(["node-0", "node-2"]);
   });
 
-  it("stopped: all stop", () => {
+  it("stopping the job stops all allocations", () => {
     const { world, job } = running();
     world.process(world.deregister(job));
     expect(world.live(job)).toEqual([]);
   });
 
-  it("its own failure is left to the node; the next look at the job places it again", () => {
+  it("a failed allocation is not rescheduled until the job's next evaluation", () => {
     const { world, job } = running();
     for (const allocation of world.live(job).slice(0, 1)) world.report(allocation, "failed");
     world.settle();
@@ -84,7 +84,7 @@ describe("system jobs", () => {
     expect(world.live(job)).toHaveLength(3);
   });
 
-  it("no room on a node: the others get theirs, and a blocked evaluation waits for that one", () => {
+  it("a full node gets a blocked evaluation, while the other nodes get their allocations", () => {
     const world = new World();
     world.addNodes(mockNode({}, 0));
     // The filler's priority is too close to the system job's for preemption.
@@ -107,7 +107,7 @@ describe("system jobs", () => {
   it.each([
     ["system", mockSystemJob, ["node-0"]],
     ["sysbatch", sysbatch, []],
-  ])("%s: after its node has stopped it, runs again or not by its type", (_, make, nodes) => {
+  ])("an allocation stopped by its node runs again only in a system job (%s)", (_, make, nodes) => {
     const { world, job } = running(make, 1);
     world.raiseLogVersion();
     for (const allocation of world.live(job)) world.reportStoppedByNode(allocation);
@@ -115,7 +115,7 @@ describe("system jobs", () => {
     expect(nodesOf(world, job)).toEqual(nodes);
   });
 
-  it("sysbatch: finished, is evaluated for no change of a node", () => {
+  it("sysbatch: node changes do not evaluate a finished job", () => {
     const { world, job } = running(sysbatch);
     const NodeID = mockNode({}, 0).ID;
     world.raiseLogVersion();
@@ -133,7 +133,7 @@ describe("system jobs", () => {
     ["fails", (world, allocation) => world.report(allocation, "failed")],
     ["is lost", (world, { NodeID }) => world.setStatus(NodeID, "down")],
     ["is drained", (world, allocation) => world.migrate(allocation)],
-  ])("sysbatch: an allocation %s, a node that joined later gets none until a user asks", (_, happen) => {
+  ])("sysbatch: when an allocation %s, a new node gets none until a user evaluates the job", (_, happen) => {
     const { world, job } = running(sysbatch);
     world.addNodes(mockNode({}, 3));
     happen(world, world.live(job)[0] as AllocationView);
@@ -143,7 +143,7 @@ describe("system jobs", () => {
     expect(nodesOf(world, job)).toContain("node-3");
   });
 
-  it("sysbatch: lost, does not run again when its node is back", () => {
+  it("sysbatch: a lost allocation does not run again when its node returns", () => {
     const { world, job } = running(sysbatch);
     for (const status of ["down", "ready"]) {
       world.setStatus(mockNode({}, 0).ID, status);
@@ -153,7 +153,7 @@ describe("system jobs", () => {
     expect(nodesOf(world, job)).toEqual(["node-1", "node-2"]);
   });
 
-  it("sysbatch: once a node and version", () => {
+  it("sysbatch: each version runs once per node", () => {
     const { world, job } = running(sysbatch);
     for (const allocation of world.live(job)) world.report(allocation, "complete");
     world.process(world.evaluate(job));
