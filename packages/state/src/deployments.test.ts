@@ -58,7 +58,7 @@ const fail = (DeploymentID: string) =>
   ({ $case: "FailDeployment", value: { Term: 0, DeploymentID, StatusDescription: "", Rollback: false } }) as const;
 
 describe("deployment", () => {
-  test("begun by a plan, its rows are part of it and start its clock", () => {
+  test("a plan that starts a deployment adds its placements, and sets the progress deadline", () => {
     const { ledger, ID, applied, allocations, entry, group } = world();
     expect(entry()?.deployment).toMatchObject({ JobVersion: 0, CreateIndex: 3, JobCreateIndex: 2, JobModifyIndex: 2 });
     expect(group()).toMatchObject({ PlacedAllocs: 3, RequireProgressBy: ledger.now + 10 * MINUTE });
@@ -68,7 +68,7 @@ describe("deployment", () => {
     expect(ledger.state.deployments.ofJob("default", "web")?.index).toBe(3);
   });
 
-  test("health, moves the counts once an allocation and the clock with every healthy one", () => {
+  test("each allocation's health counts once, and a healthy allocation extends the progress deadline", () => {
     const { ledger, report, group, allocations, applied } = world();
     ledger.now += MINUTE;
     const { changes } = report(0, true);
@@ -82,14 +82,14 @@ describe("deployment", () => {
     expect(applied.outcomes[0]?.Placed).toBe(3);
   });
 
-  test("health of another deployment, says nothing", () => {
+  test("a health report for another deployment is ignored", () => {
     const { report, group, allocations } = world();
     report(0, true, "another");
     expect(group()?.HealthyAllocs).toBe(0);
     expect(allocations()[0]?.DeploymentStatus).toBeUndefined();
   });
 
-  test("canaries, are named, stay canaries as they report and are none once promoted", () => {
+  test("canaries are listed, and stay canaries across reports until they are promoted", () => {
     const { ledger, ID, report, group, allocations } = world({ DesiredCanaries: 1 }, [1]);
     const canary = allocations()[1];
     expect(group()?.PlacedCanaries).toEqual([canary?.ID]);
@@ -110,7 +110,7 @@ describe("deployment", () => {
     expect(ledger.run(promote(ID)).Refusal?.Message).toBe("no canaries to promote");
   });
 
-  test("paused, has no deadline; resumed, a new one", () => {
+  test("pausing clears the progress deadline, and resuming sets a new deadline", () => {
     const { ledger, ID, group, entry } = world();
     ledger.run({ $case: "PauseDeployment", value: { DeploymentID: ID, Pause: true } });
     expect([entry()?.deployment.Status, group()?.RequireProgressBy]).toEqual(["paused", 0]);
@@ -119,7 +119,7 @@ describe("deployment", () => {
     expect([entry()?.deployment.Status, group()?.RequireProgressBy]).toEqual(["running", ledger.now + 10 * MINUTE]);
   });
 
-  test("a user calls an allocation unhealthy, it fails", () => {
+  test("fails when a user marks an allocation unhealthy", () => {
     const { ledger, ID, allocations, entry } = world();
     const set = (HealthyAllocationIDs: string[], UnhealthyAllocationIDs: string[]) =>
       ledger.run({
@@ -138,7 +138,7 @@ describe("deployment", () => {
     });
   });
 
-  test("to be rolled back, and nothing is stable or nothing differs, says so", () => {
+  test("the description explains a skipped rollback if no stable version exists or differs", () => {
     const { ledger, ID, entry } = world({ AutoRevert: true });
     const other = world({ AutoRevert: true });
     expect(ledger.run(fail(ID)).RevertedJobVersion).toBeUndefined();
@@ -156,20 +156,20 @@ describe("deployment", () => {
   test.each([
     ["promote", (ID: string) => promote(ID), "can't promote terminal deployment"],
     ["fail", fail, "can't fail terminal deployment"],
-  ])("ended or unknown, %s is refused", (_, command, text) => {
+  ])("%s is rejected for a terminal or unknown deployment", (_, command, text) => {
     const { ledger, ID } = world();
     ledger.run(fail(ID));
     expect(ledger.run(command(ID)).Refusal).toEqual({ Code: "refused", Message: text });
     expect(ledger.run(command("unknown")).Refusal?.Message).toBe("deployment not found");
   });
 
-  test("running, cannot be unblocked", () => {
+  test("a running deployment cannot be unblocked", () => {
     const { ledger, ID } = world();
     const unblock = { $case: "UnblockDeployment", value: { DeploymentID: ID } } as const;
     expect(ledger.run(unblock).Refusal?.Message).toBe("can't unblock running deployment");
   });
 
-  test("the job is purged, its deployments go with it", () => {
+  test("purging a job deletes its deployments", () => {
     const { ledger, ID } = world();
     const value = { Namespace: "default", JobID: "web", Purge: true, EvalPriority: 0, NoShutdownDelay: false };
     const { changes } = ledger.step({ $case: "DeregisterJob", value });
@@ -178,7 +178,7 @@ describe("deployment", () => {
     expect(ledger.state.indexes.deletedAt("deployments")).toBe(changes.index);
   });
 
-  test("what is empty of it, is shared, also when it comes from a snapshot", () => {
+  test("empty fields are shared, even after loading a snapshot", () => {
     const { ledger, ID } = world({});
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
     for (const { deployments } of [ledger.state, restored]) {
@@ -187,7 +187,7 @@ describe("deployment", () => {
     }
   });
 
-  test("snapshot and replay, hold the same", () => {
+  test("a snapshot and a replay give the same deployment", () => {
     const { ledger, ID, report, register } = world({ DesiredCanaries: 1, AutoRevert: true }, [0]);
     report(0, true);
     ledger.run(promote(ID));
@@ -211,7 +211,7 @@ describe("revert", () => {
       value: { Namespace: "default", JobID: "web", JobVersion, EnforcePriorVersion },
     }) as const;
 
-  test("an older version, is registered again as the newest", () => {
+  test("registers an older version as the newest", () => {
     const { ledger, register } = world();
     register({ changed: "yes" });
     const outcome = ledger.run(revert(0, 1));
@@ -225,7 +225,7 @@ describe("revert", () => {
     [revert(1), "can't revert to current version"],
     [revert(7), 'job "web" in namespace "default" at version 7 not found'],
     [revert(0, 0), "Current job has version 1; enforcing version 0"],
-  ])("%j, is refused", (command, text) => {
+  ])("%j is rejected", (command, text) => {
     const { ledger, register } = world();
     register({ changed: "yes" });
     expect(ledger.run(command).Refusal).toEqual({ Code: "refused", Message: text });

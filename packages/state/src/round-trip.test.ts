@@ -34,7 +34,7 @@ function clientPart(json: string): Record<string, unknown> {
   return job;
 }
 
-test("any job, JSON in -> log -> state -> snapshot -> JSON out, loses nothing", () => {
+test("any job survives a round trip from JSON through the log, the state and a snapshot", () => {
   fc.assert(
     fc.property(jsonOf("Job", 5), (given) => {
       const job = fromJson<Job>("Job", given);

@@ -71,7 +71,7 @@ const jobOf = (ledger: Ledger, id = "web") => ledger.state.jobs.get("default", i
 const liveOf = (ledger: Ledger, id = "web") => [...(jobOf(ledger, id)?.allocations ?? [])].filter((it) => !it.terminal);
 
 describe("register job", () => {
-  test("a new job, creates version 0 and a pending evaluation at one index", () => {
+  test("a new job gets version 0 and a pending evaluation at the same index", () => {
     const { ledger, evalId } = world();
     expect(jobOf(ledger)?.job).toMatchObject({
       Version: 0,
@@ -87,14 +87,14 @@ describe("register job", () => {
     });
   });
 
-  test("an unchanged specification, keeps the version but evaluates", () => {
+  test("an unchanged specification keeps its version, but is evaluated", () => {
     const { ledger } = world();
     const again = ledger.run(register({ ...(jobOf(ledger)?.job as Job) }));
     expect(again).toMatchObject({ JobModifyIndex: 3, EvalCreateIndex: 4 });
     expect(jobOf(ledger)?.versions).toHaveLength(1);
   });
 
-  test("a changed specification, makes the next version and keeps six of them", () => {
+  test("a changed specification creates the next version, and six versions are kept", () => {
     const { ledger } = world();
     for (let priority = 60; priority < 68; priority++) ledger.run(register(mockJob({ ID: "web", Priority: priority })));
     expect(jobOf(ledger)?.job).toMatchObject({ Version: 8, CreateIndex: 3, Priority: 67 });
@@ -105,7 +105,7 @@ describe("register job", () => {
     [0, "web", "Enforcing job modify index 0: job already exists"],
     [7, "web", "Enforcing job modify index 7: job exists with conflicting job modify index: 3"],
     [7, "other", "Enforcing job modify index 7: job does not exist"],
-  ])("EnforceIndex %i on %s, refuses with Nomad's text and changes nothing", (index, id, text) => {
+  ])("EnforceIndex %i on %s is rejected with Nomad's message, and changes nothing", (index, id, text) => {
     const { ledger } = world();
     const before = ledger.state.jobs.byKey.size;
     const outcome = ledger.run(
@@ -115,7 +115,7 @@ describe("register job", () => {
     expect([ledger.state.jobs.byKey.size, jobOf(ledger)?.job.Version]).toEqual([before, 0]);
   });
 
-  test("EnforceIndex with the right index, takes effect once however often it is sent", () => {
+  test("EnforceIndex with the right index takes effect once, however often it is sent", () => {
     const { ledger } = world();
     const command = register(mockJob({ ID: "web", Priority: 99 }), { EnforceIndex: true, JobModifyIndex: 3 });
     const first = ledger.run(command, "request-1");
@@ -125,7 +125,7 @@ describe("register job", () => {
     expect(jobOf(ledger)?.job.Version).toBe(1);
   });
 
-  test("another type, refuses", () => {
+  test("a change of the job's type is rejected", () => {
     const { ledger } = world();
     const outcome = ledger.run(register(mockBatchJob({ ID: "web" })));
     expect(outcome.Refusal?.Message).toBe('cannot update job from type "service" to "batch"');
@@ -133,7 +133,7 @@ describe("register job", () => {
 });
 
 describe("apply plan", () => {
-  test("rows that fit, become allocations and end the evaluation", () => {
+  test("placements that fit become allocations, and complete the evaluation", () => {
     const { ledger, nodes, evalId, group } = world();
     const outcome = ledger.run(
       submit(
@@ -154,7 +154,7 @@ describe("apply plan", () => {
     expect(jobOf(ledger)?.summary.Summary[group]?.Starting).toBe(2);
   });
 
-  test("a summary that somebody holds, stays as it was while the state counts on", () => {
+  test("later changes do not modify a summary that a reader holds", () => {
     const { ledger, nodes, evalId, group } = world();
     const held = jobOf(ledger)?.summary;
     const before = structuredClone(held);
@@ -166,7 +166,7 @@ describe("apply plan", () => {
     expect(jobOf(ledger)?.summary.Summary[group]).toMatchObject({ Starting: 0, Running: 1 });
   });
 
-  test("a name that another plan took, refuses that row only and leaves the evaluation open", () => {
+  test("only the placement whose name another plan took is rejected, and the evaluation stays pending", () => {
     const { ledger, nodes, evalId, group } = world();
     const late = planFor(ledger, evalId, "web", group, [
       [0, nodes[1]],
@@ -184,7 +184,7 @@ describe("apply plan", () => {
     expect(ledger.state.evaluations.get(evalId)?.Status).toBe("pending");
   });
 
-  test("a node filled by an earlier plan, takes no more than it has", () => {
+  test("a node accepts no placements beyond its capacity", () => {
     const { ledger, nodes, evalId, group } = world(100);
     const rows = Array.from({ length: 100 }, (_, n): [number, string] => [n, nodes[0]]);
     const outcome = ledger.run(submit(planFor(ledger, evalId, "web", group, rows)));
@@ -196,7 +196,7 @@ describe("apply plan", () => {
     expect(usedMemory[slot]).toBeLessThanOrEqual(memory[slot] as number);
   });
 
-  test("all at once with one row refused, places nothing", () => {
+  test("an AllAtOnce plan places nothing if one placement is rejected", () => {
     const { ledger, nodes, evalId, group } = world();
     const plan = planFor(ledger, evalId, "web", group, [
       [0, nodes[0]],
@@ -206,21 +206,21 @@ describe("apply plan", () => {
     expect(liveOf(ledger)).toHaveLength(0);
   });
 
-  test("a job that changed meanwhile, refuses the plan whole", () => {
+  test("the whole plan is rejected if its job has changed", () => {
     const { ledger, nodes, evalId, group } = world();
     const plan = planFor(ledger, evalId, "web", group, [[0, nodes[0]]]);
     ledger.run(register(mockJob({ ID: "web", Priority: 77 })));
     expect(ledger.run(submit(plan)).Refusal?.Code).toBe("stale-plan");
   });
 
-  test("an evaluation that was processed, refuses the plan whole", () => {
+  test("the whole plan is rejected if its evaluation is already complete", () => {
     const { ledger, nodes, evalId, group } = world();
     const plan = planFor(ledger, evalId, "web", group, [[0, nodes[0]]]);
     ledger.run(submit(planFor(ledger, evalId, "web", group, [])));
     expect(ledger.run(submit(plan)).Refusal?.Code).toBe("stale-plan");
   });
 
-  test("a node that is down, takes no placement", () => {
+  test("a down node accepts no placement", () => {
     const { ledger, nodes, evalId, group } = world();
     ledger.run({
       $case: "UpdateNodeStatus",
@@ -246,7 +246,7 @@ function placed() {
 }
 
 describe("allocations", () => {
-  test("a failure reported by the agent, frees name and room and evaluates the job", () => {
+  test("a reported failure frees the allocation's name and resources, and evaluates the job", () => {
     const { ledger, nodes, group } = placed();
     const [first] = liveOf(ledger);
     ledger.run(report(first?.ID ?? "", "failed"));
@@ -256,7 +256,7 @@ describe("allocations", () => {
     expect(triggers).toContain("alloc-failure");
   });
 
-  test("a report on an allocation given up for lost, is dropped", () => {
+  test("a report for a lost allocation is ignored", () => {
     const { ledger, nodes } = placed();
     ledger.run({ $case: "DeregisterNodes", value: { NodeIDs: [nodes[0]] } });
     const lost = [...(jobOf(ledger)?.allocations ?? [])].find((it) => it.NodeID === nodes[0]);
@@ -264,14 +264,14 @@ describe("allocations", () => {
     expect(lost?.ClientStatus).toBe("lost");
   });
 
-  test("a node that goes down, evaluates each job on it once", () => {
+  test("when nodes go down, each affected job is evaluated once", () => {
     const { ledger, nodes } = placed();
     const before = ledger.state.evaluations.byId.size;
     ledger.run({ $case: "UpdateNodeStatus", value: { ...UpdateNodeStatus.create(), NodeIDs: nodes, Status: "down" } });
     expect(ledger.state.evaluations.byId.size).toBe(before + 1);
   });
 
-  test("a new node, evaluates system jobs only", () => {
+  test("a new node triggers evaluations of system jobs only", () => {
     const { ledger } = placed();
     ledger.run(register(mockSystemJob({ ID: "agent" })));
     const before = ledger.state.evaluations.byId.size;
@@ -297,7 +297,7 @@ describe("deregister job", () => {
     expect(ledger.state.nodes.usedMemory[ledger.state.nodes.slot(nodes[0])]).toBe(0);
   });
 
-  test("an unknown job, is no error and writes nothing", () => {
+  test("deregistering an unknown job succeeds without an evaluation", () => {
     const { ledger } = placed();
     expect(ledger.run(stopJob("nothing"))).toMatchObject({ EvalID: "", Refusal: undefined });
   });
@@ -310,7 +310,7 @@ describe("lease", () => {
       value: { ...ClaimLease.create(), Holder: holder, TTL: 3e9, Term: term, ...digest },
     }) as const;
 
-  test("a claim before the last lease has run out in log time, is refused", () => {
+  test("a claim is rejected until the previous lease has expired in log time", () => {
     const ledger = new Ledger();
     expect(ledger.run(claim("a")).Term).toBe(1);
     expect(ledger.run(claim("b")).Refusal?.Code).toBe("stale-term");
@@ -318,7 +318,7 @@ describe("lease", () => {
     expect(ledger.run(claim("b")).Term).toBe(2);
   });
 
-  test("a claim that knows nothing of the last renewal, is refused though log time jumped past its end", () => {
+  test("a claim that has not seen the last renewal is rejected, even if log time has jumped past the expiry", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     const seen = { SeenIndex: ledger.state.lease?.Index };
@@ -329,7 +329,7 @@ describe("lease", () => {
     expect(ledger.run(claim("b", 0, { SeenIndex: ledger.state.lease?.Index })).Term).toBe(2);
   });
 
-  test("a renewal after another took the lease, is refused, as is all of the old term", () => {
+  test("once another server has the lease, renewals and commands of the old term are rejected", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     ledger.now += 4e9;
@@ -339,7 +339,7 @@ describe("lease", () => {
     expect(late.Refusal?.Code).toBe("stale-term");
   });
 
-  test("a clock that goes back, does not take log time back", () => {
+  test("log time does not go backwards when a clock does", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     const time = ledger.state.time;
@@ -349,7 +349,7 @@ describe("lease", () => {
     expect(ledger.state.lease?.Holder).toBe("a");
   });
 
-  test("a digest that differs at the same index, stops the replica", () => {
+  test("a different digest at the same index stops the replica", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     const Digest = ledger.state.digests.at(1) ?? 0;
@@ -381,7 +381,7 @@ describe("periodic launch", () => {
     return { ledger, outcome };
   }
 
-  test("registering, makes no evaluation; a tick makes a child with one", () => {
+  test("registration creates no evaluation, and a launch creates a child with an evaluation", () => {
     const { ledger, outcome } = periodicWorld();
     expect(outcome.EvalID).toBe("");
     const child = ledger.run(launch(ledger.now + 60e9));
@@ -390,21 +390,21 @@ describe("periodic launch", () => {
     expect(jobOf(ledger, "cron")?.summary.Children).toMatchObject({ Pending: 1 });
   });
 
-  test("the same tick from two leaders, launches once", () => {
+  test("the same tick from two leaders launches once", () => {
     const { ledger } = periodicWorld();
     ledger.run(launch(ledger.now + 60e9));
     expect(ledger.run(launch(ledger.now + 60e9)).JobID).toBe("");
     expect(jobOf(ledger, "cron")?.children.size).toBe(1);
   });
 
-  test("overlap prohibited and a child alive, skips the tick but not a forced launch", () => {
+  test("with ProhibitOverlap, a live child blocks a scheduled launch but not a forced launch", () => {
     const { ledger } = periodicWorld(true);
     ledger.run(launch(ledger.now + 60e9));
     expect(ledger.run(launch(ledger.now + 120e9)).JobID).toBe("");
     expect(ledger.run(launch(ledger.now + 120e9, true)).JobID).not.toBe("");
   });
 
-  test("two forced launches in one second, make two children", () => {
+  test("two forced launches in one second create two children", () => {
     const { ledger } = periodicWorld();
     const ids = [ledger.run(launch(ledger.now, true)).JobID, ledger.run(launch(ledger.now, true)).JobID];
     expect(ids).toEqual(["cron/periodic-1700000000", "cron/periodic-1700000001"]);
@@ -412,7 +412,7 @@ describe("periodic launch", () => {
 });
 
 describe("replicas", () => {
-  test("the same entries, give the same digest and the same snapshot", () => {
+  test("the same entries give the same digest and the same snapshot", () => {
     const { ledger } = placed();
     ledger.run(stopJob("web"));
     const other = ledger.replay();
@@ -420,7 +420,7 @@ describe("replicas", () => {
     expect([...encodeSnapshot(other)]).toEqual([...encodeSnapshot(ledger.state)]);
   });
 
-  test("a snapshot in the middle and the entries behind it, give the same state as all entries", () => {
+  test("a snapshot plus the later entries gives the same state as all entries", () => {
     const { ledger } = placed();
     const early = decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
     ledger.run(register(mockJob({ ID: "web", Priority: 70 })));
@@ -432,7 +432,7 @@ describe("replicas", () => {
     expect([...encodeSnapshot(late)]).toEqual([...encodeSnapshot(ledger.state)]);
   });
 
-  test("ports and devices outlive a snapshot, and stay taken", () => {
+  test("ports and devices stay claimed across a snapshot", () => {
     const { ledger, nodes, plan } = claiming("a");
     expect(ledger.run(submit(plan(nodes[0]))).Placed).toBe(1);
     const restored = decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
@@ -444,7 +444,7 @@ describe("replicas", () => {
     expect(restored.nodes.portsHeld[slot]).toBe(2);
   });
 
-  test("ports and devices of an allocation that ends are free, and nothing is kept of them", () => {
+  test("an ended allocation releases its ports and devices, and leaves no record of them", () => {
     const { ledger, nodes, plan } = claiming("a");
     ledger.run(submit(plan(nodes[0])));
     ledger.run(report(liveOf(ledger, "a")[0]?.ID ?? "", "failed"));
@@ -453,7 +453,7 @@ describe("replicas", () => {
     expect(ledger.state.nodes.portsHeld[slot]).toBe(0);
   });
 
-  test("a snapshot cut short or of another format, is refused with the reason", () => {
+  test("a truncated snapshot is rejected with the reason", () => {
     const { ledger } = placed();
     const bytes = Buffer.concat([...encodeSnapshot(ledger.state)]);
     expect(() => decodeSnapshot(bytes.subarray(0, bytes.length - 3))).toThrow("snapshot is truncated");

@@ -33,7 +33,7 @@ function blocked() {
 }
 
 describe("blocked evaluations of a job", () => {
-  test("waits for what the one before did not place, the two keep that once", () => {
+  test("a blocked evaluation shares its predecessor's failure metrics if they are equal", () => {
     const { block, register, evaluation } = blocked();
     const failed = AllocMetric.create({ NodesEvaluated: 2, DimensionExhausted: { cpu: 2 } });
     const [first, second] = [register(), register()];
@@ -46,7 +46,7 @@ describe("blocked evaluations of a job", () => {
     expect(evaluation(different)?.FailedTGAllocs).toEqual({ web: other });
   });
 
-  test("a second one, takes the place of the first", () => {
+  test("a second blocked evaluation cancels the first", () => {
     const { block, register, evaluation, waiting } = blocked();
     const second = block(register());
     expect(evaluation(waiting)).toMatchObject({
@@ -56,7 +56,7 @@ describe("blocked evaluations of a job", () => {
     expect(evaluation(second)?.Status).toBe("blocked");
   });
 
-  test("a later evaluation places everything, it has nothing to wait for", () => {
+  test("a later evaluation that places everything cancels the blocked evaluation", () => {
     const { register, complete, evaluation, waiting } = blocked();
     const later = register();
     complete(later);
@@ -66,14 +66,14 @@ describe("blocked evaluations of a job", () => {
     });
   });
 
-  test("the job is stopped, it is canceled and the job is dead", () => {
+  test("stopping the job cancels its blocked evaluation, and the job is dead", () => {
     const { ledger, stop, complete, evaluation, waiting } = blocked();
     complete(stop(false));
     expect(evaluation(waiting)?.Status).toBe("canceled");
     expect(ledger.state.jobs.get("default", "web")?.job.Status).toBe("dead");
   });
 
-  test("the job is purged, none is left open", () => {
+  test("purging the job completes its blocked evaluation", () => {
     const { ledger, stop, evaluation, waiting } = blocked();
     const last = stop(true);
     expect(evaluation(waiting)?.Status).toBe("complete");

@@ -31,7 +31,7 @@ function world() {
 }
 
 describe("node drain", () => {
-  test("begun, changed and canceled: strategy, times and metadata follow; the node stays ineligible", () => {
+  test("starting, changing and canceling a drain update its record, and leave the node ineligible", () => {
     const { ledger, node, drain } = world();
     const began = ledger.now;
     drain(60e9, { Meta: { why: "disk" } });
@@ -48,7 +48,7 @@ describe("node drain", () => {
     });
   });
 
-  test("canceled and marked eligible: the jobs that it concerns are evaluated", () => {
+  test("canceling a drain with MarkEligible evaluates the affected jobs", () => {
     const { ledger, node, drain } = world();
     drain(0);
     const { EvalIDs, EvalCreateIndex, Index } = drain(undefined, { MarkEligible: true });
@@ -57,7 +57,7 @@ describe("node drain", () => {
     expect(EvalCreateIndex).toBe(Index);
   });
 
-  test("a node that registers again, goes on draining", () => {
+  test("a node that registers again keeps draining", () => {
     const { ledger, id, node, drain } = world();
     drain(0);
     ledger.run({ $case: "RegisterNode", value: { Node: mockNode({ ID: id }) } });
@@ -68,7 +68,7 @@ describe("node drain", () => {
     });
   });
 
-  test("eligible while it drains, is refused", () => {
+  test("a draining node cannot be made eligible", () => {
     const { ledger, id, drain } = world();
     drain(0);
     const value = { NodeID: id, Eligibility: "eligible" };
@@ -77,7 +77,7 @@ describe("node drain", () => {
     );
   });
 
-  test("allocations marked: one evaluation of their job, and a mark that a snapshot keeps", () => {
+  test("marking allocations for migration evaluates their job once, and survives a snapshot", () => {
     const { ledger, Term, allocations } = world();
     const AllocIDs = allocations().map(({ ID }) => ID);
     const { EvalIDs } = ledger.run({ $case: "MigrateAllocations", value: { Term, AllocIDs } });
@@ -87,17 +87,14 @@ describe("node drain", () => {
     expect([...restored.allocations.byId.values()].map(({ Migrate }) => Migrate)).toEqual([true, true]);
   });
 
-  test.each(["MigrateAllocations", "CompleteDrains"] as const)(
-    "%s of a leader whose term passed, is refused",
-    (kind) => {
-      const { ledger, Term } = world();
-      ledger.now += 61e9;
-      const value = { Term, AllocIDs: [], NodeIDs: [] };
-      expect(ledger.run({ $case: kind, value } as never).Refusal?.Code).toBe("stale-term");
-    },
-  );
+  test.each(["MigrateAllocations", "CompleteDrains"] as const)("%s from an expired term is rejected", (kind) => {
+    const { ledger, Term } = world();
+    ledger.now += 61e9;
+    const value = { Term, AllocIDs: [], NodeIDs: [] };
+    expect(ledger.run({ $case: kind, value } as never).Refusal?.Code).toBe("stale-term");
+  });
 
-  test("a node that nobody knows, is refused everywhere", () => {
+  test("commands for an unknown node are rejected", () => {
     const { ledger } = world();
     const NodeID = ledger.id();
     const kinds: Parameters<Ledger["run"]>[0][] = [
@@ -112,7 +109,7 @@ describe("node drain", () => {
     for (const kind of kinds) expect(ledger.run(kind).Refusal?.Message).toBe("node not found");
   });
 
-  test("evaluated and purged: the evaluations are told; what ran there is lost", () => {
+  test("evaluating or purging a node returns evaluation IDs, and a purge marks its allocations lost", () => {
     const { ledger, id, allocations } = world();
     expect(ledger.run({ $case: "EvaluateNode", value: { NodeID: id } }).EvalIDs).toHaveLength(1);
     expect(ledger.run({ $case: "DeregisterNodes", value: { NodeIDs: [id] } }).EvalIDs).toHaveLength(1);

@@ -32,13 +32,13 @@ function region() {
   return { ledger, register, decide };
 }
 
-test("counts that move away are kept, and are not added again when they move back", () => {
+test("a count that moves to another region is kept as extras, and is not doubled when it moves back", () => {
   const { ledger, register } = region();
   expect([register(6, 1), register(1, 6), register(4, 3), register(7, 1)]).toEqual([6, 6, 6, 7]);
   expect(ledger.state.failovers.size).toBe(0);
 });
 
-test("of a lowered count, only what another region gains is kept", () => {
+test("when a count is lowered, only the part that another region gains is kept as extras", () => {
   const { register } = region();
   expect([register(6, 1), register(1, 3)]).toEqual([6, 3]);
 });

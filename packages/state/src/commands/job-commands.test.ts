@@ -63,7 +63,7 @@ describe("dispatch job", () => {
     expect(ledger.run({ $case: "DeregisterJob", value }).EvalID !== "").toBe(evaluates);
   });
 
-  test("a parameterized job: starts a child of its own with an evaluation, in one step", () => {
+  test("dispatching creates a child job and its evaluation in one step", () => {
     const ledger = world();
     const outcome = ledger.run(dispatch({ Payload: new Uint8Array([1, 2]), Priority: 70, IdPrefixTemplate: "x" }));
     expect(outcome.JobID).toMatch(/^import\/dispatch-x-1700000000-[0-9a-f]{8}$/);
@@ -82,7 +82,7 @@ describe("dispatch job", () => {
     expect(ledger.state.jobs.get("default", "import")?.summary.Children).toMatchObject({ Pending: 1 });
   });
 
-  test("a token that a child was started with: is answered with that child, and starts none", () => {
+  test("a repeated idempotency token returns the existing child, and creates none", () => {
     const ledger = world();
     const first = ledger.run(dispatch({ IdempotencyToken: "t" }));
     const again = ledger.run(dispatch({ IdempotencyToken: "t", Meta: { file: "b" } }));
@@ -97,7 +97,7 @@ describe("dispatch job", () => {
     [{ Meta: {} }, {}, "Dispatch did not provide required meta keys: [file]"],
     [{ Meta: { file: "a", y: "", x: "" } }, {}, "Dispatch request included unpermitted metadata keys: [x y]"],
     [{ Payload: new Uint8Array(16_385) }, {}, "Payload exceeds maximum size; 16385 > 16384"],
-  ])("%o of a job with %o: is refused", (fields, job, message) => {
+  ])("rejects %o for a job with %o", (fields, job, message) => {
     const ledger = world(job);
     expect(ledger.run(dispatch(fields)).Refusal).toEqual({ Code: "refused", Message: message });
     expect(ledger.state.jobs.byKey.size).toBe(1);
@@ -106,12 +106,12 @@ describe("dispatch job", () => {
   test.each([
     ["required", 0, "Payload is not provided but required by parameterized job"],
     ["forbidden", 1, "Payload provided but forbidden by parameterized job"],
-  ])("payload %s, %d bytes given: is refused", (Payload, bytes, message) => {
+  ])("when the payload is %s, %d bytes are rejected", (Payload, bytes, message) => {
     const ledger = world({ ParameterizedJob: { Payload, MetaRequired: [], MetaOptional: ["file"] } });
     expect(ledger.run(dispatch({ Payload: new Uint8Array(bytes) })).Refusal?.Message).toBe(message);
   });
 
-  test("a stopped job: is refused", () => {
+  test("a stopped job cannot be dispatched", () => {
     const ledger = world();
     const value = { Namespace: "default", JobID: "import", Purge: false, EvalPriority: 0, NoShutdownDelay: false };
     ledger.run({ $case: "DeregisterJob", value });
@@ -130,7 +130,7 @@ describe("scale job", () => {
 
   const events = (ledger: Ledger) => ledger.state.jobs.get("default", "web")?.scalingEvents.get("web") ?? [];
 
-  test("a count: makes a new version, an evaluation and an event", () => {
+  test("a new count creates a version, an evaluation and an event", () => {
     const ledger = world();
     const outcome = ledger.run(scale({ Count: 5, Message: "busy", Meta: { load: 0.9 } }));
     const job = ledger.state.jobs.get("default", "web");
@@ -151,7 +151,7 @@ describe("scale job", () => {
     ]);
   });
 
-  test("an event without a count: is kept, and changes nothing else", () => {
+  test("an event without a count is stored, and changes nothing else", () => {
     const ledger = world();
     const before = ledger.state.jobs.get("default", "web")?.job;
     expect(ledger.run(scale({ Error: true, Message: "no metrics" })).EvalID).toBe("");
@@ -164,7 +164,7 @@ describe("scale job", () => {
     });
   });
 
-  test("many events: the newest ten are kept, newest first, and a snapshot keeps them", () => {
+  test("the newest ten events are kept, newest first, and survive a snapshot", () => {
     const ledger = world();
     for (let n = 0; n < 15; n++) ledger.run(scale({ Message: String(n) }));
     expect(events(ledger).map(({ Message }) => Message)).toEqual([
@@ -190,7 +190,7 @@ describe("scale job", () => {
     [{ Group: "nobody" }, "invalid", 'task group "nobody" specified for scaling does not exist in job'],
     [{ Count: 0 }, "invalid", "group count was less than scaling policy minimum: 0 < 1"],
     [{ Count: 9 }, "invalid", "group count was greater than scaling policy maximum: 9 > 5"],
-  ])("%o: is refused and leaves no event", (fields, code, message) => {
+  ])("%o is rejected and leaves no event", (fields, code, message) => {
     const ledger = world();
     const job = mockJob({ ID: "web" });
     for (const group of job.TaskGroups) {
@@ -225,7 +225,7 @@ describe("job versions", () => {
 
   const versionsOf = (ledger: Ledger) => ledger.state.jobs.get("default", "web")?.versions.map((it) => it.Version);
 
-  test("a tag: keeps its version beside the six newest, through a snapshot, until it is taken off", () => {
+  test("a tagged version is kept beside the six newest, even across a snapshot, until it is untagged", () => {
     const ledger = world(3);
     const outcome = ledger.run(tag({ Name: "golden", Version: 1, Description: "good" }));
     expect(outcome.VersionTag).toEqual({ Name: "golden", Description: "good", TaggedTime: ledger.now });
@@ -256,7 +256,7 @@ describe("job versions", () => {
     expect(job.sourceOf(0)?.Source).toBe(isKept ? "v0" : undefined);
   });
 
-  test("the newest stable version and a later proved one: both are among the six", () => {
+  test("the six kept versions include the newest stable version and a later proved version", () => {
     const ledger = world(2);
     ledger.run({ $case: "RaiseLogVersion", value: { Version: 16 } });
     ledger.run({ $case: "SetJobStability", value: { ...WEB, JobVersion: 0, Stable: true } });
@@ -270,13 +270,13 @@ describe("job versions", () => {
     [{ Name: "x", JobID: "nobody" }, "not-found", 'job "nobody" version 0 not found'],
     [{ Name: "first", Version: 1 }, "refused", 'tag "first" already exists on a different version of job "web"'],
     [{ Name: "other", Remove: true }, "not-found", 'tag "other" not found on job "web"'],
-  ])("tag %o: is refused", (fields, code, message) => {
+  ])("tag %o is rejected", (fields, code, message) => {
     const ledger = world(2);
     ledger.run(tag({ Name: "first", Version: 0 }));
     expect(ledger.run(tag(fields)).Refusal).toEqual({ Code: code, Message: message });
   });
 
-  test("sources: one a version that is tracked, in place when the same version is registered again", () => {
+  test("each kept version has one source, which registering the same version replaces", () => {
     const ledger = world(8);
     const again = { ...JobSubmission.create(), Source: "again", Format: "json" };
     ledger.run(register(mockJob({ ID: "web", Meta: { n: "7" } }), { Submission: again }));

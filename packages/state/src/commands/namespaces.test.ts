@@ -5,7 +5,7 @@ import { decodeSnapshot } from "../decode-snapshot.ts";
 import { encodeSnapshot } from "../encode-snapshot.ts";
 import { Ledger } from "../testing/ledger.ts";
 
-test("namespaces and pools, come back from a snapshot, changed built-in ones included", () => {
+test("namespaces and node pools survive a snapshot, including changes to the built-in ones", () => {
   const ledger = new Ledger();
   const named = [
     Namespace.create({ Name: "dev", Meta: { a: "b" } }),
@@ -22,7 +22,7 @@ test("namespaces and pools, come back from a snapshot, changed built-in ones inc
   expect(ledger.replay().digest.value).toBe(state.digest.value);
 });
 
-test("a pool that a node brings, leaves one of that name as it is", () => {
+test("a node pool that a node creates does not overwrite an existing pool", () => {
   const ledger = new Ledger();
   const upsert = (Description: string, OnlyNew: boolean) =>
     ledger.run({
@@ -34,7 +34,7 @@ test("a pool that a node brings, leaves one of that name as it is", () => {
   expect(ledger.state.nodePools.get("gpu")?.Description).toBe("first");
 });
 
-test("a namespace deleted while a registration is on its way, the registration is refused", () => {
+test("a registration is rejected if its namespace was deleted while it was in flight", () => {
   const ledger = new Ledger();
   ledger.run({ $case: "UpsertNamespaces", value: { Namespaces: [Namespace.create({ Name: "dev" })] } });
   ledger.run({ $case: "DeleteNamespaces", value: { Names: ["dev"], Region: "global" } });

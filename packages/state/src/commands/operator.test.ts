@@ -7,7 +7,7 @@ import { Ledger } from "../testing/ledger.ts";
 
 const SECOND_NS = 1e9;
 
-describe("lease, handed over", () => {
+describe("lease handover", () => {
   const claim = (Holder: string, Term = 0) =>
     ({
       $case: "ClaimLease",
@@ -15,7 +15,7 @@ describe("lease, handed over", () => {
     }) as const;
   const release = (Successor: string) => ({ $case: "ReleaseLease", value: { Term: 1, Successor } }) as const;
 
-  test("to one server, others are refused until it would have run out; the successor has it at once", () => {
+  test("the named successor can claim the lease at once, while other servers are rejected", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     ledger.run(release("c"));
@@ -25,7 +25,7 @@ describe("lease, handed over", () => {
     expect(ledger.state.lease).toMatchObject({ Holder: "c", Successor: "", SuccessorUntil: 0 });
   });
 
-  test("to a server that does not come, anybody has it when it would have run out", () => {
+  test("if the successor never claims the lease, any server can after its original expiry", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     ledger.run(release("dead"));
@@ -35,14 +35,14 @@ describe("lease, handed over", () => {
     expect(ledger.run(claim("b"))).toMatchObject({ Refusal: undefined, Term: 2 });
   });
 
-  test("to nobody by name, the first has it", () => {
+  test("without a named successor, the first claim wins", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     ledger.run(release(""));
     expect(ledger.run(claim("b")).Refusal).toBeUndefined();
   });
 
-  test("a snapshot in between, keeps the promise", () => {
+  test("a pending handover survives a snapshot", () => {
     const ledger = new Ledger();
     ledger.run(claim("a"));
     ledger.run(release("c"));
@@ -62,7 +62,7 @@ describe("autopilot configuration", () => {
       },
     }) as const;
 
-  test("set and set again, keeps the index it was created at; a snapshot has it", () => {
+  test("an update keeps the create index, and survives a snapshot", () => {
     const ledger = new Ledger();
     expect(ledger.state.autopilotConfiguration).toMatchObject({ CleanupDeadServers: true, MaxTrailingLogs: 250 });
     ledger.run(set({ MaxTrailingLogs: 10 }));
@@ -72,7 +72,7 @@ describe("autopilot configuration", () => {
     expect(state.autopilotConfiguration).toEqual(ledger.state.autopilotConfiguration);
   });
 
-  test("with an index, is set only where that is the one there", () => {
+  test("a check-and-set succeeds only with the current index", () => {
     const ledger = new Ledger();
     ledger.run(set({}));
     expect(ledger.run(set({ MinQuorum: 3 }, 7)).Updated).toBe(false);

@@ -18,8 +18,8 @@ function world() {
   return { ledger, queue, move, statuses };
 }
 
-describe("writes kept for other regions", () => {
-  test("asked for twice, is one; for two regions, are two; after it came to nothing, is another", () => {
+describe("queued writes", () => {
+  test("a repeated write is queued once per region, and again after it has expired", () => {
     const { queue, move, statuses } = world();
     const { QueuedWriteID: id } = queue("a");
     expect(queue("a").QueuedWriteID).toBe(id);
@@ -30,7 +30,7 @@ describe("writes kept for other regions", () => {
     expect(statuses()).toEqual(["expired", "waiting", "waiting"]);
   });
 
-  test("taken back while it waits, and not while the region may have it", () => {
+  test("a write can be canceled while it waits, but not once it was sent", () => {
     const { queue, move, statuses } = world();
     const [first, second] = [queue("a").QueuedWriteID, queue("b").QueuedWriteID];
     expect(move(first, "").Refusal).toBeUndefined();
@@ -40,13 +40,13 @@ describe("writes kept for other regions", () => {
     expect(statuses()).toEqual(["sent"]);
   });
 
-  test("a leader whose term has passed: moves nothing", () => {
+  test("a leader of another term cannot change a write's status", () => {
     const { queue, move, statuses } = world();
     expect(move(queue("a").QueuedWriteID, "sent", 7).Refusal?.Code).toBe("stale-term");
     expect(statuses()).toEqual(["waiting"]);
   });
 
-  test("over: holds its request no more, and is forgotten a day later", () => {
+  test("a finished write drops its request, and is deleted a day later", () => {
     const { ledger, queue, move, statuses } = world();
     const { QueuedWriteID: id } = queue("a");
     move(id, "done");
@@ -56,7 +56,7 @@ describe("writes kept for other regions", () => {
     expect(statuses()).toEqual(["waiting"]);
   });
 
-  test("more than 64 MiB: refused, until some are over", () => {
+  test("writes beyond 64 MiB are rejected until earlier writes finish", () => {
     const { queue, move } = world();
     const { QueuedWriteID: id } = queue("a", "eu", "", 40 * 2 ** 20);
     expect(queue("b", "eu", "", 40 * 2 ** 20).Refusal?.Message).toContain("64 MiB");
@@ -64,7 +64,7 @@ describe("writes kept for other regions", () => {
     expect(queue("b", "eu", "", 40 * 2 ** 20).Refusal).toBeUndefined();
   });
 
-  test("a snapshot in between: has them, and the outcomes of those that were done here", () => {
+  test("a snapshot keeps queued writes, and the outcomes of delivered writes", () => {
     const { ledger, queue } = world();
     queue("a");
     ledger.run({ $case: "Barrier", value: { Keys: undefined } }, "late", true);
@@ -73,7 +73,7 @@ describe("writes kept for other regions", () => {
     expect(state.longOutcomes.get("late")).toEqual(ledger.state.longOutcomes.get("late"));
   });
 
-  test("a write that another region kept comes again two days later: is known, where others are long forgotten", () => {
+  test("a queued write is still deduplicated after two days, when ordinary outcomes have expired", () => {
     const { ledger } = world();
     const barrier = { $case: "Barrier", value: { Keys: undefined } } as const;
     const first = ledger.run(barrier, "late", true);

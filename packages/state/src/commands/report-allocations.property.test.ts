@@ -61,7 +61,7 @@ const reports = fc.array(
   { maxLength: 12 },
 );
 
-test("reports of many allocations at once, the same state as updates one by one", () => {
+test("batched allocation reports give the same state as individual updates", () => {
   fc.assert(
     fc.property(
       fc.array(said, { minLength: 3, maxLength: 3 }),

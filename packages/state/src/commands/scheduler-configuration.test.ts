@@ -18,14 +18,14 @@ const set = (fields: Partial<SchedulerConfiguration>, cas?: number) =>
 const restored = (ledger: Ledger) => decodeSnapshot(Buffer.concat([...encodeSnapshot(ledger.state)]));
 
 describe("scheduler configuration", () => {
-  test("never set, bin-packs and lets system jobs preempt", () => {
+  test("defaults to bin-packing, with preemption for system jobs", () => {
     expect(new Ledger().state.schedulerConfiguration).toMatchObject({
       SchedulerAlgorithm: "binpack",
       PreemptionConfig: { SystemSchedulerEnabled: true, ServiceSchedulerEnabled: false },
     });
   });
 
-  test("set twice, keeps the index it was created at; a snapshot has it", () => {
+  test("an update keeps the create index, and survives a snapshot", () => {
     const ledger = new Ledger();
     ledger.run(set({ SchedulerAlgorithm: "spread" }));
     const outcome = ledger.run(set({ RejectJobRegistration: true }));
@@ -39,7 +39,7 @@ describe("scheduler configuration", () => {
     expect(restored(ledger).schedulerConfiguration).toEqual(ledger.state.schedulerConfiguration);
   });
 
-  test("with an index, is set only where that is the one there", () => {
+  test("a check-and-set succeeds only with the current index", () => {
     const ledger = new Ledger();
     ledger.run(set({}, 0));
     expect(ledger.run(set({ PauseEvalBroker: true }, 7)).Updated).toBe(false);
@@ -47,7 +47,7 @@ describe("scheduler configuration", () => {
     expect(ledger.run(set({ PauseEvalBroker: true }, 1)).Updated).toBe(true);
   });
 
-  test("an algorithm that nobody knows, is refused", () => {
+  test("an unknown algorithm is rejected", () => {
     expect(new Ledger().run(set({ SchedulerAlgorithm: "random" })).Refusal).toEqual({
       Code: "invalid",
       Message: "invalid scheduler algorithm: random",
@@ -74,7 +74,7 @@ describe("a plan that evicts", () => {
     return { ledger, plan, victim: victim as string };
   }
 
-  test("its row fits only without the victim: both name each other, and the victim's job is evaluated", () => {
+  test("links the new allocation and its victim, and evaluates the victim's job", () => {
     const { ledger, plan, victim } = world();
     for (const placements of plan.Placements) placements.Evictions = { 0: { AllocIDs: [victim] } };
     expect(ledger.run({ $case: "ApplyPlan", value: plan })).toMatchObject({ Placed: 1, RejectedNodes: [] });
@@ -95,7 +95,7 @@ describe("a plan that evicts", () => {
     expect(ledger.replay().digest.value).toBe(ledger.state.digest.value);
   });
 
-  test("its row is refused: the victim runs on", () => {
+  test("leaves the victim running if the placement is rejected", () => {
     const { ledger, plan, victim } = world();
     for (const placements of plan.Placements) placements.Evictions = { 0: { AllocIDs: [victim] } };
     for (const node of ledger.state.nodes.slotOf.keys()) {
@@ -105,7 +105,7 @@ describe("a plan that evicts", () => {
     expect(ledger.state.allocations.get(victim)?.DesiredStatus).toBe("run");
   });
 
-  test("no victim named: the row does not fit", () => {
+  test("does not fit if it names no victim", () => {
     const { ledger, plan } = world();
     expect(ledger.run({ $case: "ApplyPlan", value: plan }).RejectedNodes).toHaveLength(1);
   });

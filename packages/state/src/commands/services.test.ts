@@ -100,7 +100,7 @@ describe("services", () => {
     expect(counts).toEqual([2, count, count, 2]);
   });
 
-  test("a service that was listed during a restart, before log version 16, goes with its allocation", () => {
+  test("a service that was listed during a restart, before log version 16, is removed with its allocation", () => {
     const { ledger, report } = world();
     ledger.run({ $case: "RaiseLogVersion", value: { Version: 15 } });
     report(0, "running", "running", ["Started", "Restart Signaled"]);
@@ -109,7 +109,7 @@ describe("services", () => {
     expect(offered(ledger)).toEqual([]);
   });
 
-  test("an allocation that runs: offers its group's and its running tasks', with address, port and filled tags", () => {
+  test("a running allocation registers its group and task services, with address, port and interpolated tags", () => {
     const { ledger, allocations, nodes, report } = world();
     expect(offered(ledger)).toEqual([]);
     report(1, "running");
@@ -132,7 +132,7 @@ describe("services", () => {
     expect(ledger.state.services.byId.get(`_nomad-task-${id}-web-inner-9000`)).toMatchObject({ Port: 9000 });
   });
 
-  test.each([["complete"], ["failed"], ["unknown"], ["lost"]])("an allocation that is %s: offers none", (status) => {
+  test.each([["complete"], ["failed"], ["unknown"], ["lost"]])("an allocation that is %s has no services", (status) => {
     const { ledger, report } = world();
     report(0, "running");
     report(0, status, "dead");
@@ -140,13 +140,13 @@ describe("services", () => {
     expect(ledger.state.indexes.deletedAt("services")).toBe(ledger.state.index);
   });
 
-  test("a task that waits: its services are not offered yet, those of its group are", () => {
+  test("a pending task's services are not registered, but its group's services are", () => {
     const { ledger, allocations, report } = world();
     report(0, "running", "pending");
     expect(offered(ledger)).toEqual([`front@${allocations[0]?.ID}`]);
   });
 
-  test("a job that is purged: takes its services with it", () => {
+  test("purging a job deletes its services", () => {
     const { ledger, report } = world();
     report(0, "running");
     report(1, "running");
@@ -155,7 +155,7 @@ describe("services", () => {
     expect([offered(ledger), ledger.state.services.byService.size]).toEqual([[], 0]);
   });
 
-  test("one that is taken back: stays away while its allocation runs on, and comes with its next start", () => {
+  test("a deregistered service stays absent until its allocation starts again", () => {
     const { ledger, allocations, report } = world();
     report(0, "running");
     const ID = `_nomad-task-${allocations[0]?.ID}-group-web-front-http`;
@@ -169,7 +169,7 @@ describe("services", () => {
     expect(offered(ledger)).toHaveLength(2);
   });
 
-  test("an entry that changes no service: wakes nobody who waits for one", () => {
+  test("an entry that changes no service wakes no service query", () => {
     const { ledger, report } = world();
     report(0, "running");
     const update = { ...AllocationUpdate.create(), ID: "nobody", ClientStatus: "running" };
@@ -177,7 +177,7 @@ describe("services", () => {
     expect([changes.services.size, changes.tables.has("services")]).toEqual([0, false]);
   });
 
-  test("a snapshot: keeps registrations, those taken back too, and their indexes", () => {
+  test("a snapshot keeps registrations, deregistrations and their indexes", () => {
     const { ledger, allocations, report } = world();
     report(0, "running");
     report(1, "running");

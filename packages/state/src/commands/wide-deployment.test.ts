@@ -10,7 +10,7 @@ const GROUPS = 3_000;
 /** The digest of a server that writes the deployment once per group. */
 const DIGEST = 8_955_245_310_093_896;
 
-test("deployment of 3,000 groups, placed and healthy at once", () => {
+test("a deployment of 3,000 groups is placed and becomes healthy at once", () => {
   const ledger = new Ledger();
   const node = mockNode({ ID: ledger.id() });
   ledger.run({ $case: "RegisterNode", value: { Node: node } });

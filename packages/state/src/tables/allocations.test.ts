@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { AllocationState, askOf } from "./allocations.ts";
 import { TaskForms } from "./task-forms.ts";
 
-test("allocation, copied, has all it had, and keeps it whatever becomes of the first", () => {
+test("a copy of an allocation has all its fields, and is unaffected by changes to the original", () => {
   const job = mockJob();
   const ask = askOf(job.TaskGroups[0] as (typeof job.TaskGroups)[0]);
   const origin = { TaskGroup: "web", EvalID: "e", Metrics: undefined, moment: { index: 5, time: 1 } };

@@ -30,7 +30,7 @@ function applied(state: State, entries: readonly Entry[]) {
 
 const jobs = (state: State) => [...state.jobs.byKey.values()].map(({ job }) => job.ID);
 
-test("command in chunks: applied with its last one, with entries of others in between", () => {
+test("a chunked command is applied with its last chunk, even if other entries are interleaved", () => {
   const state = new State();
   const [a, b] = [inChunks("a", "1", 3), inChunks("b", "2", 2)] as const;
   const results = applied(state, [a[0], b[0], a[1], a[1], b[1], a[2]] as Entry[]);
@@ -42,7 +42,7 @@ test("command in chunks: applied with its last one, with entries of others in be
   expect([...state.pieces.entries()]).toEqual([]);
 });
 
-test("command in chunks: a snapshot between them, both replicas go on alike", () => {
+test("a chunked command survives a snapshot between its chunks", () => {
   const state = new State();
   const chunks = inChunks("a", "1", 3);
   applied(state, chunks.slice(0, 2));
@@ -52,7 +52,7 @@ test("command in chunks: a snapshot between them, both replicas go on alike", ()
   expect(restored.digest.value).toBe(state.digest.value);
 });
 
-test("command in chunks: sent again after it was applied, is answered alike and changes nothing", () => {
+test("a retried chunked command gets its first outcome, and changes nothing", () => {
   const state = new State();
   const [first] = applied(state, inChunks("a", "1", 2)).slice(-1);
   const again = applied(state, [...inChunks("a", "1", 2).slice(-1), ...inChunks("a", "2", 3)]);
@@ -61,7 +61,7 @@ test("command in chunks: sent again after it was applied, is answered alike and 
   expect(state.jobs.byKey.size).toBe(1);
 });
 
-test("command in chunks: one is missing, nothing is done and it may be sent again", () => {
+test("a command with a missing chunk has no effect, and can be retried", () => {
   const state = new State();
   const chunks = inChunks("a", "1", 3);
   const results = applied(state, [chunks[0], chunks[2]] as Entry[]);
@@ -71,7 +71,7 @@ test("command in chunks: one is missing, nothing is done and it may be sent agai
   expect(jobs(state)).toEqual(["a"]);
 });
 
-test("command in chunks: given up, its chunks are dropped once others come 10 minutes later", () => {
+test("abandoned chunks are dropped when other chunks arrive 10 minutes later", () => {
   const state = new State();
   applied(state, inChunks("a", "1", 3).slice(0, 2));
   const later = inChunks("b", "2", 2).map((entry) => ({ ...entry, Time: entry.Time + 601e9 }));

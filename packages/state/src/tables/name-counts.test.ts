@@ -5,7 +5,7 @@ import { NameCounts } from "./name-counts.ts";
 
 const indexes = fc.oneof(fc.nat(70), fc.nat(70), fc.constantFrom(2 ** 24 - 1, 2 ** 24, 2 ** 32 - 1));
 
-test("holders of names, added and removed at random, are those of a plain map", () => {
+test("name counts match a plain map after random additions and removals", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), indexes), { maxLength: 200 }), (changes) => {
       const counts = new NameCounts();

@@ -33,7 +33,7 @@ function idsOf(table: OutcomeTable): string[] {
 }
 
 describe("OutcomeTable", () => {
-  it.each(Object.keys(WHOLE) as (keyof Outcome)[])("an outcome that tells its %s: told again as it was", (field) => {
+  it.each(Object.keys(WHOLE) as (keyof Outcome)[])("an outcome's %s is returned unchanged", (field) => {
     const outcome = { ...Outcome.create(), [field]: WHOLE[field] };
     const table = new OutcomeTable();
     table.remember("a", { ...outcome }, 5);
@@ -43,7 +43,7 @@ describe("OutcomeTable", () => {
     ]);
   });
 
-  it("ten minutes later: what came at that time is forgotten, and nothing younger", () => {
+  it("outcomes expire after ten minutes, and no earlier", () => {
     const table = new OutcomeTable();
     for (let n = 0; n < 5_000; n++) table.remember(`${n}`, Outcome.create({ Index: n }), n);
     table.remember("last", Outcome.create(), REMEMBER_NS + 4_000);
@@ -52,14 +52,14 @@ describe("OutcomeTable", () => {
     expect(table.get("4001")?.Index).toBe(4_001);
   });
 
-  it("restored, then a request that comes long after: goes on with those that are young enough", () => {
+  it("restored outcomes expire by their original times", () => {
     const table = new OutcomeTable();
     for (let n = 0; n < 10; n++) table.restore(`${n}`, { outcome: Outcome.create(), time: n });
     table.remember("last", Outcome.create(), REMEMBER_NS + 7);
     expect(idsOf(table)).toEqual(["8", "9", "last"]);
   });
 
-  it("large outcomes: the oldest are forgotten, alike by a table that was restored on the way", () => {
+  it("the byte limit evicts the oldest outcomes, identically in a restored table", () => {
     const refusal = (n: number) => Outcome.create({ Refusal: { Code: "not-found", Message: "é".repeat(100 * n) } });
     const [table, restored] = [new OutcomeTable(), new OutcomeTable()];
     for (let n = 0; n < 10; n++) table.remember(`${n}`, refusal(n), 1, 5_000);
@@ -76,7 +76,7 @@ describe("OutcomeTable", () => {
   it.each([
     [12, true],
     [13, false],
-  ])("at log version %i, a request before the limit in bytes is remembered: %s", (Version, isRemembered) => {
+  ])("at log version %i, an outcome beyond the byte limit is kept: %s", (Version, isRemembered) => {
     const ledger = new Ledger();
     ledger.run({ $case: "RaiseLogVersion", value: { Version } }, "first");
     ledger.state.outcomes.restore("x".repeat(REMEMBER_BYTES_MAX), { time: ledger.now, outcome: Outcome.create() });
@@ -85,7 +85,7 @@ describe("OutcomeTable", () => {
   });
 
   // Finding a Map's oldest entry skips over all deleted entries, which took minutes for this many outcomes.
-  it("more than are remembered: bounded, oldest first, and no slower for those that were forgotten", () => {
+  it("the count limit evicts the oldest outcomes, without slowing down", () => {
     const table = new OutcomeTable();
     const outcome = Outcome.create();
     const count = REMEMBER_MAX + 120_000;

@@ -9,11 +9,11 @@ const time = fc.oneof(
 );
 
 describe("packed times", () => {
-  it("any times: the same again", () => {
+  it("any times survive packing and unpacking", () => {
     fc.assert(fc.property(fc.array(time), (times) => void expect(unpackTimes(packTimes(times))).toEqual(times)));
   });
 
-  it("seconds apart: nine bytes for the first, six at most for each other", () => {
+  it("times that are seconds apart take nine bytes for the first, and at most six for each other", () => {
     const start = 1.8e18;
     const times = [start, start - 3e9, start - 2e9, start + 60e9];
     expect(packTimes(times).length).toBeLessThanOrEqual(9 + 3 * 6);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { PortChanges } from "./port-changes.ts";
 
-test("port changes: any sums by place and port, are those of a map", () => {
+test("port changes sum up by place and port as in a plain map", () => {
   const change = fc.tuple(fc.nat(300), fc.nat(40), fc.integer({ min: -2, max: 2 }));
   fc.assert(
     fc.property(fc.array(change, { maxLength: 300 }), (changes) => {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { PortSet } from "./port-set.ts";
 
-test("port set: any history of ports taken and given back, is as if counted one by one", () => {
+test("a port set matches plain counters after any sequence of additions and removals", () => {
   const port = fc.oneof(fc.integer({ min: 0, max: 65_535 }), fc.constantFrom(0, 31, 32, 2047, 2048, 65_535));
   const steps = fc.array(fc.tuple(port, fc.boolean()), { maxLength: 60 });
   fc.assert(

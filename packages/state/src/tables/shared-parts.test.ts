@@ -46,7 +46,7 @@ function jobWith(put: (job: Job, it: object) => void, it: object): Job {
 }
 
 describe("SharedParts", () => {
-  test("two jobs that differ in their names only, all else is shared", () => {
+  test("two jobs that differ only in name share their other parts", () => {
     const shared = parts();
     const [a, b] = ["a", "b"].map((ID) => {
       const job = jobWith(KINDS.UpdateStrategy[1], UpdateStrategy.create({ MaxParallel: 2, Stagger: 3e10 }));
@@ -61,7 +61,7 @@ describe("SharedParts", () => {
     expect(b).toEqual({ ...a, ID: "b", Name: "b" });
   });
 
-  test("what is shared is changed in place, it is told", () => {
+  test("modifying a shared part throws", () => {
     const job = jobWith(KINDS.LogConfig[1], LogConfig.create({ MaxFiles: 1 }));
     parts().ofJob(job);
     expect(() => job.Constraints.push({ LTarget: "", RTarget: "", Operand: "" })).toThrow(TypeError);
@@ -73,7 +73,7 @@ describe("SharedParts", () => {
     const base = type.create();
     const fields = Object.keys(base);
 
-    test("two that are equal, one object", () => {
+    test("equal values share one object", () => {
       const shared = parts();
       const [a, b] = [jobWith(put, type.create()), jobWith(put, type.create())];
       shared.ofJob(a);
@@ -82,7 +82,7 @@ describe("SharedParts", () => {
       expect([...policies(b)].some((it) => policies(a).has(it))).toBe(true);
     });
 
-    test.each(fields)("they differ in %s, each keeps its own", (field) => {
+    test.each(fields)("values that differ in %s are not shared", (field) => {
       const shared = parts();
       const other = { ...base, [field]: another((base as Record<string, unknown>)[field]) };
       const [a, b] = [jobWith(put, type.create()), jobWith(put, other)];
@@ -92,7 +92,7 @@ describe("SharedParts", () => {
     });
   });
 
-  test("evaluations, what is empty is shared and the rest stays", () => {
+  test("evaluations share their empty fields, and keep the rest", () => {
     const shared = parts();
     const [a, b] = [Evaluation.create({ ID: "a" }), Evaluation.create({ ID: "b", QueuedAllocations: { web: 1 } })];
     shared.ofEvaluation(a);
@@ -101,7 +101,7 @@ describe("SharedParts", () => {
     expect(b).toEqual(Evaluation.create({ ID: "b", QueuedAllocations: { web: 1 } }));
   });
 
-  test("why nothing was placed, what is empty of it is shared and the rest stays", () => {
+  test("placement failure metrics share their empty fields, and keep the rest", () => {
     const shared = parts();
     const metrics = () =>
       AllocMetric.create({ NodePool: "default", DimensionExhausted: { cpu: 3 }, NodesEvaluated: 3 });
@@ -116,7 +116,7 @@ describe("SharedParts", () => {
     ["Job", (it: SharedParts, message: object) => it.ofJob(message as Job)],
     ["Evaluation", (it: SharedParts, message: object) => it.ofEvaluation(message as Evaluation)],
     ["Deployment", (it: SharedParts, message: object) => it.ofDeployment(message as Deployment)],
-  ] as const)("any %ss one after the other, each says what it said", (name, share) => {
+  ] as const)("sharing leaves the contents of any %ss unchanged", (name, share) => {
     fc.assert(
       fc.property(fc.array(jsonOf(name, 5), { minLength: 1, maxLength: 8 }), (given) => {
         const shared = parts();

@@ -17,7 +17,7 @@ const state = fc
 const states = fc.dictionary(fc.constantFrom("web", "log", "7"), state);
 
 describe("task forms", () => {
-  it("any report, packed and unpacked, is the report", () => {
+  it("any report survives packing and unpacking", () => {
     const forms = new TaskForms();
     fc.assert(
       fc.property(states, (reported) => {
@@ -26,7 +26,7 @@ describe("task forms", () => {
     );
   });
 
-  it("a few large reports displace a form", () => {
+  it("a few large reports evict a form from the cache", () => {
     const forms = new TaskForms();
     const pack = (Message: string) => forms.pack({ web: TaskState.fromPartial({ Events: [{ Message }] }) }).form;
     const first = pack("first");
@@ -45,7 +45,7 @@ describe("task forms", () => {
     expect(running(0).form).not.toBe(running(6).form);
   });
 
-  it("more forms than are kept in mind: all of them can still be read", () => {
+  it("reports stay readable when there are more forms than the cache holds", () => {
     const forms = new TaskForms();
     const packed = Array.from({ length: 3_000 }, (_, Restarts) =>
       forms.pack({ web: TaskState.create({ Restarts, StartedAt: Restarts }) }),
