@@ -2,7 +2,7 @@ import type { NodeAgent } from "@steppe/client";
 import { expect, test } from "vitest";
 import { agentControls, type ControlDeps } from "./agent-controls.ts";
 
-test("servers that are named while the node agent is still starting, are taken and told to it", () => {
+test("the server list can be set both before and after the node agent is created", () => {
   const told: (readonly string[])[] = [];
   const agent = {
     nodeId: "n",

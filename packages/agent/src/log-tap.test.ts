@@ -10,7 +10,7 @@ function world() {
   return { logged, tap, logger: tap.wrap(base) };
 }
 
-test("log tap: lines of the level asked for and above, with what the child logger adds, and errors by their chain", async () => {
+test("a reader gets the lines at or above its level, with child bindings and error causes", async () => {
   const { logged, tap, logger } = world();
   const reader = new AbortController();
   const lines = tap.read("info", reader.signal);
@@ -30,7 +30,7 @@ test("log tap: lines of the level asked for and above, with what the child logge
   expect((await end).done).toBe(true);
 });
 
-test("log tap: a reader that is slow, is told how many lines it missed, and memory stays bounded", async () => {
+test("a slow reader loses the oldest lines, and gets a count of them", async () => {
   const { tap, logger } = world();
   const lines = tap.read("debug", new AbortController().signal);
   const first = lines.next();
@@ -39,7 +39,7 @@ test("log tap: a reader that is slow, is told how many lines it missed, and memo
   expect((await lines.next()).value?.fields).toEqual({ n: 488 });
 });
 
-test("log tap: long lines are dropped by their size, and a field with a cycle does no harm", async () => {
+test("a reader's buffer is also limited in bytes, and a cyclic field does not throw", async () => {
   const { tap, logger } = world();
   const lines = tap.read("debug", new AbortController().signal);
   const first = lines.next();

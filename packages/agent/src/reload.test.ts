@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startAgent } from "./agent.ts";
 import { type AgentConfig, devConfig } from "./config/index.ts";
 
-test("agent told to reload, has the new headers, CORS and log level; what is wrong changes nothing", async () => {
+test("a reload applies new headers, CORS and log level, and a failed reload changes nothing", async () => {
   const { config } = devConfig({ ports: { http: 0, rpc: 0 }, logLevel: "error" });
   const base: AgentConfig = { ...config, client: { ...config.client, enabled: false } };
   const logger = { ...silentLogger, child: () => logger, level: "error" };

@@ -69,7 +69,7 @@ function ask({ http }: Agent, options: RequestOptions): Promise<number | string>
 }
 
 describe("agent with TLS", () => {
-  it("http true, answers over HTTPS with its certificate", async () => {
+  it("serves HTTPS with its certificate if tls.http is set", async () => {
     await writeFiles("server.eu.steppe");
     const agent = await start();
 
@@ -78,7 +78,7 @@ describe("agent with TLS", () => {
     await expect(fetch(`http://${agent.http}/v1/status/leader`)).rejects.toThrow();
   });
 
-  it("verify_https_client, asks for a certificate of its authority", async () => {
+  it("requires a client certificate from its CA if verify_https_client is set", async () => {
     await writeFiles("server.eu.steppe");
     const agent = await start({ verifyHttpsClient: true });
     const own = await authority.sign({ commonName: "cli", dnsNames: ["cli.eu.steppe"], ipAddresses: [], days: 1 });
@@ -87,7 +87,7 @@ describe("agent with TLS", () => {
     expect(await ask(agent, { ca: authority.cert })).toMatch(/CERTIFICATE_REQUIRED|ECONNRESET/);
   });
 
-  it("told to reload, uses the files that are there now; wrong ones are refused and the old stay", async () => {
+  it("uses new certificates after a reload, but keeps the old ones if the new are invalid", async () => {
     await writeFiles("server.eu.steppe");
     const agent = await start();
     const next = await createAuthority("next", 1);
@@ -111,14 +111,14 @@ describe("certificate files", () => {
     ["client.eu.steppe", false, "has client.eu.steppe; this agent needs server.eu.steppe"],
     ["client.us.steppe", true, "this agent needs client.eu.steppe (steppe tls cert create -client -region eu)"],
     ["example.com", true, "has no name of the form server.REGION.steppe"],
-  ])("named %s, for a client: %s, are refused with what is needed", async (name, client, message) => {
+  ])("for %s (client: %s) are refused with the required name", async (name, client, message) => {
     await writeFiles(name);
 
     await expect(openTls(config({}, client))).rejects.toThrow(message);
     await expect(openTls(config({ verifyServerHostname: false }, client))).resolves.toBeDefined();
   });
 
-  it("that are missing or do not belong together, are named", async () => {
+  it("that are missing or mismatched are named in the error", async () => {
     await expect(openTls(config())).rejects.toThrow(
       `tls.ca_file ${file("ca.pem")} cannot be read: there is no such file`,
     );

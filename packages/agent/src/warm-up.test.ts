@@ -11,7 +11,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-test("warm-up, registers jobs at a server of its own and leaves nothing on disk", async () => {
+test("the warm-up registers jobs on a throwaway server and leaves nothing on disk", async () => {
   vi.stubEnv("TMPDIR", folder);
   let nowMs = 0;
   const clock = { ...createClock(), monotonicMs: () => nowMs++ };

@@ -141,7 +141,7 @@ const FULL_JSON = JSON.stringify({
 });
 
 describe("agent configuration", () => {
-  test("a full Nomad file: every option arrives, with its unit, and defaults fill the rest", () => {
+  test("a full Nomad file is compiled with the right units, and defaults fill the rest", () => {
     const { config } = compile(FULL_HCL);
 
     expect(config).toMatchObject({
@@ -183,7 +183,7 @@ describe("agent configuration", () => {
     });
   });
 
-  test("its JSON twin: the same configuration and the same warnings", () => {
+  test("the same file in JSON gives the same configuration and warnings", () => {
     const hcl = compile(FULL_HCL);
     const json = compileSettings([parseSettings(FULL_JSON, "a.json")], {}, machine);
     const withoutPlace = (warnings: readonly string[]) => warnings.map((warning) => warning.replace(/ \(.*\)$/, ""));
@@ -192,7 +192,7 @@ describe("agent configuration", () => {
     expect(withoutPlace(json.warnings)).toEqual(withoutPlace(hcl.warnings));
   });
 
-  test("later files over earlier ones: scalars replaced, maps merged, join lists joined, other lists replaced", () => {
+  test("later files replace scalars and lists, merge maps, and extend join lists", () => {
     const { config } = compile([
       `${MINIMAL} region = "a"
        server { join = ["s1"], enabled_schedulers = ["service"] }
@@ -211,7 +211,7 @@ describe("agent configuration", () => {
     expect(config.nats).toMatchObject({ servers: ["n2:4222"], replicas: 3 });
   });
 
-  test("flags over files: they replace, join is added", () => {
+  test("flags override files, but -join extends the join list", () => {
     const { config } = compile(`${MINIMAL} region = "a"\nports { http = 1000 }\nserver { join = ["s1"] }`, {
       region: "b",
       name: "n",
@@ -233,14 +233,14 @@ describe("agent configuration", () => {
     expect(config.server.join).toEqual(["s1:4647", "s2:9"]);
   });
 
-  test("listening everywhere: advertises the first private IPv4, and loopback where there is none", () => {
+  test("a wildcard bind advertises the first private IPv4 address, or else loopback", () => {
     const alone = { ...machine, interfaces: machine.interfaces.slice(0, 1) };
 
     expect(compile(MINIMAL).config.advertise.rpc).toEqual({ host: "10.1.2.3", port: 4647 });
     expect(compileSettings([parseSettings(MINIMAL, "a.hcl")], {}, alone).config.advertise.rpc.host).toBe("127.0.0.1");
   });
 
-  test("-dev: server and client on loopback, nothing kept, raw_exec allowed, no warnings", () => {
+  test("-dev runs server and client on loopback, with raw_exec, no data directory and no warnings", () => {
     const { config, warnings } = devConfig({ ports: { http: 0, rpc: 0 } }, machine);
 
     expect(config).toMatchObject({
@@ -265,11 +265,11 @@ describe("agent configuration", () => {
     ['bind_addr = "0.0.0.0"', true, ""],
     ['client { network_interface = "eth0" }', true, "eth0"],
     [`${MINIMAL}\nbind_addr = "127.0.0.1"`, false, ""],
-  ])("the interface of tasks: %j, with -dev %s, is %j", (text, dev, expected) => {
+  ])("with %j and -dev %s, the network interface of tasks is %j", (text, dev, expected) => {
     expect(compile(text, { dev }).config.client.networkInterface).toBe(expected);
   });
 
-  test("-dev with a file that turns parts off: runs them, as Nomad does", () => {
+  test("-dev runs server and client even if a file disables them, as in Nomad", () => {
     const { config } = compile("server { enabled = false }\nclient { enabled = false }", { dev: true });
     expect([config.server.enabled, config.client.enabled]).toEqual([true, true]);
   });
@@ -281,17 +281,17 @@ describe("agent configuration", () => {
     ['"False"', false],
     ['"0"', false],
     ['""', false],
-  ])("a bool written as %s: is %s", (written, expected) => {
+  ])("a bool written as %s is %s", (written, expected) => {
     expect(compile(`${MINIMAL}log_json = ${written}`).config.logJson).toBe(expected);
   });
 
-  test("a worker process: needs only NATS", () => {
+  test("a worker process needs only NATS", () => {
     const { config } = compile([], { worker: true, natsServers: ["n1:4222"] });
 
     expect(config).toMatchObject({ worker: { enabled: true }, server: { enabled: false }, client: { enabled: false } });
   });
 
-  test("a server that expects peers: joins NATS at gossip ports, and gRPC where its port is known", () => {
+  test("a server that expects peers joins NATS at gossip ports, and gRPC where the port is known", () => {
     const server = `server {
       bootstrap_expect = 3
       join             = ["far:5647"]
@@ -316,7 +316,7 @@ describe("agent configuration", () => {
     expect(() => compile(`${MINIMAL}${server}\nports { serf = 4647 }`)).toThrow("ports.serf must differ");
   });
 
-  test("autopilot and leaving: as in Nomad, with its defaults", () => {
+  test("autopilot and leave options have Nomad's names and defaults", () => {
     const { config, warnings } = compile(`${MINIMAL}leave_on_terminate = true
       autopilot {
         cleanup_dead_servers      = false
@@ -336,13 +336,13 @@ describe("agent configuration", () => {
     ["", true],
     ["http = true", true],
     ["rpc = true", false],
-  ])("access control with tls { %s }: warns %s", (option, warns) => {
+  ])("whether ACLs with tls { %s } cause a warning: %s", (option, warns) => {
     const files = 'ca_file = "/ca.pem"\ncert_file = "/cert.pem"\nkey_file = "/key.pem"';
     const { warnings } = compile(`${MINIMAL}acl { enabled = true }\ntls {\n${option}\n${files}\n}`);
     expect(warnings).toEqual(warns ? [expect.stringContaining("acl.enabled is set without tls.rpc")] : []);
   });
 
-  test("what has no effect: each is told with file and line", () => {
+  test("each option without an effect causes a warning", () => {
     const { warnings } = compile(
       `${MINIMAL}telemetry {\n  statsd_address = "x"\n  statsd_adress = "x"\n}\nacl { enabled = false }
 tls { http = false }
@@ -363,7 +363,7 @@ ports { serf = 1 }`,
     ]);
   });
 
-  test("Consul and Vault: by Nomad's names, and none unless a block says so", () => {
+  test("Consul and Vault use Nomad's option names, and are off unless configured", () => {
     const { config, warnings } = compile(`${MINIMAL}consul {
   address = "10.0.0.1:8501"
   ssl     = true
@@ -387,7 +387,7 @@ vault {
     expect(errorOf(`${MINIMAL}consul { address = "unix:///c.sock" }`)).toContain("consul.address must be host:port");
   });
 
-  test("headers, origins and limits of HTTP: compiled", () => {
+  test("HTTP headers, CORS, host names and limits are compiled", () => {
     const { config, warnings } = compile(`${MINIMAL}http_api_response_headers {
   X-Frame-Options = "DENY"
 }
@@ -420,17 +420,17 @@ enable_debug = true`);
     ['cors {\n allowed_origins = ["*"]\n allow_credentials = true\n}', "list the origins in cors.allowed_origins"],
     ['http_api_response_headers { "a b" = "c" }', "is not a valid HTTP header"],
     ["limits { http_max_conns_per_client = -1 }", "must be at least 0, not -1"],
-  ])("%s: is refused", (text, expected) => {
+  ])("%s is refused", (text, expected) => {
     expect(() => compile(`${MINIMAL}${text}`)).toThrow(expected);
   });
 
-  test("access control: off unless asked for, its own region the one that decides", () => {
+  test("ACLs are off by default, and the authoritative region defaults to the agent's own", () => {
     expect(compile(MINIMAL).config.acl).toMatchObject({ enabled: false, authoritativeRegion: "global" });
     const text = 'acl { enabled = true }\nserver { authoritative_region = "eu" }';
     expect(compile(`${MINIMAL}${text}`).config.acl).toMatchObject({ enabled: true, authoritativeRegion: "eu" });
   });
 
-  test("federation: copies of regions with a small state, unless regions are named", () => {
+  test("federation options have defaults, and too little memory is refused", () => {
     expect(compile(MINIMAL).config.federation).toEqual({ follow: undefined, memoryBytes: 2 ** 30, relay: false });
     const text = 'federation {\n follow = ["eu", "*"]\n memory = "2GiB"\n relay = true\n}';
     expect(compile(`${MINIMAL}${text}`).config.federation).toEqual({
@@ -441,7 +441,7 @@ enable_debug = true`);
     expect(() => compile(`${MINIMAL}federation { memory = "1MB" }`)).toThrow("federation.memory");
   });
 
-  test("a tls block: files, and names that are checked unless said otherwise", () => {
+  test("a tls block is compiled, and verifies server names by default", () => {
     const files = 'ca_file = "/ca.pem"\ncert_file = "/cert.pem"\nkey_file = "/key.pem"\n';
     const { config, warnings } = compile(
       `${MINIMAL}tls {\n http = true\n rpc = true\n ${files} tls_min_version = "tls13"\n rpc_upgrade_mode = true\n}`,
@@ -517,7 +517,7 @@ enable_debug = true`);
     ],
     ["worker { enabled = true }", "a.hcl:3:20: worker.enabled cannot be combined with server.enabled"],
     ['data_dir_ = "x" }', "a.hcl:3:17: expected an option or a block"],
-  ])("%s: refused at its place", (line, message) => {
+  ])("%s is refused with its position in the file", (line, message) => {
     expect(errorOf(MINIMAL + line)).toContain(message);
   });
 
@@ -528,7 +528,7 @@ enable_debug = true`);
     ['data_dir = "/d"\nclient { enabled = true }', {}, "client.servers must list at least one server"],
     [MINIMAL, { bind: "a b" }, 'flag -bind: bind_addr must be one address, not "a b"'],
     ["", { worker: true }, "flag -worker: worker.enabled needs a nats block"],
-  ] as const)("%j with flags %j: refused in words", (text, overrides, message) => {
+  ] as const)("%j with flags %j is refused with an explanation", (text, overrides, message) => {
     expect(errorOf(text, overrides)).toContain(message);
   });
 
@@ -545,7 +545,7 @@ enable_debug = true`);
     });
     afterAll(() => rm(folder, { recursive: true }));
 
-    test("a folder and a file: *.hcl and *.json by name, then the file", async () => {
+    test("a directory's *.hcl and *.json files are read in name order, before the next path", async () => {
       const { config, files } = await loadConfig([join(folder, "d"), join(folder, "last.conf")], {}, machine);
 
       expect(files.map((file) => file.slice(folder.length + 1))).toEqual(["d/10.hcl", "d/20.json", "last.conf"]);
@@ -557,7 +557,7 @@ enable_debug = true`);
       ["agent", '\ufeff{"Datacenter": "dc1"}'],
       ["agent.JSON", '\n { "DATACENTER": "dc1" }'],
       ["agent.json", 'datacenter = "dc1"'],
-    ])("%s with %j: is read by what is in it", async (name, text) => {
+    ])("the format of %s with %j is detected from its content", async (name, text) => {
       await writeFile(join(folder, name), text);
       const { config, warnings } = await loadConfig([join(folder, name)], { dev: true }, machine);
       expect([config.datacenter, warnings]).toEqual(["dc1", []]);
@@ -570,18 +570,14 @@ enable_debug = true`);
         "the text is not in UTF-8 (line 2); save it as UTF-8",
       ],
       ["UTF-16", Buffer.from('\ufeffdatacenter = "dc1"', "utf16le"), "the text is in UTF-16; save it as UTF-8"],
-      [
-        "UTF-16 without a mark",
-        Buffer.from('datacenter = "dc1"', "utf16le"),
-        "the text is in UTF-16; save it as UTF-8",
-      ],
-    ])("%s: refused by its name", async (_, bytes, message) => {
+      ["UTF-16 without a BOM", Buffer.from('datacenter = "dc1"', "utf16le"), "the text is in UTF-16; save it as UTF-8"],
+    ])("a file in %s is refused with an encoding error", async (_, bytes, message) => {
       const path = join(folder, "encoded.hcl");
       await writeFile(path, bytes);
       await expect(loadConfig([path], { dev: true }, machine)).rejects.toThrow(`configuration ${path}: ${message}`);
     });
 
-    test("a path that is not there: refused with its name", async () => {
+    test("a missing path is named in the error", async () => {
       await expect(loadConfig([join(folder, "none")])).rejects.toThrow(
         /configuration .*none cannot be read: there is no such file or directory; check the path/,
       );

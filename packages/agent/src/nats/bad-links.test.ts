@@ -18,19 +18,19 @@ function candidatesAfter(all: readonly Reached[]): string | undefined {
 
 test.each<[string, Reached, string | undefined]>([
   ["all links work", { a: "", b: "abc", c: "abc" }, undefined],
-  ["its link to c is bad", { a: "", b: "abc" }, "b"],
+  ["a's link to c is bad", { a: "", b: "abc" }, "b"],
   ["the link between the others is bad", { a: "", b: "ab", c: "ac" }, undefined],
-  ["c is lost to all", { a: "", b: "ab" }, undefined],
-  ["it is cut off itself", { a: "" }, undefined],
+  ["no node reaches c", { a: "", b: "ab" }, undefined],
+  ["a itself is cut off", { a: "" }, undefined],
   ["of five, only d reaches all", { a: "", b: "abde", c: "acde", d: "abcde" }, "d"],
   ["b reaches more nodes, but not c", { a: "", b: "abde", c: "ac" }, undefined],
-])("%s", (_, reached, candidates) => {
+])("node a transfers leadership only to a better connected node: %s", (_, reached, candidates) => {
   expect(candidatesAfter(Array(10).fill(reached))).toBe(candidates);
 });
 
 const BAD_LINK: Reached = { a: "", b: "abc" };
 
-test("c stalls again and again, and b notices it a few rounds later: leadership stays", () => {
+test("leadership stays if c stalls repeatedly and b notices it a few rounds late", () => {
   const stall: Reached[] = [...Array(3).fill(BAD_LINK), ...Array(3).fill({ a: "", b: "ab" })];
   expect(candidatesAfter([...stall, ...stall, ...stall])).toBeUndefined();
 });

@@ -127,8 +127,8 @@ test.each<[string, Step[], Partial<LeaseAnswer>]>([
 
 test.each<[string, Partial<LeaseAnswer>, string[] | undefined]>([
   ["a grant is held from the time of the request", { isGranted: true, reached: [..."ab"] }, [..."ab"]],
-  ["a grant of an earlier release vouches for no link", { isGranted: true }, []],
-  ["a refusal is no lease", { isGranted: false, reached: [..."ab"] }, undefined],
+  ["a grant from an earlier release lists no reached nodes", { isGranted: true }, []],
+  ["a refusal gives no lease", { isGranted: false, reached: [..."ab"] }, undefined],
 ])("%s", (_, answer, reached) => {
   const held = reached === undefined ? [] : [{ kind: "hold lease", node: "b", askedMs: 40, reached }];
   expect(actionsAfter([...ALL_ASK, 100, answers("b", { askedMs: 40, ...answer })])).toEqual(held);
@@ -154,7 +154,7 @@ test("a round pings the other nodes", () => {
   ]);
 });
 
-test("one bad link: the leadership moves in the fifth round after the last answer over that link has aged", () => {
+test("leadership moves five rounds after the last response over a bad link has expired", () => {
   const reachesAll = (node: string) => answers(node, { reached: [..."abc"] });
   const transfersAfter = (rounds: number) =>
     actionsAfter([

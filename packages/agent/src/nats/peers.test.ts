@@ -36,7 +36,7 @@ test("only a join address with a server of this region becomes a route, with the
   expect(peers.certificates).toEqual(["second"]);
 });
 
-test("a server that was only heard is remembered over a restart, until the region is complete without it", async () => {
+test("an announced server's route survives a restart, until the region is complete without it", async () => {
   const { there, open } = world();
   const before = await open();
   for (const address of [B, C, D]) there.set(address, peer());
@@ -53,13 +53,13 @@ test("a server that was only heard is remembered over a restart, until the regio
   expect([peers.addresses, peers.isComplete]).toEqual([[B, D], true]);
 });
 
-test.each(["{", '{"format":2,"routes":{}}'])("the file %s is refused with what to do", async (text) => {
+test.each(["{", '{"format":2,"routes":{}}'])("the peers file %s is refused with a remedy", async (text) => {
   const { path, open } = world();
   writeFileSync(path, text);
   await expect(open()).rejects.toThrow("Delete the file; this server will then find the others through retry_join");
 });
 
-test("a server that only another one is connected to is unrouted until it is both heard and stored", async () => {
+test("an indirectly known server is unrouted until it has announced itself and its route is stored", async () => {
   const { there, open } = world();
   const peers = await open();
   there.set(C, peer());

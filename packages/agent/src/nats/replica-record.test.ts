@@ -24,7 +24,7 @@ function setUp() {
   return { folder, add, reopen, record: new ReplicaRecord(folder, "eu") };
 }
 
-test("a node that was never healthy vouches for nothing, and neither does one with an unreadable record", async () => {
+test("a node has no record if it was never healthy, or if the file is unreadable", async () => {
   const { folder, record, reopen } = setUp();
   await record.note(NODE, 0, false);
   await record.measure(folder, 0);
@@ -47,7 +47,7 @@ test("the record follows the members, and outlasts the store and the cluster", a
   expect(await reopen()).toEqual({ ...LOG, members, generation: 0, clusterSize: 4, end: 0 });
 });
 
-test("an end does not move back until the node is healthy", async () => {
+test("the recorded end never decreases, and is cleared when the node is healthy", async () => {
   const { folder, add, record } = setUp();
   await record.note(NODE, 0, true);
   rmSync(join(folder, "SYSTEM"), { recursive: true });
@@ -60,7 +60,7 @@ test("an end does not move back until the node is healthy", async () => {
   expect(record.known?.end).toBeUndefined();
 });
 
-test("a later log in the store voids the record", async () => {
+test("a newer log in the store makes the replica's end unknown", async () => {
   const { folder, add, record } = setUp();
   await record.note(NODE, 0, true);
   add("STEPPE/streams/STEPPE_eu@1");

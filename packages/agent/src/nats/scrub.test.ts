@@ -17,7 +17,7 @@ function recordedStore() {
   return { store, path, block: readFileSync(path) };
 }
 
-test("a store is whole as recorded, and with a write that was interrupted", async () => {
+test("an intact store and a torn final write are not reported as damage", async () => {
   const { store, path, block } = recordedStore();
   for (const bytes of [block, block.subarray(0, -5), Buffer.concat([block, Buffer.alloc(4096)])]) {
     writeFileSync(path, bytes);
@@ -36,7 +36,7 @@ test("a flipped bit is found in any byte of a record that NATS protects", async 
   }
 });
 
-test("a stream that NATS was deleting is no damage", async () => {
+test("a stream that NATS was deleting is not reported as damage", async () => {
   const { store, path } = recordedStore();
   const stream = dirname(dirname(path));
   renameSync(stream, join(dirname(stream), `.${basename(stream)}`));

@@ -31,20 +31,20 @@ const journalTo = (sequence: number, epoch = 2) => ({
   mark: undefined,
 });
 
-test("a journal that reaches the ends of a majority needs only the journals that are present", () => {
+test("a rebuild needs only the present journals if one reaches the ends of a majority of replicas", () => {
   const present = nodes(holder(7), holder(9));
   expect(hasWitnesses(present, 3)).toBe(true);
   expect(journalsNeeded(present, 3, journalTo(9))).toBe(2);
   expect(journalsNeeded(nodes(holder(7), holder(9), { ...NEW, hasJournal: true }), 3, journalTo(9))).toBe(3);
 });
 
-test("a journal that ends earlier, or is of another log, needs those of all members of the old cluster", () => {
+test("a rebuild needs all members' journals if the best one is too short or from another log", () => {
   for (const best of [journalTo(8), journalTo(9, 1), journalTo(9, 3)]) {
     expect(journalsNeeded(nodes(holder(7), holder(9)), 3, best)).toBe(4);
   }
 });
 
-test("a node that has not been reset may still confirm writes", () => {
+test("a node that has not been reset is not a witness, because it may still confirm writes", () => {
   const running = holder(9, {}, { generation: 0 });
   expect(journalsNeeded(nodes(holder(9), running), 3, journalTo(9))).toBe(4);
   expect(journalsNeeded(nodes(running, running), 3, journalTo(9))).toBeUndefined();

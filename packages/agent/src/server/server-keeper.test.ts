@@ -27,7 +27,7 @@ async function fail(it: ServerKeeper, starts: readonly StartDeps[], error: Error
   await eventually(() => expect(starts.length > count && it.server !== undefined).toBe(true));
 }
 
-test("the log was lost, starts again knowing why", async () => {
+test("a server whose log is lost restarts, and is given the error", async () => {
   const { it, starts, fatal } = keeper();
   await it.start();
   const position = { identity: { epoch: 0, id: "", base: 0 }, last: 9, mark: undefined };
@@ -46,7 +46,7 @@ test("a restart during the shutdown does not close the server twice", async () =
   expect(starts.length).toBe(1);
 });
 
-test("its state differs from the leader's, starts again three times, then ends", async () => {
+test("a server whose state diverges restarts three times, and the fourth mismatch is fatal", async () => {
   const { it, starts, fatal } = keeper();
   await it.start();
   for (let n = 0; n < 3; n++) await fail(it, starts, new DigestMismatchError("differs"));
