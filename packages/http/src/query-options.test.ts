@@ -13,7 +13,7 @@ async function list(query: string, headers: Record<string, string> = {}) {
 }
 
 describe("query options", () => {
-  it("nothing given: own region, default namespace, consistent with the leader, not blocking", async () => {
+  it("default to a non-blocking read of the agent's region and the default namespace", async () => {
     const { region, query } = await list("");
     expect(region).toBe("");
     expect(query).toEqual({
@@ -34,7 +34,7 @@ describe("query options", () => {
     });
   });
 
-  it("everything given: passed on", async () => {
+  it("are all passed to the service", async () => {
     const { region, query } = await list(
       "region=eu&namespace=*&prefix=a%2F&index=12&wait=1m30s&stale&per_page=5&next_token=t&filter=x&reverse=true&unknown=1",
     );
@@ -68,7 +68,7 @@ describe("query options", () => {
     ["region=us", { Region: "" }],
     ["region=global", { Region: "" }],
   ];
-  it.each(accepted)("%s", async (text, expected) => {
+  it.each(accepted)("%s is parsed", async (text, expected) => {
     expect((await list(text)).query).toMatchObject(expected);
   });
 
@@ -83,7 +83,7 @@ describe("query options", () => {
     ["per_page=many", "Expect a number for `per_page` query string parameter"],
     ["per_page=3000000000", "Expect a number for `per_page` query string parameter"],
   ];
-  it.each(refused)("%s: 400", async (text, message) => {
+  it.each(refused)("%s returns 400", async (text, message) => {
     const { reply, query } = await list(text);
     expect(reply.statusCode).toBe(400);
     expect(reply.body).toBe(message);
@@ -91,7 +91,7 @@ describe("query options", () => {
     expect(query).toBeUndefined();
   });
 
-  it("unknown region: 500 No path to region", async () => {
+  it("an unknown region returns 500 No path to region", async () => {
     const { reply } = await list("region=nowhere");
     expect([reply.statusCode, reply.body]).toEqual([500, "No path to region"]);
   });
@@ -103,7 +103,7 @@ describe("query options", () => {
     [{ authorization: "Basic secret" }, ""],
     [{ "x-nomad-token": "first", authorization: "Bearer second" }, "first"],
   ];
-  it.each(tokens)("token of %o", async (headers, token) => {
+  it.each(tokens)("the token is read from the headers %o", async (headers, token) => {
     expect((await list("", headers)).query?.AuthToken).toBe(token);
   });
 });

@@ -17,12 +17,12 @@ describe("OPTIONS", () => {
     ["/v1/regions", "GET, HEAD, OPTIONS"],
     ["/v1/jobs", "GET, PUT, POST, HEAD, OPTIONS"],
     ["/v1/job/a/evaluate", "PUT, POST, OPTIONS"],
-  ])("%s: 204 with what may be asked", async (url, allow) => {
+  ])("%s returns 204 with the allowed methods", async (url, allow) => {
     const reply = await createWorld().app.inject({ method: "OPTIONS", url });
     expect([reply.statusCode, reply.headers.allow, reply.body]).toEqual([204, allow, ""]);
   });
 
-  test("an unknown path: 404", async () => {
+  test("an unknown path returns 404", async () => {
     expect((await createWorld().app.inject({ method: "OPTIONS", url: "/v1/nothing" })).statusCode).toBe(404);
   });
 });
@@ -31,11 +31,11 @@ describe("CORS", () => {
   const headersOf = async (cors: typeof CORS | undefined, origin: string, method: "GET" | "OPTIONS" = "GET") =>
     (await createWorld({ cors }).app.inject({ method, url: "/v1/regions", headers: { origin } })).headers;
 
-  test("not configured, no page may read anything", async () => {
+  test("no origin is allowed by default", async () => {
     expect(await headersOf(undefined, "https://ui.example")).not.toHaveProperty("access-control-allow-origin");
   });
 
-  test("an allowed origin, may read the reply and the headers of the API", async () => {
+  test("an allowed origin may read the response and the API's headers", async () => {
     expect(await headersOf(CORS, "https://ui.example")).toMatchObject({
       "access-control-allow-origin": "https://ui.example",
       "access-control-allow-credentials": "true",
@@ -43,7 +43,7 @@ describe("CORS", () => {
     });
   });
 
-  test("an allowed origin asks first, is told methods and headers", async () => {
+  test("a preflight from an allowed origin returns the allowed methods and headers", async () => {
     expect(await headersOf(CORS, "https://ui.example", "OPTIONS")).toMatchObject({
       "access-control-allow-methods": "GET, HEAD, PUT, POST, DELETE",
       "access-control-allow-headers": expect.stringMatching(/X-Nomad-Token.*X-Mine/),
@@ -51,19 +51,19 @@ describe("CORS", () => {
     });
   });
 
-  test("another origin, is told nothing, and caches keep the answers apart", async () => {
+  test("any other origin is not allowed, and the response has Vary: Origin", async () => {
     const headers = await headersOf(CORS, "https://evil.example");
     expect(headers).not.toHaveProperty("access-control-allow-origin");
     expect(headers.vary).toContain("Origin");
   });
 
-  test("all origins allowed, the answer names none", async () => {
+  test("the response has a wildcard if all origins are allowed", async () => {
     const open = { ...CORS, allowedOrigins: ["*"], allowCredentials: false };
     expect(await headersOf(open, "https://any.example")).toMatchObject({ "access-control-allow-origin": "*" });
   });
 });
 
-test("configured response headers, go with every reply, failures and preflights too", async () => {
+test("configured headers are added to every response, including errors and preflights", async () => {
   const { app } = createWorld({ responseHeaders: { "X-Frame-Options": "DENY" } });
   for (const [method, url] of [
     ["GET", "/v1/regions"],
@@ -75,12 +75,12 @@ test("configured response headers, go with every reply, failures and preflights 
   }
 });
 
-test("the root, leads to the page", async () => {
+test("the root redirects to the web UI", async () => {
   const reply = await createWorld().app.inject("/");
   expect([reply.statusCode, reply.headers.location]).toEqual([307, "/ui/"]);
 });
 
-test("connections per client, one above the limit is told so and served nothing; a closed one makes room", async () => {
+test("a connection above the per-client limit gets 429, and closing another makes room", async () => {
   const { app } = createWorld({ connsPerClientMax: 2 });
   await app.listen({ host: "127.0.0.1", port: 0 });
   onTestFinished(() => app.close());

@@ -62,7 +62,7 @@ function blockedGet() {
 }
 
 describe("a connection", () => {
-  it("dots and double slashes in the path: part of the job's ID", async () => {
+  it("dots and double slashes in the path are part of the job ID", async () => {
     const answers = { jobs: { get: async () => JobGetResponse.create({ Job: Job.create({ ID: "x" }), Meta: META }) } };
     const { port, calls } = await serve({ answers });
     for (const path of ["../x", "a/./b", "//x//"]) {
@@ -71,7 +71,7 @@ describe("a connection", () => {
     expect(calls.map((call) => (call.request as JobGetRequest).JobID)).toEqual(["../x", "a/./b", "//x//"]);
   });
 
-  it("a write without a body, none announced: answered as one with an empty body", async () => {
+  it("a write without Content-Length is treated as having an empty body", async () => {
     const { port } = await serve({});
     for (const headers of [[], ["Content-Length: 0"]]) {
       const { reply } = await talk(port, request("PUT /v1/jobs", ...headers, "Connection: close"));
@@ -80,7 +80,7 @@ describe("a connection", () => {
   });
 
   it.each(["utf8", "latin1"] as const)(
-    "a path with letters that are not percent-encoded, in %s: 400",
+    "a path with unescaped non-ASCII characters in %s returns 400",
     async (encoding) => {
       const { port, calls } = await serve({});
       const { reply } = await talk(port, Buffer.from(request("GET /v1/job/café"), encoding));
@@ -89,7 +89,7 @@ describe("a connection", () => {
     },
   );
 
-  it("a URL of 64 KiB, and an offer of HTTP/2 with it: an ordinary answer", async () => {
+  it("a request with a 64 KiB URL and an HTTP/2 upgrade offer is served normally", async () => {
     const answers = { jobs: { get: async () => JobGetResponse.create({ Job: Job.create({ ID: "x" }), Meta: META }) } };
     const { port, calls } = await serve({ answers });
     const id = "x".repeat(65_000);
@@ -101,7 +101,7 @@ describe("a connection", () => {
     expect(calls[0]?.request).toMatchObject({ JobID: id });
   });
 
-  it("client goes away while its query blocks: the call is aborted and no error is logged", async () => {
+  it("a disconnect aborts the client's blocking query, and logs no error", async () => {
     const { get, arrived } = blockedGet();
     const { port, logged } = await serve({ answers: { jobs: { get } } });
     const { socket } = await talk(port, request("GET /v1/job/web?index=5"));
@@ -112,7 +112,7 @@ describe("a connection", () => {
     expect(logged.map(({ message }) => message)).not.toContain("request failed unexpectedly");
   });
 
-  it("app closes: a blocked query is answered 503 at once, a write under way finishes", async () => {
+  it("on close, a blocking query returns 503 at once, and a write in flight finishes", async () => {
     const { get, arrived } = blockedGet();
     const written = Promise.withResolvers<JobRegisterResponse>();
     const asked = Promise.withResolvers<void>();
@@ -135,7 +135,7 @@ describe("a connection", () => {
     await closed;
   });
 
-  it("app closes: a packed stream ends, and its connection with it, though the client would keep that", async () => {
+  it("on close, a compressed stream ends, and its keep-alive connection is closed", async () => {
     async function* stream(_request: object, { signal }: Call) {
       yield EventBatch.create();
       await once(signal, "abort");
@@ -147,7 +147,7 @@ describe("a connection", () => {
     expect(await reply).toMatch(/^HTTP\/1.1 200 /);
   });
 
-  it("a body that does not say its length and is too long: 413", async () => {
+  it("an oversized chunked body returns 413", async () => {
     const { port, calls } = await serve({ bodyLimit: 100 });
     const chunk = `c8\r\n${"x".repeat(200)}\r\n0\r\n\r\n`;
     const { reply } = await talk(port, request("PUT /v1/jobs", "Transfer-Encoding: chunked") + chunk);
@@ -155,7 +155,7 @@ describe("a connection", () => {
     expect(calls).toEqual([]);
   });
 
-  it("a body that is too long, from a client that sends all of it first: gets its 413", async () => {
+  it("a client that sends all of an oversized body before reading still gets its 413", async () => {
     const { port } = await serve({ bodyLimit: 1000 });
     const { socket, reply } = await talk(port, request("PUT /v1/jobs", "Content-Length: 20000000"));
     for (let sent = 0; sent < 20; sent++) {
@@ -164,7 +164,7 @@ describe("a connection", () => {
     expect(await reply).toMatch(/^HTTP\/1.1 413 [\s\S]*request body is larger than 1000 bytes$/);
   });
 
-  it.each(["web", "Zürich €"])("page token with letters of any script beside %s: its UTF-8 bytes", async (name) => {
+  it.each(["web", "Zürich €"])("a non-ASCII page token is sent as UTF-8 with a body containing %s", async (name) => {
     const Meta = { ...META, NextToken: "default.straße-€" };
     const { port } = await serve({
       answers: { jobs: { get: async () => ({ Job: Job.create({ Name: name }), Meta }) } },
@@ -174,17 +174,14 @@ describe("a connection", () => {
     expect(await reply).toContain(`"Name":"${name}"`);
   });
 
-  it.each(["GET", "HEAD"])(
-    "page token with letters of any script, %s of a long list: its UTF-8 bytes",
-    async (method) => {
-      const Meta = { ...META, NextToken: "default.straße-€" };
-      const { port } = await serve({ answers: { jobs: { list: async () => ({ Jobs: JOBS, Meta }) } } });
-      const { reply } = await talk(port, request(`${method} /v1/jobs`, "Connection: close"));
-      expect(await reply).toContain("X-Nomad-NextToken: default.straße-€\r\n");
-    },
-  );
+  it.each(["GET", "HEAD"])("a non-ASCII page token is sent as UTF-8 for a %s of a long list", async (method) => {
+    const Meta = { ...META, NextToken: "default.straße-€" };
+    const { port } = await serve({ answers: { jobs: { list: async () => ({ Jobs: JOBS, Meta }) } } });
+    const { reply } = await talk(port, request(`${method} /v1/jobs`, "Connection: close"));
+    expect(await reply).toContain("X-Nomad-NextToken: default.straße-€\r\n");
+  });
 
-  it("a stream whose first piece is empty: its head is sent at once", async () => {
+  it("a stream whose first chunk is empty sends its headers at once", async () => {
     async function* open(_request: object, { signal }: Call) {
       yield { Data: new Uint8Array(0) };
       await once(signal, "abort");
@@ -194,7 +191,7 @@ describe("a connection", () => {
     expect((await once(socket, "data"))[0]).toMatch(/^HTTP\/1.1 200 [\s\S]*chunked\r\n\r\n$/);
   });
 
-  it("page token that no header can hold: encoded, and taken so", async () => {
+  it("a page token with a line break is percent-encoded, and accepted in that form", async () => {
     const NextToken = "a\r\nX-Evil: 1";
     const answers = { jobs: { list: async () => JobListResponse.create({ Meta: { ...META, NextToken } }) } };
     const { port, calls } = await serve({ answers });
@@ -206,13 +203,13 @@ describe("a connection", () => {
     expect(calls[1]?.request).toMatchObject({ Query: { NextToken } });
   });
 
-  it("bytes that are no HTTP: 400 in plain text", async () => {
+  it("bytes that are not HTTP get a plain-text 400", async () => {
     const { port } = await serve({});
     const { reply } = await talk(port, "what is this\r\n\r\n");
     expect(await reply).toMatch(/^HTTP\/1.1 400 Bad Request\r\nContent-Type: text\/plain/);
   });
 
-  it("one connection, many requests: kept alive", async () => {
+  it("is kept alive across requests", async () => {
     const { port } = await serve({});
     const { reply } = await talk(port, request("GET /a") + request("GET /b") + request("GET /c", "Connection: close"));
     expect((await reply).match(/404 Not Found/g)).toHaveLength(3);
@@ -240,17 +237,17 @@ async function createTls() {
 describe("a request", () => {
   it.each([
     ["a job", "GET /v1/job/web", "", []],
-    ["a job, packed", "GET /v1/job/web", "", ["Accept-Encoding: gzip"]],
+    ["a compressed job", "GET /v1/job/web", "", ["Accept-Encoding: gzip"]],
     ["only the headers", "HEAD /v1/job/web", "", []],
-    ["a list in pieces", "GET /v1/jobs?prefix=", "", []],
-    ["a list in pieces, packed", "GET /v1/jobs", "", ["Accept-Encoding: gzip"]],
+    ["a streamed list", "GET /v1/jobs?prefix=", "", []],
+    ["a compressed streamed list", "GET /v1/jobs", "", ["Accept-Encoding: gzip"]],
     ["no such path", "GET /v1/nothing", "", []],
     ["a method that is not served", "DELETE /v1/jobs", "", []],
     ["a bad parameter", "GET /v1/jobs?index=x", "", []],
     ["a write", "PUT /v1/job/web/evaluate", '{"JobID":"web"}', []],
-    ["a write that says nothing", "PUT /v1/jobs", "{", []],
+    ["a write with invalid JSON", "PUT /v1/jobs", "{", []],
     ["a body that is too long", "PUT /v1/jobs", "x".repeat(2000), []],
-  ])("%s: the same answer under TLS", async (_what, line, body, headers) => {
+  ])("gets the same response with and without TLS: %s", async (_what, line, body, headers) => {
     const length = body === "" ? [] : [`Content-Length: ${body.length}`];
     const sent = request(line, ...length, ...headers, "Connection: close") + body;
     const answers: string[] = [];
@@ -263,7 +260,7 @@ describe("a request", () => {
     expect(answers[0]).toMatch(/^HTTP/);
   });
 
-  it("one that comes while another is under way: both answered, in order", async () => {
+  it("that is pipelined behind another is answered in order", async () => {
     const written = Promise.withResolvers<JobRegisterResponse>();
     const asked = Promise.withResolvers<void>();
     const evaluate = () => {
@@ -279,7 +276,7 @@ describe("a request", () => {
     expect((await reply).match(/HTTP\/1.1 \d+/g)).toEqual(["HTTP/1.1 200", "HTTP/1.1 404", "HTTP/1.1 404"]);
   });
 
-  it("headers that are new each time: each answered", async () => {
+  it("is answered even if its headers differ from earlier ones on the connection", async () => {
     const { port } = await serve({});
     const { socket, reply } = await talk(port, "");
     for (let n = 0; n < 10; n++) {
@@ -290,14 +287,14 @@ describe("a request", () => {
     expect((await reply).match(/404 Not Found/g)).toHaveLength(10);
   });
 
-  it.each(["", request("GET /a")])("nothing more after %j: the connection ends in time", async (first) => {
+  it.each(["", request("GET /a")])("an idle connection times out after %j", async (first) => {
     const { port, app } = await serve({});
     app.server[first === "" ? "requestTimeout" : "keepAliveTimeout"] = 20;
     const { reply } = await talk(port, first);
     expect(await reply).toMatch(first === "" ? /^$/ : /^HTTP\/1.1 404 /);
   });
 
-  it("a blocked query outlives the time that a silent connection has", async () => {
+  it("a blocking query outlasts the idle and request timeouts", async () => {
     const { get, arrived } = blockedGet();
     const { port, app } = await serve({ answers: { jobs: { get } } });
     app.server.keepAliveTimeout = 20;

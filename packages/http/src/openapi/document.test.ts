@@ -19,14 +19,14 @@ const described = Object.entries(document.paths).flatMap(([path, methods]) =>
 );
 
 describe("OpenAPI document", () => {
-  test("served, is valid as OpenAPI 3.1", async () => {
+  test("is served as valid OpenAPI 3.1", async () => {
     const reply = await createWorld().app.inject("/v1/openapi.json");
     expect(reply.headers["content-type"]).toBe("application/json");
     const { valid, errors } = await new Validator().validate(reply.json());
     expect({ valid, errors }).toEqual({ valid: true, errors: undefined });
   });
 
-  test("every route that is served, is in it, and no other", () => {
+  test("describes exactly the routes that are served", () => {
     const served = ROUTES.flatMap(operationsOf).map(({ method, path }) => `${method} ${path}`);
     expect(described.toSorted()).toEqual([...new Set(served)].sort());
   });
@@ -35,12 +35,12 @@ describe("OpenAPI document", () => {
     expect(ROUTES.filter(({ summary }) => summary === "")).toEqual([]);
   });
 
-  test("operation IDs, are not given twice", () => {
+  test("operation IDs are unique", () => {
     const ids = Object.values(document.paths).flatMap((methods) => Object.values(methods).map((it) => it.operationId));
     expect(ids.filter((id, n) => ids.indexOf(id) !== n)).toEqual([]);
   });
 
-  test("fields of messages, are the contract's with the kinds that validation asks for", () => {
+  test("message schemas have the fields and types of the protobuf messages", () => {
     expect(document.components.schemas.Job).toMatchObject({
       type: "object",
       properties: {
@@ -71,7 +71,7 @@ describe("OpenAPI document", () => {
     },
   );
 
-  test("the docs page, links it", () => {
+  test("is linked from the compatibility page", () => {
     const page = readFileSync(new URL("../../../../docs/reference/compatibility.md", import.meta.url), "utf8");
     expect(page).toContain("/v1/openapi.json");
   });

@@ -38,38 +38,38 @@ const cors = (...allowedOrigins: string[]): HttpOptions => ({
 });
 
 test.each<[what: string, headers: Record<string, string>, options: HttpOptions]>([
-  ["without an origin, as from a command", {}, {}],
+  ["without an origin, as from the CLI", {}, {}],
   ["from the agent's own page", { Host: "localhost:4646", Origin: "http://localhost:4646" }, {}],
   ["from its own page, as the browser says", { Origin: "https://proxy.example", "Sec-Fetch-Site": "same-origin" }, {}],
   ["from an origin that cors allows", { Origin: PAGE, "Sec-Fetch-Site": "cross-site" }, cors(PAGE)],
   ["where cors allows all", { Origin: PAGE }, cors("*")],
   [
-    "where a fixed header allows all, as users of Nomad have it",
+    "where a fixed response header allows all origins",
     { Origin: PAGE },
     { responseHeaders: { "access-control-allow-origin": "*" } },
   ],
-])("a write %s, is served", async (_, headers, options) => {
+])("serves a write %s", async (_, headers, options) => {
   expect(await ask("DELETE", "/v1/job/web", headers, options)).toMatchObject({ status: 200, asked: 1 });
 });
 
 test.each<[what: string, headers: Record<string, string>, options: HttpOptions]>([
   ["from a page of another origin", { Origin: PAGE }, {}],
-  ["from what is no origin", { Origin: "null" }, {}],
+  ["from the null origin", { Origin: "null" }, {}],
   ["from another port of this machine", { Host: "localhost:4646", Origin: "http://localhost:3000" }, {}],
   ["from another site, without its origin", { "Sec-Fetch-Site": "cross-site" }, {}],
   ["from an origin that cors does not name", { Origin: PAGE }, cors("http://other.example")],
-])("a write %s, is refused", async (_, headers, options) => {
+])("refuses a write %s", async (_, headers, options) => {
   const reply = await ask("DELETE", "/v1/job/web", headers, options);
   expect(reply).toMatchObject({ status: 403, body: expect.stringContaining("cors.allowed_origins"), asked: 0 });
   // On this route, a GET is a write too.
   expect(await ask("GET", "/v1/client/gc", headers, options)).toMatchObject({ status: 403, asked: 0 });
 });
 
-test("a read from a page of another origin, is served: the browser keeps it from the page", async () => {
+test("a cross-origin read is served, because the browser withholds the response from the page", async () => {
   expect(await ask("GET", "/v1/jobs", { Origin: PAGE, "Sec-Fetch-Site": "cross-site" })).toMatchObject({ status: 200 });
 });
 
-test("a host that is no name of this agent, is refused on loopback, for reads too", async () => {
+test("an unknown Host header is refused on loopback, even for reads", async () => {
   const own = { hostNames: ["steppe.internal"] };
   for (const Host of ["page.example", "page.example:4646", "localhost.page.example"]) {
     const reply = await ask("GET", "/v1/jobs", { Host, Origin: `http://${Host}` }, own);

@@ -8,7 +8,7 @@ import { createWorld, META, REGISTERED } from "../testing/world.ts";
 test.each([
   ["a long body", { Meta: { a: "x".repeat(300_000) } }],
   ["many groups", { TaskGroups: Array.from({ length: 300 }, (_, n) => ({ Name: `g${n}` })) }],
-])("a request that arrives while a job with %s is read, is handled before that job", async (_name, fields) => {
+])("a request that arrives while a job with %s is being read is handled first", async (_name, fields) => {
   const get = async () => JobGetResponse.create({ Job: Job.create({ ID: "web" }), Meta: META });
   const { app, calls } = createWorld({ answers: { jobs: { get, register: async () => REGISTERED } } });
   app.addHook("onRequest", async ({ method, raw }) => {

@@ -18,7 +18,7 @@ function world() {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-test("clients that take nothing, hold up others only until they count as slow", async () => {
+test("clients that stop reading delay others only until they count as slow", async () => {
   const { lists, rings } = world();
   const sent: number[] = [];
   const never = new Promise<void>(() => {});
@@ -39,7 +39,7 @@ test("clients that take nothing, hold up others only until they count as slow", 
   expect(sent).toHaveLength(40);
 });
 
-test("text that is kept for nobody else, is made piece by piece for each reply", async () => {
+test("once the cache is full, each response serializes its own chunks", async () => {
   const { lists } = world();
   const values = Array.from({ length: 600 }, (_, n) => n);
   const toJson = (some: readonly number[]) => JSON.stringify(some);
@@ -55,7 +55,7 @@ test("text that is kept for nobody else, is made piece by piece for each reply",
   expect(again.isShared).toBe(true);
 });
 
-test("many replies that need a piece of their own at once, make only a slice's worth before others are served", async () => {
+test("unshared chunks are serialized for only one time slice before other requests run", async () => {
   let nowMs = 0;
   const lists = new ListTexts({ monotonicMs: () => nowMs, wallNs: () => 0, after: () => new Promise(() => {}) });
   const slowly = (some: readonly number[]) => {

@@ -23,7 +23,7 @@ describe("compression", () => {
   it.each([
     ["gzip", gunzipSync],
     ["deflate", inflateSync],
-  ])("%s accepted: the same body, packed", async (encoding, unpack) => {
+  ])("compresses the body with %s if the client accepts it", async (encoding, unpack) => {
     const plain = await get("/v1/job/web");
     const packed = await get("/v1/job/web", { "accept-encoding": encoding });
     expect(packed.headers).toMatchObject({
@@ -36,13 +36,13 @@ describe("compression", () => {
     expect(plain.headers).not.toHaveProperty("content-encoding");
   });
 
-  it("errors: packed as well", async () => {
+  it("applies to errors too", async () => {
     const reply = await get("/v1/job/none", { "accept-encoding": "gzip" });
     expect(reply.statusCode).toBe(404);
     expect(gunzipSync(reply.rawPayload).toString()).toBe("job not found");
   });
 
-  it("an empty body: left empty", async () => {
+  it("leaves an empty body empty", async () => {
     const reply = await get("/nowhere", { "accept-encoding": "gzip" });
     expect(reply.rawPayload).toHaveLength(0);
     expect(reply.headers).not.toHaveProperty("content-encoding");
@@ -50,7 +50,7 @@ describe("compression", () => {
 });
 
 describe("HEAD", () => {
-  it.each([{}, { "accept-encoding": "gzip" }])("%o: the headers of GET and no body", async (headers) => {
+  it.each([{}, { "accept-encoding": "gzip" }])("with %o returns GET's headers and no body", async (headers) => {
     const full = await get("/v1/job/web");
     const head = await get("/v1/job/web", headers, "HEAD");
     expect(head.statusCode).toBe(200);
@@ -59,7 +59,7 @@ describe("HEAD", () => {
     expect(head.headers).not.toHaveProperty("content-encoding");
   });
 
-  it("of something unknown: 404 without a body", async () => {
+  it("of an unknown job returns 404 without a body", async () => {
     const head = await get("/v1/job/none", {}, "HEAD");
     expect([head.statusCode, head.body, head.headers["content-length"]]).toEqual([404, "", "13"]);
   });
@@ -73,31 +73,31 @@ describe("a list of 1,000", () => {
   const ids = (body: string) => (JSON.parse(body) as { ID: string }[]).map(({ ID }) => ID);
   const all = Jobs.map(({ ID }) => ID);
 
-  it("goes out in pieces, whole and in order", async () => {
+  it("is streamed completely and in order", async () => {
     const reply = await list();
     expect(reply.headers).toMatchObject({ ...META_HEADERS, "content-type": "application/json" });
     expect(reply.headers).not.toHaveProperty("content-length");
     expect(ids(reply.body)).toEqual(all);
   });
 
-  it("packed: the same", async () => {
+  it("has the same content when compressed", async () => {
     const reply = await list({ "accept-encoding": "gzip" });
     expect(ids(gunzipSync(reply.rawPayload).toString())).toEqual(all);
   });
 
-  it("HEAD: headers only", async () => {
+  it("returns only headers for HEAD", async () => {
     const reply = await list({}, "HEAD");
     expect([reply.statusCode, reply.body]).toEqual([200, ""]);
     expect(reply.headers).toMatchObject(META_HEADERS);
   });
 
-  it("pretty: indented", async () => {
+  it("is indented with ?pretty", async () => {
     const reply = await list({}, "GET", "?pretty");
     expect(reply.body).toMatch(/^\[\n {4}\{\n/);
     expect(ids(reply.body)).toEqual(all);
   });
 
-  it("given to many at once: written once in each encoding", async () => {
+  it("is serialized once per encoding for concurrent clients", async () => {
     let written = 0;
     const row = (ID: string) => ({
       ...JobListStub.create(),
@@ -122,7 +122,7 @@ describe("a list of 1,000", () => {
     }
   });
 
-  it("leaves other requests their turn before it is written", async () => {
+  it("lets other requests run before it is written", async () => {
     const order: string[] = [];
     await Promise.all([
       list().then(() => order.push("list")),
@@ -131,7 +131,7 @@ describe("a list of 1,000", () => {
     expect(order).toEqual(["other", "list"]);
   });
 
-  it("asked for by a crowd: another request is answered before the heads of the crowd are sent", async () => {
+  it("lets another request finish before sending headers to 20 concurrent clients", async () => {
     const get = answers.jobs.get;
     const { app } = createWorld({ answers: { jobs: { get, list: async () => ({ Jobs, Meta: META }) } } });
     const order: string[] = [];
@@ -141,7 +141,7 @@ describe("a list of 1,000", () => {
     expect(order.indexOf("/v1/job/web")).toBe(0);
   });
 
-  it("for a client that has gone before its turn: the request ends", async () => {
+  it("ends the request if the client disconnects before its turn", async () => {
     const list = async () => {
       app.server.closeAllConnections();
       return { Jobs, Meta: META };
@@ -156,20 +156,20 @@ describe("a list of 1,000", () => {
 });
 
 describe("pretty", () => {
-  it("four spaces and a last newline", async () => {
+  it("indents by four spaces and ends with a newline", async () => {
     const reply = await get("/v1/job/web?pretty");
     expect(reply.body).toBe(`${JSON.stringify(reply.json(), null, 4)}\n`);
     expect(reply.body).toContain('\n    "ID": "web"');
     expect(reply.headers["content-length"]).toBe(String(reply.rawPayload.length));
   });
 
-  it("0: compact", async () => {
+  it("leaves the JSON compact if set to 0", async () => {
     expect((await get("/v1/job/web?pretty=0")).body).not.toContain("\n");
   });
 });
 
-describe("no such thing", () => {
-  it.each(["/ui/", "/v1", "/v1/nothing", "/v1/job"])("%s: 404 with an empty body", async (url) => {
+describe("unknown paths and methods", () => {
+  it.each(["/ui/", "/v1", "/v1/nothing", "/v1/job"])("%s returns 404 with an empty body", async (url) => {
     const reply = await get(url);
     expect([reply.statusCode, reply.body, reply.headers["content-length"]]).toEqual([404, "", "0"]);
   });
@@ -179,7 +179,7 @@ describe("no such thing", () => {
     ["PUT", "/v1//jobs", 308, "/v1/jobs"],
     ["GET", "/ui/../v1/./jobs", 301, "/v1/jobs"],
     ["GET", "//page.example/", 301, "/page.example/"],
-  ] as const)("%s %s: %i to %s", async (method, path, status, location) => {
+  ] as const)("%s %s redirects with %i to %s", async (method, path, status, location) => {
     const { app } = createWorld({ answers });
     await app.listen({ host: "127.0.0.1", port: 0 });
     onTestFinished(() => app.close());
@@ -200,7 +200,7 @@ describe("no such thing", () => {
     ["POST", "/v1/agent/self"],
     ["PUT", "/v1/allocation/x"],
     ["HEAD", "/v1/job/web/evaluate"],
-  ] as const)("%s %s: 405", async (method, url) => {
+  ] as const)("%s %s returns 405", async (method, url) => {
     const { app, calls } = createWorld({ answers });
     const reply = await app.inject({ method, url });
     expect(reply.statusCode).toBe(405);

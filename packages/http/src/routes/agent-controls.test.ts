@@ -22,19 +22,19 @@ const ask = (controls: Partial<AgentControls>, method: "GET" | "PUT" | "HEAD", u
   createWorld({ controls }).app.inject({ method, url, ...(payload !== undefined && { payload }) });
 
 describe("join and force-leave", () => {
-  test("addresses, repeated, are all joined", async () => {
+  test("join uses every address parameter", async () => {
     const reply = await ask(server(), "PUT", "/v1/agent/join?address=a:1&address=b");
     expect(reply.json()).toEqual({ num_joined: 2, error: "" });
   });
 
-  test("an agent that is no server: 501", async () => {
+  test("an agent without the required role returns 501", async () => {
     for (const url of ["/v1/agent/join?address=a", "/v1/agent/force-leave?node=a", "/v1/agent/servers?address=a"]) {
       const reply = await ask({}, "PUT", url);
       expect([reply.statusCode, reply.body]).toEqual([501, "Invalid method"]);
     }
   });
 
-  test("force-leave, passes name and prune on and answers nothing", async () => {
+  test("force-leave passes on name and prune, and returns an empty body", async () => {
     const asked: unknown[] = [];
     const reply = await ask(
       server({ forceLeave: async (...args) => void asked.push(args) }),
@@ -46,13 +46,13 @@ describe("join and force-leave", () => {
 });
 
 describe("schedulers", () => {
-  test("listed, each worker with what it does", async () => {
+  test("the list shows each worker with its status", async () => {
     const { schedulers } = (await ask(server(), "GET", "/v1/agent/schedulers")).json();
     const shown = { id: "s1/0", enabled_schedulers: ["_core", "service"], started: "2023-11-14T22:13:20Z" };
     expect(schedulers).toEqual([{ ...shown, status: "Started", workload_status: "WaitingToDequeue" }]);
   });
 
-  test("set, answers what is then", async () => {
+  test("setting the configuration returns the new configuration", async () => {
     let settings = { count: 1, types: ["service"] as readonly string[] };
     const controls = server({
       schedulers: () => settings,
@@ -71,7 +71,7 @@ describe("schedulers", () => {
     "{}",
     '{"num_schedulers":"a","enabled_schedulers":[]}',
     '{"num_schedulers":1,"enabled_schedulers":[1]}',
-  ])("body %s: 400", async (body) => {
+  ])("body %s returns 400", async (body) => {
     const reply = await ask(server(), "PUT", "/v1/agent/schedulers/config", body);
     expect(reply.statusCode).toBe(400);
     if (body !== "") expect(reply.body).toMatch(/^Invalid request/);
@@ -91,13 +91,13 @@ describe("monitor", () => {
     },
   };
 
-  test("plain, a line of text", async () => {
+  test("returns text lines with plain=true", async () => {
     const reply = await ask(controls, "GET", "/v1/agent/monitor?plain=true");
     expect(reply.headers["content-type"]).toBe("text/plain");
     expect(reply.body).toBe('2023-11-14T22:13:20Z [WARN]  slow log: ms=12 why="a \\"b\\"" who=nats\n');
   });
 
-  test("frames, base64 of a line, and of JSON when asked for", async () => {
+  test("returns base64 frames, which hold JSON lines with log_json=true", async () => {
     const reply = await ask(controls, "GET", "/v1/agent/monitor?log_json=true");
     const { Data } = JSON.parse(reply.body);
     expect(JSON.parse(Buffer.from(Data, "base64").toString())).toMatchObject({
@@ -107,7 +107,7 @@ describe("monitor", () => {
     });
   });
 
-  test("of another server, a node, another region: asked there, and its pieces framed", async () => {
+  test("forwards to another server, node or region, and frames the response", async () => {
     const frames = async function* () {
       for (const text of ["", "line\n"]) yield { Data: Buffer.from(text) };
     };
@@ -126,7 +126,7 @@ describe("monitor", () => {
 });
 
 describe("profiles and host", () => {
-  test("debugging off: 403", async () => {
+  test("return 403 while debugging is disabled", async () => {
     for (const url of ["/v1/agent/pprof/profile", "/v1/agent/host"]) {
       const reply = await ask({ debug: false }, "GET", url);
       expect([reply.statusCode, reply.body]).toEqual([403, "Permission denied"]);
@@ -138,7 +138,7 @@ describe("profiles and host", () => {
     ["heap", ["heap", 1]],
     ["allocs?seconds=x", ["heap", 1]],
     ["profile?seconds=99999", ["cpu", 300]],
-  ])("%s", async (path, expected) => {
+  ])("%s takes the profile %j", async (path, expected) => {
     const asked: unknown[] = [];
     const controls: Partial<AgentControls> = {
       profile: async (kind, seconds) => {
@@ -150,7 +150,7 @@ describe("profiles and host", () => {
     expect(asked).toEqual(expected);
   });
 
-  test("an unknown profile: 404", async () => {
+  test("an unknown profile returns 404", async () => {
     expect((await ask({}, "GET", "/v1/agent/pprof/goroutine")).statusCode).toBe(404);
   });
 });
@@ -172,7 +172,7 @@ describe("leadership", () => {
     ["?id=id-b", "b.us"],
     ["?id=b.us", "b.us"],
     ["?address=10.0.0.1:4647", "a.us"],
-  ])("transfer%s, to %s", async (query, Successor) => {
+  ])("transfer%s names the successor %j", async (query, Successor) => {
     const { app, calls } = createWorld({
       members,
       answers: { operator: { transferLeadership: async () => ({ Index: 9 }) } },
@@ -182,7 +182,7 @@ describe("leadership", () => {
     expect(calls).toMatchObject([{ method: "operator.transferLeadership", request: { Successor } }]);
   });
 
-  test("transfer to nobody that lives: 500 and nothing is asked of the region", async () => {
+  test("a transfer to an unknown server returns 500 without calling the region", async () => {
     const { app, calls } = createWorld({ members });
     const reply = await app.inject({ method: "PUT", url: "/v1/operator/raft/transfer-leadership?id=gone" });
     expect([reply.statusCode, reply.body]).toEqual([500, "no live server of region us has ID or address gone"]);
@@ -211,7 +211,7 @@ describe("autopilot", () => {
       },
     }).app.inject("/v1/operator/autopilot/health");
 
-  test("all servers of the region live: 200, with the leader", async () => {
+  test("health returns 200 and the leader if all servers of the region are alive", async () => {
     const reply = await health("alive");
     expect(reply.statusCode).toBe(200);
     expect(reply.json()).toMatchObject({ Healthy: true, FailureTolerance: 1, Leader: "1", Voters: ["1", "2"] });
@@ -220,7 +220,7 @@ describe("autopilot", () => {
   test.each([
     { name: "offline", bad: { Offline: true, Current: false } },
     { name: "further behind than MaxTrailingLogs", bad: { Lag: 251 } },
-  ])("a replica of the log is $name: 429, and no failure more is borne", async ({ bad }) => {
+  ])("health returns 429 and no failure tolerance if a log replica is $name", async ({ bad }) => {
     const Replicas = [REPLICA, { ...REPLICA, Name: "n2" }, { ...REPLICA, Name: "n3", ...bad }];
     const reply = await health("alive", Replicas);
     expect(reply.statusCode).toBe(429);
@@ -233,7 +233,7 @@ describe("autopilot", () => {
     expect([well.statusCode, well.json().FailureTolerance]).toEqual([200, 1]);
   });
 
-  test("one failed: 429 with the same body", async () => {
+  test("health returns 429 with the full report if a server has failed", async () => {
     const reply = await health("failed");
     expect(reply.statusCode).toBe(429);
     expect(reply.json()).toMatchObject({
@@ -246,7 +246,7 @@ describe("autopilot", () => {
   test.each([
     ['{"LastContactThreshold":"500ms"}', 500e6],
     ['{"LastContactThreshold":7}', 7],
-  ])("configuration %s, passed on in nanoseconds", async (payload, LastContactThreshold) => {
+  ])("configuration %s is passed on in nanoseconds", async (payload, LastContactThreshold) => {
     const { app, calls } = createWorld({
       answers: { operator: { setAutopilotConfiguration: async () => ({ Updated: true, Index: 4 }) } },
     });
@@ -256,7 +256,7 @@ describe("autopilot", () => {
   });
 
   test.each(['{"LastContactThreshold":"soon"}', '{"MinQuorum":-1}', '{"CleanupDeadServers":3}', ""])(
-    "configuration %s: 400",
+    "configuration %s returns 400",
     async (payload) => {
       const { app } = createWorld();
       const reply = await app.inject({ method: "PUT", url: "/v1/operator/autopilot/configuration", payload });
@@ -265,7 +265,7 @@ describe("autopilot", () => {
   );
 });
 
-test("an error of the process itself, is told", async () => {
+test("a failed reload returns its error message", async () => {
   const reload = async () => {
     throw new SteppeError("invalid", "tls.cert_file cannot be read");
   };

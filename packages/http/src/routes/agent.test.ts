@@ -8,12 +8,12 @@ const status = {
 };
 
 describe("regions and status", () => {
-  it("regions: sorted", async () => {
+  it("regions are listed in sorted order", async () => {
     const reply = await createWorld({ others: ["eu", "ap"] }).app.inject("/v1/regions");
     expect(reply.body).toBe('["ap","eu","us"]');
   });
 
-  it("leader and peers: of the region asked for", async () => {
+  it("leader and peers come from the requested region", async () => {
     const { app, calls } = createWorld({ others: ["eu"], answers: { status } });
     expect((await app.inject("/v1/status/leader?region=eu")).body).toBe('"10.0.0.1:4647"');
     expect((await app.inject("/v1/status/peers")).body).toBe('["10.0.0.1:4647","10.0.0.2:4647"]');
@@ -26,13 +26,13 @@ describe("regions and status", () => {
 });
 
 describe("agent", () => {
-  it("self: as the agent tells it", async () => {
+  it("self returns the agent's own information", async () => {
     const self = { config: { Region: "us" }, member: { Name: "server-1.us" }, stats: {} };
     const { app } = createWorld({ agent: { self: () => self } });
     expect((await app.inject("/v1/agent/self")).json()).toEqual(self);
   });
 
-  it("members: servers of all regions", async () => {
+  it("members lists the servers of all regions", async () => {
     const member = Member.create({
       Name: "server-2.eu",
       Region: "eu",
@@ -86,7 +86,7 @@ describe("agent", () => {
     ["?type=server", { server: ill, client: well }, 500, { server: ill }],
     ["", { server: well }, 200, { server: well }],
   ];
-  it.each(healths)("health%s of %o: %i", async (query, health, code, body) => {
+  it.each(healths)("health%s of %o returns %i", async (query, health, code, body) => {
     const reply = await createWorld({ agent: { health: () => health } }).app.inject(`/v1/agent/health${query}`);
     expect([reply.statusCode, reply.json()]).toEqual([code, body]);
   });
@@ -110,7 +110,7 @@ describe("metrics", () => {
   };
   const { app } = createWorld({ agent: { metrics: () => snapshot } });
 
-  it("JSON by default", async () => {
+  it("are JSON by default", async () => {
     const { Table, ...told } = snapshot;
     const ofJobs = [
       { Name: "nomad.job.running", Labels: { job: "web" }, Value: 1 },
@@ -124,7 +124,7 @@ describe("metrics", () => {
     expect((await bare.app.inject("/v1/metrics?pretty")).json()).toEqual({ ...told, Gauges: ofJobs });
   });
 
-  it("Prometheus text when asked for", async () => {
+  it("are Prometheus text with format=prometheus", async () => {
     const reply = await app.inject("/v1/metrics?format=prometheus");
     expect(reply.headers["content-type"]).toBe("text/plain; version=0.0.4; charset=utf-8");
     expect(reply.body.split("\n")).toEqual([
@@ -156,13 +156,13 @@ describe("metrics", () => {
     const many = { ...snapshot, Table: { ...snapshot.Table, Rows } };
     const { app } = createWorld({ agent: { metrics: () => many } });
 
-    it("JSON, all of them in their order", async () => {
+    it("are complete and in order as JSON", async () => {
       const { Gauges } = (await app.inject("/v1/metrics")).json<{ Gauges: { Labels: object; Value: number }[] }>();
       expect(Gauges.slice(2).map(({ Value }) => Value)).toEqual(Rows.flatMap(({ Values }) => Values));
       expect(Gauges.at(-1)?.Labels).toEqual({ job: "j1299" });
     });
 
-    it("Prometheus text, what has one name together", async () => {
+    it("are grouped by metric name as Prometheus text", async () => {
       const { body } = await app.inject("/v1/metrics?format=prometheus");
       const family = (name: string, column: number) => [
         `# HELP ${name} ${name.replaceAll("_", ".")}`,

@@ -49,9 +49,9 @@ const send = async (method: "GET" | "PUT" | "POST" | "DELETE", url: string, payl
   return { reply, call: calls[0] };
 };
 
-describe("deployments, read", () => {
+describe("reading deployments", () => {
   it.each(["/v1/deployments?prefix=70&region=eu", "/v1/job/web/deployments?region=eu"])(
-    "GET %s: a list of whole deployments",
+    "GET %s lists full deployments",
     async (url) => {
       const { reply, call } = await send("GET", url);
       expect(reply.json()).toMatchObject([{ ID, TaskGroups: { web: { RequireProgressBy: "2023-11-14T22:13:20Z" } } }]);
@@ -60,26 +60,26 @@ describe("deployments, read", () => {
     },
   );
 
-  it.each([`/v1/deployment/${ID}`, "/v1/job/web/deployment"])("GET %s: the deployment", async (url) => {
+  it.each([`/v1/deployment/${ID}`, "/v1/job/web/deployment"])("GET %s returns the deployment", async (url) => {
     const { reply } = await send("GET", `${url}?index=5`);
     expect(reply.json()).toMatchObject({ ID, Status: "running", TaskGroups: { web: { PlacedCanaries: null } } });
   });
 
-  it("an unknown one: 404 with the meta headers; of a job without: null", async () => {
+  it("an unknown deployment returns 404 with query headers, and a job without one returns null", async () => {
     const unknown = await send("GET", "/v1/deployment/other");
     expect([unknown.reply.statusCode, unknown.reply.body]).toEqual([404, "deployment not found"]);
     expect(unknown.reply.headers).toMatchObject(META_HEADERS);
     expect((await send("GET", "/v1/job/other/deployment")).reply.body).toBe("null");
   });
 
-  it("its allocations", async () => {
+  it("a deployment's allocations are listed", async () => {
     const { reply, call } = await send("GET", `/v1/deployment/allocations/${ID}`);
     expect(reply.body).toBe("[]");
     expect(call).toMatchObject({ method: "deployments.allocations", request: { DeploymentID: ID } });
   });
 });
 
-describe("deployments, written", () => {
+describe("updating deployments", () => {
   const rows: [string, object, string, object][] = [
     ["promote", { All: true }, "promote", { All: true, Groups: [] }],
     ["promote", { Groups: ["web"] }, "promote", { All: false, Groups: ["web"] }],
@@ -87,7 +87,7 @@ describe("deployments, written", () => {
     ["unblock", {}, "unblock", {}],
     ["allocation-health", { UnhealthyAllocationIDs: ["a"] }, "setAllocHealth", { UnhealthyAllocationIDs: ["a"] }],
   ];
-  it.each(rows)("%s %j: passed on, and Nomad's reply", async (action, body, method, request) => {
+  it.each(rows)("%s %j is passed on, and returns Nomad's response", async (action, body, method, request) => {
     const payload = { DeploymentID: ID, ...body };
     const { reply, call } = await send("PUT", `/v1/deployment/${action}/${ID}?namespace=prod`, payload);
     expect(reply.body).toBe(
@@ -100,7 +100,7 @@ describe("deployments, written", () => {
     });
   });
 
-  it("fail: needs no body, tells the version that is back", async () => {
+  it("fail needs no body, and returns the reverted job version", async () => {
     const { reply, call } = await send("POST", `/v1/deployment/fail/${ID}?region=eu`);
     expect(reply.json()).toMatchObject({ RevertedJobVersion: 0 });
     expect(call).toMatchObject({ region: "eu", request: { DeploymentID: ID } });
@@ -111,19 +111,19 @@ describe("deployments, written", () => {
     ["promote", { All: true }, "DeploymentID must be specified"],
     ["unblock", { DeploymentID: "other" }, "Deployment ID does not match"],
   ];
-  it.each(refused)("%s with body %j: 400", async (action, body, text) => {
+  it.each(refused)("%s with body %j returns 400", async (action, body, text) => {
     const { reply, call } = await send("PUT", `/v1/deployment/${action}/${ID}`, body);
     expect([reply.statusCode, reply.body, call]).toEqual([400, text, undefined]);
   });
 
-  it("another method: 405", async () => {
+  it("an unsupported method returns 405", async () => {
     expect((await send("GET", `/v1/deployment/fail/${ID}`)).reply.statusCode).toBe(405);
     expect((await send("DELETE", `/v1/deployment/${ID}`)).reply.statusCode).toBe(405);
   });
 });
 
 describe("job versions", () => {
-  it("revert: registered again", async () => {
+  it("revert passes on the versions, and returns a registration response", async () => {
     const body = { JobID: "web", JobVersion: 2, EnforcePriorVersion: 0 };
     const { reply, call } = await send("PUT", "/v1/job/web/revert", body);
     expect(reply.json()).toMatchObject({ EvalID: REGISTERED.EvalID, Warnings: "" });
@@ -132,7 +132,7 @@ describe("job versions", () => {
     expect(unset.call?.request).not.toMatchObject({ EnforcePriorVersion: 0 });
   });
 
-  it("stable: only the index", async () => {
+  it("stable returns only the index", async () => {
     const { reply, call } = await send("POST", "/v1/job/web/stable", { JobID: "web", JobVersion: 2, Stable: true });
     expect(reply.body).toBe('{"Index":9}');
     expect(call?.request).toMatchObject({ JobVersion: 2, Stable: true });
@@ -141,7 +141,7 @@ describe("job versions", () => {
   it.each([
     ["revert", { JobVersion: 1 }, "JobID must be specified"],
     ["stable", { JobID: "api" }, "Job ID does not match"],
-  ])("%s with body %j: 400", async (action, body, text) => {
+  ])("%s with body %j returns 400", async (action, body, text) => {
     const { reply } = await send("PUT", `/v1/job/web/${action}`, body);
     expect([reply.statusCode, reply.body]).toEqual([400, text]);
   });

@@ -37,7 +37,7 @@ function stream(query: string, batches: readonly EventBatch[], error?: Error, he
 }
 
 describe("event stream route", () => {
-  test("batches and heartbeats, a line each", async () => {
+  test("writes one line per batch or heartbeat", async () => {
     const { reply } = await stream("", [EventBatch.create(), BATCH]);
     expect(reply.headers).toMatchObject({ "content-type": "application/json", "cache-control": "no-cache" });
     const [first, second, rest] = reply.body.split("\n");
@@ -67,7 +67,7 @@ describe("event stream route", () => {
     });
   });
 
-  test("topics, index, namespace and region, passed on", async () => {
+  test("passes on topics, index, namespace and region", async () => {
     const { calls } = await stream("?topic=Job&topic=Node:n1&index=5&namespace=*&region=eu", [BATCH]);
     expect(calls).toMatchObject([
       {
@@ -84,7 +84,7 @@ describe("event stream route", () => {
     ]);
   });
 
-  test("gzip accepted, packed piece by piece", async () => {
+  test("compresses the stream if the client accepts gzip", async () => {
     const { reply } = await stream("", [BATCH, BATCH], undefined, { "accept-encoding": "gzip" });
     expect(reply.headers["content-encoding"]).toBe("gzip");
     expect(gunzipSync(reply.rawPayload).toString().trim().split("\n")).toHaveLength(2);
@@ -93,19 +93,19 @@ describe("event stream route", () => {
   test.each([
     ["?index=x", 'Unable to parse index: strconv.Atoi: parsing "x": invalid syntax'],
     ["?topic=a:b:c", /^Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: a:b:c$/],
-  ])("%s: 400", async (query, text) => {
+  ])("%s returns 400", async (query, text) => {
     const { reply, calls } = await stream(query, [BATCH]);
     expect(reply.statusCode).toBe(400);
     expect(reply.body).toMatch(text);
     expect(calls).toEqual([]);
   });
 
-  test("an index that is too old: 400 with the oldest one", async () => {
+  test("an index that is too old returns 400 with the oldest available index", async () => {
     const { reply } = await stream("?index=1", [], new SteppeError("invalid", "the oldest index it still has is 5"));
     expect([reply.statusCode, reply.body]).toEqual([400, "the oldest index it still has is 5"]);
   });
 
-  test("a failure after the first batch, ends the stream with a line that tells why", async () => {
+  test("a failure after the first batch ends the stream with an error line", async () => {
     const { reply } = await stream("", [BATCH], new SteppeError("refused", "too slow"));
     expect(reply.statusCode).toBe(200);
     expect(JSON.parse(reply.body.trim().split("\n").at(-1) ?? "")).toEqual({ Error: "too slow" });
@@ -117,7 +117,7 @@ describe("event stream route", () => {
     expect(calls).toMatchObject([{ region: "eu", request: { Index: 0, FromNow: true } }]);
   });
 
-  test("from now on and without payloads, as dashboards follow all regions", async () => {
+  test("streams all regions from now on and without payloads, as dashboards request", async () => {
     const ofEu = [
       { ...EventBatch.create(), Region: "eu" },
       { ...BATCH, Region: "eu" },

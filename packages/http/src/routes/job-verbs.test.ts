@@ -47,7 +47,7 @@ const send = async (method: "GET" | "PUT" | "POST" | "DELETE", url: string, payl
 };
 
 describe("dispatch", () => {
-  it("a body: its payload, meta and token, in the API's shape", async () => {
+  it("passes on the payload, meta and idempotency token", async () => {
     const body = '{"Payload":"aGk=","Meta":{"k":"v"},"IdempotencyToken":"body","IdPrefixTemplate":"p"}';
     const { reply, call } = await send("PUT", "/v1/job/a%2Fb/dispatch?region=eu&idempotency_token=t", body);
     expect([reply.statusCode, reply.headers["x-nomad-index"], reply.json()]).toEqual([200, "7", DISPATCHED]);
@@ -58,7 +58,7 @@ describe("dispatch", () => {
     });
   });
 
-  it("dispatch/payload: the whole body is the payload, JSON or not", async () => {
+  it("dispatch/payload uses the whole body as the payload, JSON or not", async () => {
     const url = "/v1/job/a/dispatch/payload?priority=60&id_prefix_template=p&idempotency_token=t";
     const { reply, call } = await send("POST", url, Buffer.from([0, 255, 123]));
     expect(reply.json()).toEqual(DISPATCHED);
@@ -76,14 +76,14 @@ describe("dispatch", () => {
     ["", "Request body is empty"],
     ['{"JobID":"b"}', "Job ID does not match"],
     ['{"Payload":"?"}', "illegal base64 data in field JobDispatchRequest.Payload"],
-  ])("body %s: 400", async (body, text) => {
+  ])("body %s returns 400", async (body, text) => {
     const { reply, call } = await send("PUT", "/v1/job/a/dispatch", body);
     expect([reply.statusCode, reply.body, call]).toEqual([400, text, undefined]);
   });
 });
 
 describe("scale", () => {
-  it("GET: the groups with the read's headers; 404 for an unknown job", async () => {
+  it("GET returns the scale status with query headers, or 404 for an unknown job", async () => {
     const { reply } = await send("GET", "/v1/job/web/scale");
     expect(reply.headers).toMatchObject(META_HEADERS);
     expect(reply.json()).toMatchObject({ JobID: "web", JobStopped: false, TaskGroups: null });
@@ -94,7 +94,7 @@ describe("scale", () => {
     expect([absent.statusCode, absent.body, absent.headers["x-nomad-index"]]).toEqual([404, "job not found", "14"]);
   });
 
-  it("PUT: a count, and one that is null", async () => {
+  it("a write passes on the count, and treats null as no count", async () => {
     const { reply, call } = await send("PUT", "/v1/job/web/scale", '{"Target":{"Group":"g"},"Count":3,"Meta":{"a":1}}');
     expect(reply.json()).toMatchObject({ EvalID: REGISTERED.EvalID, Index: 35 });
     expect(call?.request).toMatchObject({ JobID: "web", Target: { Group: "g" }, Count: 3, Meta: { a: 1 } });
@@ -104,7 +104,7 @@ describe("scale", () => {
 });
 
 describe("version tags", () => {
-  it("PUT and DELETE: name a version of a job, slashes and all", async () => {
+  it("PUT tags and DELETE untags a version, also if the job ID has slashes", async () => {
     const put = await send("PUT", "/v1/job/a%2Fb/versions/golden/tag", '{"Version":2,"Description":"good"}');
     expect(put.reply.json()).toMatchObject(TAGGED);
     expect(put.call?.request).toMatchObject({ JobID: "a/b", Name: "golden", Version: 2, Remove: false });
@@ -112,12 +112,12 @@ describe("version tags", () => {
     expect(removed.call).toMatchObject({ region: "eu", request: { JobID: "web", Name: "golden", Remove: true } });
   });
 
-  it("other paths: 404 with the API's text", async () => {
+  it("a malformed tag path returns 404 with Nomad's message", async () => {
     const { reply } = await send("PUT", "/v1/job/web/golden/tag", "{}");
     expect([reply.statusCode, reply.body]).toEqual([404, "invalid job tag endpoint"]);
   });
 
-  it("diffs against a tag or a version: are passed on; a bad version is refused", async () => {
+  it("diff_tag and diff_version are passed on, and an invalid version is refused", async () => {
     const tagged = await send("GET", "/v1/job/web/versions?diffs=true&diff_tag=golden&diff_version=3");
     expect(tagged.call?.request).toMatchObject({ Diffs: true, DiffTag: "golden", DiffVersion: 3 });
     const bad = await send("GET", "/v1/job/web/versions?diff_version=x");
@@ -126,18 +126,18 @@ describe("version tags", () => {
 });
 
 describe("source and actions", () => {
-  it("submission: of the version asked for", async () => {
+  it("submission returns the source of the requested version", async () => {
     const { reply, call } = await send("GET", "/v1/job/web/submission?version=3");
     expect(reply.json()).toMatchObject({ Source: "job {}", Format: "hcl2" });
     expect(call?.request).toMatchObject({ JobID: "web", Version: 3 });
   });
 
-  it.each(["", "?version=", "?version=-1", "?version=x"])("submission%s: 400", async (query) => {
+  it.each(["", "?version=", "?version=-1", "?version=x"])("submission%s returns 400", async (query) => {
     const { reply } = await send("GET", `/v1/job/web/submission${query}`);
     expect([reply.statusCode, reply.body]).toEqual([400, "Unable to parse job submission version parameter"]);
   });
 
-  it("what is not there: 404 with the API's texts", async () => {
+  it("a missing source or job returns 404 with Nomad's message", async () => {
     const none = {
       submission: async () => ({ Submission: undefined, Meta: META }),
       actions: async () => ({ Found: false, Actions: [], Meta: META }),
@@ -149,14 +149,14 @@ describe("source and actions", () => {
     expect([actions.statusCode, actions.body]).toEqual([404, 'Unknown job "web"']);
   });
 
-  it("actions: each with its task", async () => {
+  it("actions are listed with their task and group", async () => {
     const { reply } = await send("GET", "/v1/job/web/actions");
     expect(reply.json()).toEqual([{ Name: "ls", Command: "ls", Args: null, TaskName: "t", TaskGroupName: "g" }]);
   });
 });
 
 describe("jobs", () => {
-  it("statuses: children's statuses are a list where there may be children, null elsewhere", async () => {
+  it("statuses has a ChildStatuses list for parent jobs, and null for others", async () => {
     const { reply, call } = await send("GET", "/v1/jobs/statuses?include_children=true&namespace=*");
     expect(reply.json()).toMatchObject([
       { ID: "p", ChildStatuses: [], Allocs: null, LatestDeployment: null },
@@ -168,7 +168,7 @@ describe("jobs", () => {
     expect(named.call?.request).toMatchObject({ Jobs: [{ ID: "web", Namespace: "prod" }], IncludeChildren: false });
   });
 
-  it("validate: what is wrong and what is odd, by the region that would run it", async () => {
+  it("validate returns the errors and warnings from the job's region", async () => {
     const { reply, call } = await send("PUT", "/v1/validate/job", '{"Job":{"ID":"web","Region":"eu"}}');
     expect(reply.json()).toEqual({
       DriverConfigValidated: true,
@@ -181,7 +181,7 @@ describe("jobs", () => {
     expect([empty.reply.statusCode, empty.reply.body]).toEqual([400, "Job must be specified"]);
   });
 
-  it("scaling policies: by job and type; 404 for an unknown one", async () => {
+  it("scaling policies are filtered by job and type, and an unknown policy returns 404", async () => {
     const { reply, call } = await send("GET", "/v1/scaling/policies?job=web&type=horizontal");
     expect(reply.json()).toMatchObject([{ ID: "1", Enabled: true, Target: { Job: "web" } }]);
     expect(call?.request).toMatchObject({ Job: "web", Type: "horizontal" });

@@ -18,7 +18,7 @@ const send = async (method: "PUT" | "POST" | "DELETE", url: string, payload?: st
 };
 
 describe("evaluate", () => {
-  it("no body: evaluates the job of the path, slashes and all", async () => {
+  it("without a body, evaluates the job in the path, whose ID may have slashes", async () => {
     const { reply, call } = await send("PUT", "/v1/job/a%2Fb/c/evaluate");
     expect(reply.json()).toEqual({
       EvalID: REGISTERED.EvalID,
@@ -34,7 +34,7 @@ describe("evaluate", () => {
     expect(call).toMatchObject({ method: "jobs.evaluate", request: { JobID: "a/b/c", ForceReschedule: false } });
   });
 
-  it("a body: its options count, region by query, then body", async () => {
+  it("uses the body's options, but the query's region takes precedence", async () => {
     const body = '{"JobID":"web","Region":"eu","Namespace":"prod","EvalOptions":{"ForceReschedule":true}}';
     const { call } = await send("POST", "/v1/job/web/evaluate", body);
     expect(call).toMatchObject({ region: "eu", request: { ForceReschedule: true, Write: { Namespace: "prod" } } });
@@ -47,7 +47,7 @@ describe("evaluate", () => {
     ['{"JobID":"api"}', "JobID not same as job name"],
     ['{"JobID":"web","EvalOptions":{"ForceReschedule":1}}', /EvalOptions\.ForceReschedule of type bool$/],
   ];
-  it.each(refused)("body %s: 400", async (body, text) => {
+  it.each(refused)("body %s returns 400", async (body, text) => {
     const { reply, call } = await send("PUT", "/v1/job/web/evaluate", body);
     expect(reply.statusCode).toBe(400);
     expect(reply.body).toEqual(typeof text === "string" ? text : expect.stringMatching(text));
@@ -56,7 +56,7 @@ describe("evaluate", () => {
 });
 
 describe("periodic force", () => {
-  it("whatever the body: launches the job of the path", async () => {
+  it("launches the job in the path and ignores the body", async () => {
     const { reply, call } = await send("POST", "/v1/job/nightly/periodic/force?region=eu", "ignored{");
     expect(reply.body).toBe('{"EvalID":"57983ddd","EvalCreateIndex":7,"Index":7}');
     expect(reply.headers["x-nomad-index"]).toBe("7");
@@ -65,7 +65,7 @@ describe("periodic force", () => {
 });
 
 describe("deregister", () => {
-  it("no parameters: stops the job", async () => {
+  it("stops the job without purging by default", async () => {
     const { reply, call } = await send("DELETE", "/v1/job/web");
     expect(reply.json()).toEqual({
       EvalID: REGISTERED.EvalID,
@@ -82,7 +82,7 @@ describe("deregister", () => {
     expect(call?.request).toMatchObject({ JobID: "web", Purge: false, Global: false, EvalPriority: 0 });
   });
 
-  it("all parameters: passed on", async () => {
+  it("passes on all parameters", async () => {
     const query = "purge=true&global=1&no_shutdown_delay=t&eval_priority=90&namespace=prod&region=eu";
     const { call } = await send("DELETE", `/v1/job/web?${query}`);
     expect(call).toMatchObject({
@@ -97,7 +97,7 @@ describe("deregister", () => {
     });
   });
 
-  it("priority below 1: the job's own", async () => {
+  it("treats a priority below 1 as unset", async () => {
     expect((await send("DELETE", "/v1/job/web?eval_priority=-4")).call?.request).toMatchObject({ EvalPriority: 0 });
   });
 
@@ -109,7 +109,7 @@ describe("deregister", () => {
     ["eval_priority=x", 500, `Failed to parse value of "eval_priority" (x) as a int: ${invalid("Atoi")}`],
     ["eval_priority=101", 400, "Eval priority must be between 1 and 100 inclusively"],
   ];
-  it.each(refused)("%s: %i", async (query, status, text) => {
+  it.each(refused)("%s returns %i", async (query, status, text) => {
     const { reply, call } = await send("DELETE", `/v1/job/web?${query}`);
     expect([reply.statusCode, reply.body]).toEqual([status, text]);
     expect(call).toBeUndefined();
@@ -126,7 +126,7 @@ describe("failures of a service", () => {
     [new SteppeError("no-quorum", "the log takes no writes now"), 503],
     [new SteppeError("timeout", "took too long"), 504],
   ];
-  it.each(rows)("%s: its status and its own words", async (error, status) => {
+  it.each(rows)("%s is returned with its status and message", async (error, status) => {
     const { app, logged } = createWorld({ answers: { jobs: { evaluate: () => Promise.reject(error) } } });
     const reply = await app.inject({ method: "PUT", url: "/v1/job/web/evaluate" });
     expect([reply.statusCode, reply.body]).toEqual([status, error.message]);
@@ -135,14 +135,14 @@ describe("failures of a service", () => {
     expect(logged).toEqual([]);
   });
 
-  it("outcome unknown: said in a header too", async () => {
+  it("an unknown outcome is also reported in a header", async () => {
     const error = new SteppeError("outcome-unknown", "no answer from region eu: the write may have taken effect");
     const { app } = createWorld({ answers: { jobs: { deregister: () => Promise.reject(error) } } });
     const reply = await app.inject({ method: "DELETE", url: "/v1/job/web" });
     expect([reply.statusCode, reply.headers["steppe-outcome"]]).toEqual([500, "unknown"]);
   });
 
-  it("a bug: 500 internal error, the chain in the log and nowhere else", async () => {
+  it("an unexpected error returns 500, and its details appear only in the log", async () => {
     const error = new Error("table is broken", { cause: new Error("disk is gone") });
     const { app, logged } = createWorld({ answers: { jobs: { evaluate: () => Promise.reject(error) } } });
     const reply = await app.inject({ method: "PUT", url: "/v1/job/web/evaluate" });
@@ -152,14 +152,14 @@ describe("failures of a service", () => {
 });
 
 describe("deregister everywhere", () => {
-  it("global: the region that is asked stops it in every region", async () => {
+  it("a global stop goes to the requested region, with a list of all other regions", async () => {
     const { app, calls } = createWorld({ answers, others: ["eu", "asia"] });
     const reply = await app.inject({ method: "DELETE", url: "/v1/job/web?global=true&purge=true&region=eu" });
     expect(reply.json()).toMatchObject({ EvalID: REGISTERED.EvalID, Index: 35 });
     expect(calls).toMatchObject([{ region: "eu", request: { JobID: "web", Purge: true, Regions: ["asia", "us"] } }]);
   });
 
-  it("global, a region that cannot be reached: is owed the stop too, and named in the answer", async () => {
+  it("a global stop includes unreachable regions, and returns the warnings about them", async () => {
     const members = [
       // The region moon was removed; venus is only stopped.
       Member.create({ Region: "us", Tags: { regions: "eu=1&mars=1&moon=2&us=1&venus=1" } }),

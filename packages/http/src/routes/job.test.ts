@@ -19,7 +19,7 @@ const JOB = fromJson<Job>("Job", { ID: "web", Name: "web", Meta: { where: "Züri
 const found = { jobs: { get: async () => JobGetResponse.create({ Job: JOB, Meta: META }) } };
 
 describe("GET job", () => {
-  it("known job: 200, compact JSON, headers of the read", async () => {
+  it("returns compact JSON with query headers", async () => {
     const { app, calls } = createWorld({ answers: found });
     const reply = await app.inject("/v1/job/web");
     expect(reply.statusCode).toBe(200);
@@ -35,14 +35,14 @@ describe("GET job", () => {
     expect(calls.map(({ method }) => method)).toEqual(["jobs.get"]);
   });
 
-  it("unknown job: 404 that carries the headers of the read", async () => {
+  it("returns 404 with query headers for an unknown job", async () => {
     const { app } = createWorld({ answers: { jobs: { get: async () => JobGetResponse.create({ Meta: META }) } } });
     const reply = await app.inject("/v1/job/nothing");
     expect([reply.statusCode, reply.body]).toEqual([404, "job not found"]);
     expect(reply.headers).toMatchObject(META_HEADERS);
   });
 
-  it("the same job object twice: serialised once, and a changed job again", async () => {
+  it("serializes a job once, and again only after it changes", async () => {
     let reads = 0;
     const counted: Job = Object.defineProperty({ ...JOB }, "Name", { get: () => `web read ${++reads}` });
     let job = counted;
@@ -54,7 +54,7 @@ describe("GET job", () => {
     expect((await app.inject("/v1/job/web")).json().Priority).toBe(70);
   });
 
-  it("tokens that came with the job: never shown", async () => {
+  it("never shows the job's Vault and Consul tokens", async () => {
     const secret = { ...JOB, VaultToken: "hush", ConsulToken: "hush" };
     const { app } = createWorld({
       answers: {
@@ -82,13 +82,13 @@ describe("GET job", () => {
     ["", ""],
     ["x".repeat(1000), "x".repeat(1000)],
   ];
-  it.each(paths)("path %s: job %s", async (path, id) => {
+  it.each(paths)("path %s names the job %s", async (path, id) => {
     const { app, calls } = createWorld({ answers: found });
     await app.inject(`/v1/job/${path}`);
     expect(calls[0]).toMatchObject({ method: "jobs.get", request: { JobID: id } });
   });
 
-  it.each(["%", "%zz", "%ff", "a%2"])("path with bad encoding %s: 400", async (path) => {
+  it.each(["%", "%zz", "%ff", "a%2"])("path with bad encoding %s returns 400", async (path) => {
     const { app, calls } = createWorld({ answers: found });
     const reply = await app.inject(`/v1/job/${path}`);
     expect([reply.statusCode, reply.body]).toEqual([400, "Invalid percent-encoding in path"]);
@@ -96,8 +96,8 @@ describe("GET job", () => {
   });
 });
 
-describe("below a job", () => {
-  it("allocations: stubs without resources, and `all` as a bool", async () => {
+describe("a job's sub-resources", () => {
+  it("allocations are stubs without resources, and `all` is parsed as a bool", async () => {
     const stub = AllocListStub.create({ ID: "3575ba9d", JobID: "web", DesiredStatus: "run" });
     const { app, calls } = createWorld({
       answers: {
@@ -114,7 +114,7 @@ describe("below a job", () => {
     expect(calls[0]).toMatchObject({ request: { JobID: "a/periodic-1" } });
   });
 
-  it("allocations and evaluations of an unknown job: 200 []", async () => {
+  it("an unknown job has empty lists of allocations and evaluations", async () => {
     const { app } = createWorld({
       answers: {
         jobs: {
@@ -129,7 +129,7 @@ describe("below a job", () => {
     }
   });
 
-  it("evaluations: full objects", async () => {
+  it("evaluations are full objects", async () => {
     const evaluation = Evaluation.create({ ID: "151accaa", Status: "complete", TriggeredBy: "job-register" });
     const { app, calls } = createWorld({
       answers: {
@@ -141,7 +141,7 @@ describe("below a job", () => {
     expect(calls[0]?.request).toMatchObject({ JobID: "a/b" });
   });
 
-  it("summary: 200, and 404 for an unknown job", async () => {
+  it("summary returns 200, and 404 for an unknown job", async () => {
     const summary = JobSummary.create({ JobID: "web", Summary: { api: { Running: 3 } as never } });
     const { app } = createWorld({
       answers: {
@@ -157,7 +157,7 @@ describe("below a job", () => {
     expect(reply.headers).toMatchObject(META_HEADERS);
   });
 
-  it("versions: wrapped with the read's meta, and 404 for an unknown job", async () => {
+  it("versions include the query metadata, and an unknown job returns 404", async () => {
     const { app } = createWorld({
       answers: {
         jobs: {
@@ -178,7 +178,7 @@ describe("below a job", () => {
     expect([reply.statusCode, reply.body]).toEqual([404, "job versions not found"]);
   });
 
-  it("an action, without a websocket: 400; by another method: 405; and no job of that ID is touched", async () => {
+  it("action returns 400 without a websocket and 405 for other methods, and calls no service", async () => {
     const { app, calls } = createWorld({});
     const text = "failed to upgrade connection: websocket: the client is not using the websocket protocol";
     const get = await app.inject({ method: "GET", url: "/v1/job/web/action" });

@@ -79,7 +79,7 @@ const OBJECTS: [string, string, object, string][] = [
 ];
 
 describe("lists", () => {
-  it.each(LISTS)("%s: asks %s", async (url, method, request) => {
+  it.each(LISTS)("%s calls %s", async (url, method, request) => {
     const { app, calls } = createWorld({ answers: known, others: ["eu"] });
     const reply = await app.inject(url);
     expect(reply.headers).toMatchObject({ ...META_HEADERS, "content-type": "application/json" });
@@ -87,19 +87,19 @@ describe("lists", () => {
     expect(calls).toMatchObject([{ method, request }]);
   });
 
-  it.each(LISTS)("%s without a match: 200 []", async (url) => {
+  it.each(LISTS)("%s without a match returns 200 []", async (url) => {
     const reply = await createWorld({ answers: unknown, others: ["eu"] }).app.inject(url);
     expect([reply.statusCode, reply.body]).toEqual([200, "[]"]);
     expect(reply.headers).toMatchObject(META_HEADERS);
   });
 
-  it("more pages: the next token in a header", async () => {
+  it("the next page's token is returned in a header", async () => {
     const list = async () => JobListResponse.create({ Meta: { ...META, NextToken: "default.web" } });
     const reply = await createWorld({ answers: { jobs: { list } } }).app.inject("/v1/jobs?per_page=1");
     expect(reply.headers["x-nomad-nexttoken"]).toBe("default.web");
   });
 
-  it("fields nobody asked for: left out, not null", async () => {
+  it("fields that were not requested are omitted, not null", async () => {
     const { app } = createWorld({ answers: known });
     const [node] = (await app.inject("/v1/nodes")).json();
     expect(node).toHaveProperty("Drivers", null);
@@ -110,7 +110,7 @@ describe("lists", () => {
 });
 
 describe("objects", () => {
-  it.each(OBJECTS)("%s: asks %s", async (url, method, request) => {
+  it.each(OBJECTS)("%s calls %s", async (url, method, request) => {
     const { app, calls } = createWorld({ answers: known });
     const reply = await app.inject(url);
     expect(reply.headers).toMatchObject(META_HEADERS);
@@ -118,13 +118,13 @@ describe("objects", () => {
     expect(calls).toMatchObject([{ method, request }]);
   });
 
-  it.each(OBJECTS)("%s unknown: 404 with the headers of the read", async (url, _method, _request, text) => {
+  it.each(OBJECTS)("%s returns 404 with query headers for an unknown ID", async (url, _method, _request, text) => {
     const reply = await createWorld({ answers: unknown }).app.inject(url);
     expect([reply.statusCode, reply.body]).toEqual([404, text]);
     expect(reply.headers).toMatchObject(META_HEADERS);
   });
 
-  it("an allocation: main tasks have a null lifecycle, and its job shows no token", async () => {
+  it("an allocation's main tasks have a null lifecycle, and its job shows no token", async () => {
     const { app } = createWorld({ answers: known });
     const one = await app.inject(`/v1/allocation/${ID}`);
     expect(one.json().AllocatedResources.TaskLifecycles).toEqual({

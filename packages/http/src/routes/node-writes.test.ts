@@ -24,7 +24,7 @@ const BODY = {
 };
 
 describe("node drain", () => {
-  it("a specification: begins a drain", async () => {
+  it("a DrainSpec starts a drain", async () => {
     const body = '{"DrainSpec":{"Deadline":3600000000000,"IgnoreSystemJobs":true},"Meta":{"why":"disk"}}';
     const { reply, call } = await send("/v1/node/n1/drain", body, "POST");
     expect([reply.statusCode, reply.json(), reply.headers["x-nomad-index"]]).toEqual([200, BODY, "9"]);
@@ -39,7 +39,7 @@ describe("node drain", () => {
     });
   });
 
-  it("none, or null: ends it", async () => {
+  it("a missing or null DrainSpec ends the drain", async () => {
     for (const body of ['{"MarkEligible":true}', '{"DrainSpec":null,"MarkEligible":true}']) {
       const { call } = await send("/v1/node/n1/drain?region=eu", body);
       expect(call).toMatchObject({ region: "eu", request: { DrainSpec: undefined, MarkEligible: true } });
@@ -49,7 +49,7 @@ describe("node drain", () => {
   it.each([
     ["true", { Deadline: -1e9 }],
     ["false", undefined],
-  ])("enable=%s of older clients: at once, and without a body", async (enable, spec) => {
+  ])("the legacy enable=%s takes effect at once and needs no body", async (enable, spec) => {
     const request = (await send(`/v1/node/n1/drain?enable=${enable}`)).call?.request;
     expect(request).toMatchObject({ DrainSpec: spec });
   });
@@ -59,7 +59,7 @@ describe("node drain", () => {
     ["/v1/node/n1/drain", undefined, "Request body is empty"],
     ["/v1/node/n1/drain", '{"DrainSpec":{"Deadline":"1h"}}', /DrainSpec\.Deadline of type int64$/],
     ["/v1/node/n1/drain", '{"Meta":{"a":1}}', /Meta of type string$/],
-  ])("%s with %s: 400", async (url, body, text) => {
+  ])("%s with %s returns 400", async (url, body, text) => {
     const { reply, call } = await send(url, body);
     expect([reply.statusCode, reply.body]).toEqual([
       400,
@@ -70,19 +70,19 @@ describe("node drain", () => {
 });
 
 describe("node eligibility, evaluate and purge", () => {
-  it("eligibility: that of the body, for the node of the path", async () => {
+  it("eligibility applies to the node in the path, not the one in the body", async () => {
     const { reply, call } = await send("/v1/node/n1/eligibility", '{"NodeID":"other","Eligibility":"ineligible"}');
     expect(reply.json()).toEqual(BODY);
     expect(call).toMatchObject({ method: "nodes.eligibility", request: { NodeID: "n1", Eligibility: "ineligible" } });
   });
 
-  it.each(["evaluate", "purge"])("%s: the node of the path, whatever the body", async (name) => {
+  it.each(["evaluate", "purge"])("%s applies to the node in the path and ignores the body", async (name) => {
     const { reply, call } = await send(`/v1/node/n1/${name}`, "ignored{");
     expect(reply.json()).toEqual(BODY);
     expect(call).toMatchObject({ method: `nodes.${name}`, request: { NodeID: "n1" } });
   });
 
-  it("no evaluation came of it: null, as the API writes an empty list", async () => {
+  it("EvalIDs is null if no evaluation was created", async () => {
     const { app } = createWorld({
       answers: { nodes: { evaluate: async () => NodeWriteResponse.create({ Index: 3 }) } },
     });
@@ -90,7 +90,7 @@ describe("node eligibility, evaluate and purge", () => {
     expect(reply.json()).toMatchObject({ EvalIDs: null, EvalCreateIndex: 0, Index: 3 });
   });
 
-  it("a refusal: 500 in its own words", async () => {
+  it("a refusal returns 500 with its message", async () => {
     const evaluate = () => Promise.reject(new SteppeError("refused", "node not found"));
     const { app } = createWorld({ answers: { nodes: { evaluate } } });
     const reply = await app.inject({ method: "PUT", url: "/v1/node/n1/evaluate" });

@@ -17,7 +17,7 @@ const operator = {
 };
 
 describe("scheduler configuration", () => {
-  it("read, is shown under its name with the meta data", async () => {
+  it("is returned under SchedulerConfig, with the query metadata", async () => {
     const { app } = createWorld({ answers: { operator } });
     const reply = await app.inject({ url: URL });
     expect(reply.headers).toMatchObject(META_HEADERS);
@@ -44,7 +44,7 @@ describe("scheduler configuration", () => {
     });
   });
 
-  it.each(["PUT", "POST"] as const)("%s, is sent to the region asked for, unconditionally", async (method) => {
+  it.each(["PUT", "POST"] as const)("%s writes to the requested region unconditionally", async (method) => {
     const { app, calls } = createWorld({ answers: { operator }, others: ["eu"] });
     const payload = JSON.stringify({ SchedulerAlgorithm: "spread" });
     const reply = await app.inject({ method, url: `${URL}?region=eu`, payload });
@@ -62,7 +62,7 @@ describe("scheduler configuration", () => {
     ]);
   });
 
-  it("with cas, names the index", async () => {
+  it("cas makes the write conditional on the index", async () => {
     const { app, calls } = createWorld({ answers: { operator } });
     await app.inject({ method: "PUT", url: `${URL}?cas=7`, payload: "{}" });
     expect(calls).toMatchObject([{ request: { CheckIndex: true, ModifyIndex: 7 } }]);
@@ -72,7 +72,7 @@ describe("scheduler configuration", () => {
     [`${URL}?cas=x`, "{}", /^Error parsing cas value/],
     [URL, "", /^Request body is empty$/],
     [URL, '{"PauseEvalBroker":1}', /of type bool$/],
-  ])("%s with body %s, 400", async (url, payload, text) => {
+  ])("%s with body %s returns 400", async (url, payload, text) => {
     const { app } = createWorld({ answers: { operator } });
     const reply = await app.inject({ method: "PUT", url, payload });
     expect(reply.statusCode).toBe(400);
@@ -80,8 +80,8 @@ describe("scheduler configuration", () => {
   });
 });
 
-describe("what official clients look at", () => {
-  it("a snapshot: behind its digest", async () => {
+describe("details that Nomad's clients rely on", () => {
+  it("a snapshot has a matching Digest header", async () => {
     const pieces = ["state", "of a region"].map((text) => ({ Data: Buffer.from(text) }));
     const open = async function* () {
       yield* pieces;
@@ -92,7 +92,7 @@ describe("what official clients look at", () => {
     expect(reply.headers.digest).toBe(`sha-256=${createHash("sha256").update(reply.body).digest("base64")}`);
   });
 
-  it("a scaling of no job: 400", async () => {
+  it("scaling without a job ID returns 400", async () => {
     const reply = await createWorld().app.inject({ method: "PUT", url: "/v1/job//scale", payload: "{}" });
     expect([reply.statusCode, reply.body]).toEqual([400, "Job ID must be specified"]);
   });

@@ -18,7 +18,7 @@ afterAll(() => rm(folder, { recursive: true }));
 
 const ask = (url: string, more: object = {}) => createWorld({ page: { folder, ...more } }).app.inject(url);
 
-test("the page, is served with a policy that allows its own files alone", async () => {
+test("the web UI is served with a security policy that allows only its own files", async () => {
   const reply = await ask("/ui/");
   expect([reply.statusCode, reply.headers["content-type"], reply.body]).toEqual([
     200,
@@ -30,13 +30,13 @@ test("the page, is served with a policy that allows its own files alone", async 
   expect(policy).not.toContain("unsafe");
 });
 
-test("the terminal's library writes styles, so its page alone allows them", async () => {
+test("the terminal page allows inline styles, which its library needs", async () => {
   expect((await ask("/ui/terminal.html")).headers["content-security-policy"]).toContain(
     "script-src 'self'; style-src 'self' 'unsafe-inline'",
   );
 });
 
-test("the controls of a cluster, may be asked by the page, which learns their address", async () => {
+test("the web UI gets the address of the cluster's controls, and may connect to it", async () => {
   const controls = "http://127.0.0.1:4000";
   expect((await ask("/ui/", { controls })).headers["content-security-policy"]).toContain(
     `connect-src 'self' ${controls};`,
@@ -49,7 +49,7 @@ test("the controls of a cluster, may be asked by the page, which learns their ad
   });
 });
 
-test("what the build named by its content, is kept by browsers", async () => {
+test("content-hashed assets are served as immutable", async () => {
   const reply = await ask("/ui/assets/main-1a2b.js");
   expect(reply.headers["cache-control"]).toContain("immutable");
   expect(reply.headers["content-type"]).toBe("text/javascript; charset=utf-8");
@@ -61,17 +61,17 @@ test.each([
   ["/ui/clients", "./#/clients"],
   ["/ui/secret.txt", "./#/secret.txt"],
   ["/ui/%2e%2e%2fsecret", "../#/../secret"],
-])("%s, leads to the page, from wherever a proxy put it", async (url, location) => {
+])("%s redirects to the web UI by a relative URL, which works behind a proxy", async (url, location) => {
   const reply = await ask(url);
   expect([reply.statusCode, reply.headers.location]).toEqual([307, location]);
 });
 
-test("an asset that is not there: 404; nothing built: 404 with what to do", async () => {
+test("a missing asset returns 404, and an unbuilt UI returns 404 with instructions", async () => {
   expect((await ask("/ui/assets/none.js")).statusCode).toBe(404);
   const missing = await createWorld({ page: { folder: join(folder, "none") } }).app.inject("/ui/");
   expect([missing.statusCode, missing.body]).toEqual([404, expect.stringContaining("npm run setup")]);
 });
 
-test("switched off, there is no page", async () => {
+test("a disabled web UI returns 404", async () => {
   expect((await createWorld().app.inject("/ui/")).statusCode).toBe(404);
 });

@@ -21,7 +21,7 @@ const answers = {
 };
 
 describe("job plan", () => {
-  it.each(["PUT", "POST"] as const)("%s: the answer in the API's shape", async (method) => {
+  it.each(["PUT", "POST"] as const)("%s returns the plan in Nomad's format", async (method) => {
     const { app, calls } = createWorld({ answers });
     const payload = '{"Job":{"ID":"a/b"},"Diff":true,"PolicyOverride":true}';
     const reply = await app.inject({ method, url: "/v1/job/a%2Fb/plan", payload });
@@ -50,7 +50,7 @@ describe("job plan", () => {
     ["{}", "Job must be specified"],
     ['{"Job":{}}', "Job must have a valid ID"],
     ['{"Job":{"ID":"api"}}', "Job ID does not match"],
-  ])("body %s: 400", async (payload, text) => {
+  ])("body %s returns 400", async (payload, text) => {
     const { app, calls } = createWorld({ answers });
     const reply = await app.inject({ method: "PUT", url: "/v1/job/web/plan", payload });
     expect([reply.statusCode, reply.body, calls]).toEqual([400, text, []]);
@@ -58,7 +58,7 @@ describe("job plan", () => {
 });
 
 describe("job versions", () => {
-  it("diffs=true: beside the versions", async () => {
+  it("diffs=true returns the diffs along with the versions", async () => {
     const { app, calls } = createWorld({ answers });
     const reply = await app.inject({ method: "GET", url: "/v1/job/web/versions?diffs=true" });
     expect(reply.json()).toMatchObject({ Versions: [{ Version: 1 }, { Version: 0 }], Diffs: [{ Type: "Edited" }] });

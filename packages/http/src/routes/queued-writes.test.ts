@@ -10,8 +10,8 @@ const evaluate = (query: string) => ({
 });
 const queued = async () => Promise.reject(new SteppeError("queued", "some-id"));
 
-describe("a write that may wait for its region", () => {
-  test("kept: 202, and where it is seen", async () => {
+describe("a queued write", () => {
+  test("returns 202 with its location", async () => {
     const { app, calls } = createWorld({ others: ["eu"], answers: { jobs: { evaluate: queued } } });
     const reply = await app.inject(evaluate("&queue=10m"));
     expect([reply.statusCode, reply.json()]).toEqual([202, { QueuedWriteID: "some-id" }]);
@@ -19,14 +19,14 @@ describe("a write that may wait for its region", () => {
     expect(calls[0]?.request).toMatchObject({ Write: { Region: "eu", WaitUntil: 10 * MINUTE } });
   });
 
-  test.each(["", "soon", "0s", "-1m", "25h"])("queue=%s: 400", async (queue) => {
+  test.each(["", "soon", "0s", "-1m", "25h"])("queue=%s returns 400", async (queue) => {
     const { app, calls } = createWorld({ others: ["eu"] });
     const reply = await app.inject(evaluate(`&queue=${queue}`));
     expect([reply.statusCode, reply.body]).toEqual([400, expect.stringContaining("at most 24h")]);
     expect(calls).toEqual([]);
   });
 
-  test("seen and taken back by its ID; one that is not there: 404", async () => {
+  test("can be listed, read and deleted, and an unknown ID returns 404", async () => {
     const Writes = [{ ...QueuedWrite.create(), ID: "some-id", Status: "waiting" }];
     const federation = {
       queuedWrites: async ({ ID }: { ID: string }) => ({

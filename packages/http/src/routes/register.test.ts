@@ -19,7 +19,7 @@ async function put({ url = "/v1/job/web", body, headers = {}, world = {} }: Sent
 }
 
 describe("register", () => {
-  it("a job: the service's answer in the API's shape", async () => {
+  it("returns the service's response in Nomad's format", async () => {
     const { reply, call, request } = await put({ body: { Job: { ID: "web", TaskGroups: [{ Name: "api" }] } } });
     expect(reply.statusCode).toBe(200);
     expect(reply.body).toBe(
@@ -37,7 +37,7 @@ describe("register", () => {
     });
   });
 
-  it("a job of the oldest documented form: taken as it stands", async () => {
+  it("accepts a job in the oldest documented format", async () => {
     const network = { Device: "", CIDR: "", IP: "", MBits: 100, ReservedPorts: null, DynamicPorts: null };
     const job = {
       Region: "global",
@@ -83,14 +83,14 @@ describe("register", () => {
     ["POST", "/v1/job/web"],
     ["PUT", "/v1/jobs"],
     ["POST", "/v1/jobs"],
-  ] as const)("%s %s", async (method, url) => {
+  ] as const)("%s %s registers a job", async (method, url) => {
     const { app, calls } = createWorld({ answers });
     const reply = await app.inject({ method, url, payload: '{"Job":{"ID":"web"}}' });
     expect(reply.statusCode).toBe(200);
     expect(calls).toHaveLength(1);
   });
 
-  it("every other field of the body: passed on", async () => {
+  it("passes on the other fields of the body", async () => {
     const { request } = await put({
       url: "/v1/jobs",
       headers: { "idempotency-key": "deploy 7/b", "x-nomad-token": "secret" },
@@ -121,13 +121,13 @@ describe("register", () => {
     });
   });
 
-  it("SecretID in the body: the token when no header has one", async () => {
+  it("uses the body's SecretID if no header has a token", async () => {
     const { request } = await put({ body: { Job: { ID: "web" }, SecretID: "secret" } });
     expect(request?.Write?.AuthToken).toBe("secret");
   });
 
   it.each([undefined, "application/json", "application/x-www-form-urlencoded", "text/xml", "nonsense", ";;"])(
-    "Content-Type %s: does not matter",
+    "ignores Content-Type %s",
     async (type) => {
       const headers: Record<string, string> = type === undefined ? {} : { "content-type": type };
       const { reply } = await put({ body: '{"Job":{"ID":"web"}}', headers });
@@ -141,7 +141,7 @@ describe("register", () => {
     ["", { Job: { ID: "web", Namespace: "j" } }, "j"],
     ["", { Job: { ID: "web" } }, "default"],
   ];
-  it.each(namespaces)("namespace of %s and %o: %s", async (query, body, namespace) => {
+  it.each(namespaces)("query %s and body %o select the namespace %s", async (query, body, namespace) => {
     const { request } = await put({ url: `/v1/job/web${query}`, body });
     expect(request).toMatchObject({ Write: { Namespace: namespace }, Job: { Namespace: namespace } });
   });
@@ -150,13 +150,13 @@ describe("register", () => {
 describe("register: region", () => {
   const job = (region: string) => ({ Job: { ID: "web", Region: region } });
   const rows: [string, string, object, string[], string, string][] = [
-    ["query first", "?region=eu", { ...job("eu"), Region: "us" }, ["eu"], "eu", "eu"],
-    ["then the body", "", { ...job("eu"), Region: "eu" }, ["eu"], "eu", "eu"],
-    ["then the job", "", job("eu"), ["eu"], "eu", "eu"],
-    ["then the agent", "", job(""), ["eu"], "", "us"],
-    ["own region by name", "?region=us", job(""), [], "", "us"],
-    ["global where none is called so", "", job("global"), [], "", "us"],
-    ["global where one is called so", "", job("global"), ["global"], "global", "global"],
+    ["the query overrides the body", "?region=eu", { ...job("eu"), Region: "us" }, ["eu"], "eu", "eu"],
+    ["the body applies without a query", "", { ...job("eu"), Region: "eu" }, ["eu"], "eu", "eu"],
+    ["the job's region applies if the request names none", "", job("eu"), ["eu"], "eu", "eu"],
+    ["the default is the agent's region", "", job(""), ["eu"], "", "us"],
+    ["the agent's own region is not forwarded to", "?region=us", job(""), [], "", "us"],
+    ["global means the agent's region if none has that name", "", job("global"), [], "", "us"],
+    ["global means the region of that name if there is one", "", job("global"), ["global"], "global", "global"],
   ];
   it.each(rows)("%s", async (_name, query, body, others, routed, stored) => {
     const { call, request, reply } = await put({ url: `/v1/job/web${query}`, body, world: { answers, others } });
@@ -165,14 +165,14 @@ describe("register: region", () => {
     expect(reply.json().Warnings).toBe("");
   });
 
-  it("global, whose servers all failed: not taken for the own region", async () => {
+  it("a region named global whose servers have all failed is not mistaken for the agent's region", async () => {
     const members = [Member.create({ Name: "server-9.global", Region: "global", Status: "failed" })];
     const { reply, call } = await put({ body: job("global"), world: { answers, others: [], members } });
     expect([reply.statusCode, reply.body]).toEqual([500, "No path to region"]);
     expect(call).toBeUndefined();
   });
 
-  it("query and job name different regions: the query wins and the answer warns, before the service's warnings", async () => {
+  it("the query overrides the job's region, with a warning ahead of the service's warnings", async () => {
     const register = async () => JobRegisterResponse.create({ ...REGISTERED, Warnings: ["mbits is deprecated"] });
     const { call, reply } = await put({
       url: "/v1/job/web?region=eu",
@@ -186,17 +186,17 @@ describe("register: region", () => {
   });
 });
 
-describe("register: refused before any service is asked", () => {
+describe("register: invalid requests are refused before any service is called", () => {
   const group = { Name: "api", Scaling: { Max: 3 } };
   const rows: [string, unknown, number, string | RegExp][] = [
     ["no body", undefined, 400, "Request body is empty"],
     ["broken JSON", '{"Job":', 400, /^Invalid JSON: /],
-    ["text behind the JSON", '{"Job":{"ID":"web"}} x', 400, /^Invalid JSON: /],
+    ["text after the JSON", '{"Job":{"ID":"web"}} x', 400, /^Invalid JSON: /],
     ["a list", "[]", 400, "Request body must be a JSON object"],
     ["null", "null", 400, "Job must be specified"],
     ["a bare job", { ID: "web" }, 400, "Job must be specified"],
     ["no ID", { Job: { Name: "web" } }, 400, "Job ID hasn't been provided"],
-    ["another ID", { Job: { ID: "api" } }, 400, "Job ID does not match name"],
+    ["an ID that differs from the path", { Job: { ID: "api" } }, 400, "Job ID does not match name"],
     [
       "a system job that scales",
       { Job: { ID: "web", Type: "system", TaskGroups: [group] } },
@@ -222,14 +222,14 @@ describe("register: refused before any service is asked", () => {
       /^json: cannot unmarshal number.*JobRegisterRequest\.Job\.ID of type string$/,
     ],
     ["a number for a region", { Job: { ID: "web" }, Region: 7 }, 400, /JobRegisterRequest\.Region of type string$/],
-    ["an object for a text", '{"Job":{"ID":"web","Meta":{"__proto__":{"a":1}}}}', 400, /Job\.Meta of type string$/],
+    ["an object for a string", '{"Job":{"ID":"web","Meta":{"__proto__":{"a":1}}}}', 400, /Job\.Meta of type string$/],
     [
       "a whole number with a fraction",
       '{"Job":{"ID":"web","Priority":50.0}}',
       400,
       /number 50\.0 .*Job\.Priority of type int$/,
     ],
-    ["one with an exponent", '{"Job":{"ID":"web","Priority":5e1}}', 400, /number 5e1 .*Job\.Priority of type int$/],
+    ["an integer with exponent", '{"Job":{"ID":"web","Priority":5e1}}', 400, /number 5e1 .*Job\.Priority of type int$/],
     [
       "a number of too many digits",
       '{"Job":{"ID":"web","TaskGroups":[{"Tasks":[{"Config":{"ids":[123456789012345678]}}]}]}}',
@@ -237,17 +237,12 @@ describe("register: refused before any service is asked", () => {
       /Config: number 123456789012345678 cannot be represented exactly; send it as a string$/,
     ],
     [
-      "the same for an index",
+      "an index with too many digits",
       '{"Job":{"ID":"web"},"JobModifyIndex":9007199254740993}',
       400,
       /9007199254740993 cannot be represented exactly/,
     ],
-    [
-      "bottomless nesting",
-      `{"Job":${"[".repeat(100_000)}${"]".repeat(100_000)}}`,
-      400,
-      /nested deeper than 100 levels/,
-    ],
+    ["excessive nesting", `{"Job":${"[".repeat(100_000)}${"]".repeat(100_000)}}`, 400, /nested deeper than 100 levels/],
   ];
   it.each(rows)("%s", async (_name, body, status, text) => {
     const { reply, call } = await put({ body });
@@ -258,7 +253,7 @@ describe("register: refused before any service is asked", () => {
     expect(call).toBeUndefined();
   });
 
-  it("numbers that only look long: taken", async () => {
+  it("numbers that can be represented exactly are accepted", async () => {
     const config = '{"share":1.0,"big":1e3,"exact":9007199254740992,"image":"redis: 7.0, 1234567890123456789"}';
     const task = `{"Config":${config}}`;
     const body = `{"Job":{"ID":"web","SubmitTime":1700000000123456789,"TaskGroups":[{"Tasks":[${task}]}]}}`;
@@ -272,15 +267,15 @@ describe("register: refused before any service is asked", () => {
   it.each<[encoding: string, body: Buffer, status: number, text: string]>([
     ["Latin-1", Buffer.from(job, "latin1"), 400, "Request body is not encoded in UTF-8"],
     ["UTF-16", Buffer.from(job, "utf16le"), 400, "Request body is encoded in UTF-16; it must be UTF-8"],
-    ["UTF-16 with its mark", Buffer.from(`\ufeff${job}`, "utf16le"), 400, "UTF-16"],
-    ["UTF-8 with a mark", Buffer.from(`\ufeff${job}`), 200, ""],
-  ])("a body in %s: %i", async (_encoding, payload, status, text) => {
+    ["UTF-16 with a BOM", Buffer.from(`\ufeff${job}`, "utf16le"), 400, "UTF-16"],
+    ["UTF-8 with a BOM", Buffer.from(`\ufeff${job}`), 200, ""],
+  ])("a body in %s is accepted only if it is UTF-8", async (_encoding, payload, status, text) => {
     const { app } = createWorld({ answers });
     const reply = await app.inject({ method: "PUT", url: "/v1/jobs", payload });
     expect([reply.statusCode, reply.body]).toEqual([status, expect.stringContaining(text)]);
   });
 
-  it("a body above the limit: 413, announced or not", async () => {
+  it("a body above the limit returns 413, whatever its Content-Length", async () => {
     const body = JSON.stringify({ Job: { ID: "web", Meta: { pad: "x".repeat(2000) } } });
     const announced = await put({ body, world: { answers, bodyLimit: 1000 } });
     expect([announced.reply.statusCode, announced.reply.body]).toEqual([413, "request body is larger than 1000 bytes"]);
@@ -290,7 +285,7 @@ describe("register: refused before any service is asked", () => {
     expect(announced.call ?? streamed.call).toBeUndefined();
   });
 
-  it.each(["", "x".repeat(256), "naïve"])("Idempotency-Key %s: 400", async (key) => {
+  it.each(["", "x".repeat(256), "naïve"])("Idempotency-Key %s returns 400", async (key) => {
     const { reply, call } = await put({ body: { Job: { ID: "web" } }, headers: { "idempotency-key": key } });
     expect([reply.statusCode, reply.body]).toEqual([
       400,

@@ -40,18 +40,18 @@ const allowing = (...allowedOrigins: string[]): HttpOptions => ({
 });
 
 test.each<[what: string, origin: string | undefined, options: HttpOptions, status: number, text: string]>([
-  ["without an origin, as from a command", undefined, {}, 101, ""],
+  ["without an origin, as from the CLI", undefined, {}, 101, ""],
   ["from a page of another origin", OTHER, {}, 403, REFUSED],
-  ["from what is no origin", "null", {}, 403, REFUSED],
+  ["from the null origin", "null", {}, 403, REFUSED],
   ["from a page of an origin that is allowed", OTHER, allowing(OTHER), 101, ""],
-  ["from any page, where all are", OTHER, allowing("*"), 101, ""],
-  ["from a page where others are allowed", OTHER, allowing("https://other.example"), 403, REFUSED],
-])("a websocket %s, is answered", async (_, origin, options, status, body) => {
+  ["from any page, if all origins are allowed", OTHER, allowing("*"), 101, ""],
+  ["from a page of an unlisted origin", OTHER, allowing("https://other.example"), 403, REFUSED],
+])("the origin check decides on a websocket %s", async (_, origin, options, status, body) => {
   expect(await ask(EXEC, origin, options)).toEqual([status, body]);
   expect(await ask("/v1/job/a%2Fb/action?action=x&task=t", origin, options)).toEqual([status, body]);
 });
 
-test("a websocket at a path that has none, is not found", async () => {
+test("a websocket request for a path that serves none returns 404", async () => {
   for (const path of ["/v1/jobs", "/v1/job/action", "/v1/job//action", "/v1/job/%zz/action", "/"]) {
     expect(await ask(path, undefined)).toEqual([404, ""]);
   }
