@@ -1,4 +1,4 @@
-// Blocked evaluations across leaders: what waits for room is found again by whoever leads next.
+// Blocked evaluations survive a change of leader: the next leader finds them in the state.
 import { mockJob } from "@steppe/model/internal";
 import { schedule } from "@steppe/scheduler";
 import { expect, test } from "vitest";

@@ -2,24 +2,24 @@ import { own } from "@steppe/model";
 import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
 
-/** Nodes that come and go can each have a computed class of their own. A class takes about 100 bytes here. */
+/** Caps the remembered node classes (about 100 bytes each), since each short-lived node may have its own class. */
 const CLASSES_MAX = 10_000;
 
-/** `missed`: capacity was freed after its scheduler looked, so it is to be processed now. */
+/** `missed`: capacity was freed after the scheduler's snapshot, so the evaluation must be processed again now. */
 export type BlockResult = "blocked" | "missed";
 
 /**
- * Evaluations that wait for capacity, by the computed node classes they could use. Of a job there
- * is one: applying the plan that makes a second one cancels the first, and applying one that places everything, or
- * the end of the job, cancels the last.
+ * Evaluations that wait for capacity on the computed node classes that they could use. A job has at most one blocked
+ * evaluation: the state machine cancels it when a plan creates another, when a plan places everything, or when the job
+ * ends.
  *
- * Capacity freed between the snapshot an evaluation was scheduled on and its arrival here is not
- * missed: the index at which each class last gained some is remembered and compared.
+ * Capacity may be freed between an evaluation's scheduling snapshot and the call of `block`. To detect that, the
+ * snapshot's index is compared with the index at which each class last gained capacity.
  */
 export class BlockedEvaluations {
   readonly #byJob: Map<JobKey, Evaluation> = new Map();
   readonly #freedAt: Map<string, number> = new Map();
-  /** Any class may have gained capacity up to here: nobody watched before, or the classes were forgotten. */
+  /** Up to this log index, any class may have gained capacity: `#freedAt` did not exist yet, or has been cleared. */
   #unwatchedUntil: number;
   #lastFreedAt = 0;
 
@@ -39,7 +39,7 @@ export class BlockedEvaluations {
     return "blocked";
   }
 
-  /** Takes out what may find room now that nodes of these classes have some since `index`. */
+  /** Records that these node classes gained capacity at `index`. Removes and returns evaluations that may now fit. */
   freed(classes: Iterable<string>, index: number): Evaluation[] {
     const freed = [...classes];
     if (freed.length === 0) return [];
@@ -52,7 +52,7 @@ export class BlockedEvaluations {
     return this.#take((evaluation) => freed.some((name) => mayUse(evaluation, name)));
   }
 
-  /** Takes out what waits not for capacity but for calmer times: a placement conflict frees nothing. */
+  /** Removes and returns the evaluations blocked by plan conflicts, which wait for a timer and not for capacity. */
   conflicted(): Evaluation[] {
     return this.#take(({ TriggeredBy }) => TriggeredBy === "max-plan-attempts");
   }
@@ -83,8 +83,8 @@ export class BlockedEvaluations {
 }
 
 /**
- * A class that the scheduler did not look at may do as well as one it found eligible. System jobs
- * wait for single nodes, which any class may have.
+ * Whether the evaluation might place allocations on nodes of this class. A class that the scheduler did not check
+ * counts as eligible. System jobs wait for individual nodes, which may be of any class.
  */
 function mayUse(evaluation: Evaluation, className: string): boolean {
   if (evaluation.Type === "system" || evaluation.Type === "sysbatch") return true;

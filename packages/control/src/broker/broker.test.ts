@@ -12,7 +12,7 @@ import { describe, expect, test } from "vitest";
 import { SUBJECTS } from "../bus.ts";
 import { TestCluster } from "../testing/cluster.ts";
 
-/** A worker that does as the test says. */
+/** A fake worker whose requests the test sends by hand. */
 class HandWorker {
   readonly cluster: TestCluster;
   constructor(cluster: TestCluster) {
@@ -41,7 +41,7 @@ async function led() {
   return { cluster, server, hand: new HandWorker(cluster), clock: cluster.region.clock };
 }
 
-/** Operators stop or resume the handing out. */
+/** Pauses or resumes the broker, as an operator would. */
 function pause(cluster: TestCluster, PauseEvalBroker: boolean) {
   const Config = { ...SchedulerConfiguration.create(), PauseEvalBroker };
   return cluster.write({ $case: "SetSchedulerConfiguration", value: { Config, CheckIndex: false, ModifyIndex: 0 } });
@@ -262,7 +262,7 @@ async function touchFor(hand: HandWorker, clock: { advance(ms: number): Promise<
   }
 }
 
-/** As a worker's plan would that finds nothing to place. */
+/** Marks the evaluation as complete in the log, like a plan with nothing to place. */
 async function endEvaluation(cluster: TestCluster, { Evaluation }: BrokerDequeueResponse): Promise<void> {
   const term = cluster.client.view.lease?.Term ?? 0;
   if (Evaluation === undefined) throw new Error("nothing was delivered");

@@ -24,7 +24,7 @@ export interface BrokerStats extends QueueStats {
   readonly delayed: number;
 }
 
-/** A worker's request that waits for an evaluation. */
+/** A worker's dequeue request, held open until an evaluation is ready or `untilMs` passes. */
 interface Waiter {
   readonly request: BrokerDequeueRequest;
   readonly untilMs: number;
@@ -38,16 +38,16 @@ interface Delivery {
 }
 
 /**
- * Hands out evaluations to workers during one term.
+ * Delivers evaluations to workers during one leadership term.
  *
- * 1. Built from the state when the term begins, then kept by what is applied: an evaluation that
- *    the log says has ended or is blocked is acknowledged by that alone.
- * 2. What a worker is given names the index it must have applied: the last change of the job's
- *    evaluations and allocations, so that no plan is made without the last one in sight.
- * 3. While operators pause it, it hands out nothing, and goes on with all else.
- * 4. An acknowledgement counts only for what the log says; an evaluation still open is delivered again.
- * 5. A batch costs messages and a log entry however small it is. So when evaluations overlap and do not fill a batch,
- *    the next ones are gathered for `gatherMs`. Evaluations that come one after the other's end never wait.
+ * 1. The queue is built from the state when the term begins, and then updated from applied log entries. An evaluation
+ *    that ends or becomes blocked in the log is implicitly acknowledged.
+ * 2. A delivery names the index that the worker must have applied first: the last change to the job's evaluations and
+ *    allocations. So every plan takes the job's previous plan into account.
+ * 3. While an operator has paused the broker, deliveries stop and everything else continues.
+ * 4. An acknowledgement counts only if the log confirms it. An evaluation that is still open is redelivered.
+ * 5. Each batch costs messages and a log entry, however small. So after a partial batch, if several evaluations are
+ *    outstanding, deliveries pause for `gatherMs`. Evaluations that arrive one at a time never wait.
  */
 export class Broker {
   readonly #term: number;
@@ -57,13 +57,13 @@ export class Broker {
   readonly #open: OpenEvaluations;
   readonly #writer: EvaluationWriter;
   readonly #alarm: Alarm = new Alarm();
-  /** Rung when the evaluation of that token is no longer out. */
+  /** Acknowledgements that wait for the log, by token. `gone` rings when the delivery is no longer outstanding. */
   readonly #acks: Map<string, { readonly id: string; readonly gone: Alarm }> = new Map();
   #waiters: Waiter[] = [];
   #conflictsAtMs: number;
-  /** While set, nothing is handed out. */
+  /** While set, deliveries are held back until this time, so that a larger batch can gather. */
   #gathersUntilMs: number | undefined;
-  /** Until when `run` sleeps unless it is rung; on the monotonic clock. */
+  /** The monotonic time at which `run` next wakes, unless the alarm rings earlier. */
   #wakesAtMs: number = Number.POSITIVE_INFINITY;
 
   constructor(term: number, deps: BrokerDeps, settings: BrokerSettings, signal: AbortSignal) {
@@ -81,7 +81,7 @@ export class Broker {
     return { ...this.#open.queue.stats(), blocked: this.#open.blocked.size, delayed: this.#open.delayed.size };
   }
 
-  /** Serves until the signal aborts. */
+  /** Serves the workers' requests until the signal aborts. */
   async run(): Promise<void> {
     const { bus, clock, onApplied, view } = this.#deps;
     const unsubscribe = onApplied((applied) => this.#follow(applied));
@@ -117,15 +117,15 @@ export class Broker {
   }
 
   /**
-   * After something came in. Most of it is due later than what `run` sleeps until anyway, and to set a timer again is
-   * expensive.
+   * Does any due work after a request or log entry. Wakes `run` only if the next deadline is now earlier than its
+   * wake-up time, because resetting a timer is expensive.
    */
   #moveOn(): void {
     this.#pump();
     if (this.#deps.clock.monotonicMs() + this.#nextDueInMs() < this.#wakesAtMs) this.#alarm.ring();
   }
 
-  /** Everything that is due now: take back, hand out, write. */
+  /** Does all due work: reclaims timed-out deliveries, responds to workers, writes failed and canceled evaluations. */
   #pump(): void {
     const { clock } = this.#deps;
     const nowMs = clock.monotonicMs();
@@ -170,7 +170,7 @@ export class Broker {
     });
   }
 
-  /** First come, first served. One whose time is up gets an empty answer. */
+  /** Serves waiting dequeue requests in order of arrival. A request that has timed out gets an empty response. */
   #answerWaiters(nowMs: number): void {
     if (nowMs >= (this.#gathersUntilMs ?? nowMs)) this.#gathersUntilMs = undefined;
     this.#waiters = this.#waiters.filter(({ request, untilMs, answer }) => {
@@ -182,14 +182,14 @@ export class Broker {
     });
   }
 
-  /** It is full with as many allocations as a large job's: another worker may be free earlier. */
+  /** A batch ends once its jobs want `LARGE` allocations in total: another worker may get to the rest sooner. */
   #nextBatch(request: BrokerDequeueRequest, nowMs: number): Delivery[] {
     const batch: Delivery[] = [];
     let wanted = 0;
     do {
       const delivery = this.#deliver(request, nowMs);
       if (delivery === undefined) {
-        // Rule 5.
+        // The queue ran empty with several evaluations outstanding: pause so that the next batch is fuller (rule 5).
         if (batch.length > 0 && this.#open.queue.unacked > 1) this.#gathersUntilMs = nowMs + this.#settings.gatherMs;
         break;
       }
@@ -226,7 +226,10 @@ export class Broker {
     return accepted;
   }
 
-  /** The worker's replica may be ahead of this one, so the end of the evaluation is given time to arrive. */
+  /**
+   * Whether the log confirms a worker's acknowledgement. Waits up to `ackLagMs` for the evaluation to end on this
+   * replica, because the worker's replica may be ahead.
+   */
   async #ended(id: string, token: string): Promise<boolean> {
     if (this.#open.queue.holds(id, token)) {
       const gone = new Alarm();
@@ -246,7 +249,7 @@ export class Broker {
     this.#open.queue.touch(BrokerTouch.decode(payload).WorkerID, this.#deps.clock.monotonicMs());
   }
 
-  /** What a worker that is gone would be given is lost until it is missed. */
+  /** Ends a stopping worker's dequeue requests. An evaluation sent to that worker would be stuck until it timed out. */
   #leave(payload: Uint8Array): void {
     const leaving = new Set(BrokerLeave.decode(payload).WorkerIDs);
     const gone = this.#waiters.filter(({ request }) => leaving.has(request.WorkerID));

@@ -8,7 +8,7 @@ export function canceled(evaluation: Evaluation, description: string): Evaluatio
   return { ...evaluation, Status: "canceled", StatusDescription: description };
 }
 
-/** A failed evaluation, and one that tries again later. */
+/** Returns the evaluation marked as failed and, if `followUp` is given, a new evaluation that retries later. */
 export function failedWithFollowUp(
   evaluation: Evaluation,
   deliveries: number,

@@ -1,13 +1,13 @@
 import type { Evaluation } from "@steppe/proto";
 import { Heap } from "../heap.ts";
 
-/** Unix nanoseconds before which the evaluation is not to be processed; 0 = at once. */
+/** The earliest time at which the evaluation may be processed, in Unix nanoseconds; 0 means immediately. */
 export function notBeforeNs(evaluation: Evaluation): number {
   if (evaluation.WaitUntil > 0) return evaluation.WaitUntil;
   return evaluation.Wait > 0 ? evaluation.CreateTime + evaluation.Wait : 0;
 }
 
-/** Evaluations whose time has not come, on the wall clock. */
+/** Evaluations that must wait until a later wall-clock time. */
 export class DelayedEvaluations {
   readonly #byId: Map<string, Evaluation> = new Map();
   readonly #heap: Heap<Evaluation> = new Heap(
@@ -29,7 +29,7 @@ export class DelayedEvaluations {
     this.#byId.delete(id);
   }
 
-  /** Takes out those whose time has come. */
+  /** Removes and returns the evaluations that are due at `wallNs`. */
   takeDue(wallNs: number): Evaluation[] {
     const due: Evaluation[] = [];
     for (let next = this.#heap.peek(); next !== undefined && notBeforeNs(next) <= wallNs; next = this.#heap.peek()) {

@@ -9,7 +9,7 @@ export interface BrokerDeps {
   readonly logger: Logger;
   readonly bus: Pick<Bus, "serve" | "subscribe">;
   readonly view: Pick<StateView, "index" | "indexes" | "jobs" | "evaluations" | "schedulerConfiguration">;
-  /** Writes UpsertEvaluations, and nothing else. */
+  /** Used only for UpsertEvaluations commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }

@@ -6,22 +6,22 @@ import { DelayedEvaluations, notBeforeNs } from "./delayed.ts";
 import { EvaluationQueue, type QueueLimits } from "./queue.ts";
 
 /**
- * All open evaluations of a region, each in one of three places: to be handed out (`queue`), not
- * before its time (`delayed`), or waiting for capacity (`blocked`). Pure: follows what the log
- * says, and collects what the leader should write.
+ * All open evaluations of a region, each in one of three places: deliverable (`queue`), waiting for a time (`delayed`),
+ * or waiting for capacity (`blocked`). Does no I/O: the caller passes in changes from the log, and collects the
+ * evaluations that the leader must write.
  */
 export class OpenEvaluations {
   readonly queue: EvaluationQueue;
   readonly delayed: DelayedEvaluations = new DelayedEvaluations();
   readonly blocked: BlockedEvaluations;
 
-  /** `unwatchedUntil`: index up to which capacity may have been freed unseen. */
+  /** `unwatchedUntil` is the last log index at which capacity may have been freed without a call of `freed`. */
   constructor(limits: QueueLimits, unwatchedUntil: number) {
     this.queue = new EvaluationQueue(limits);
     this.blocked = new BlockedEvaluations(unwatchedUntil);
   }
 
-  /** An evaluation as the log has it now. */
+  /** Files a new or updated evaluation in the place that its status calls for, or drops it if it has ended. */
   take(evaluation: Evaluation, wallNs: number): void {
     if (isTerminalEvaluation(evaluation)) this.#close(evaluation);
     else if (evaluation.Status === "blocked") this.#block(evaluation);
@@ -29,7 +29,7 @@ export class OpenEvaluations {
     else this.queue.enqueue(evaluation);
   }
 
-  /** Nodes of these classes gained capacity at `index`. */
+  /** Unblocks the evaluations that could use these node classes, which gained capacity at `index`. */
   freed(classes: Iterable<string>, index: number): void {
     for (const evaluation of this.blocked.freed(classes, index)) this.queue.enqueue(evaluation);
   }
@@ -43,7 +43,7 @@ export class OpenEvaluations {
     this.queue.advance(nowMs);
   }
 
-  /** Evaluations to be written as canceled, once each. */
+  /** Returns the evaluations superseded since the last call, marked as canceled, for the caller to write to the log. */
   takeCanceled(): Evaluation[] {
     return this.queue.takeSuperseded().map((evaluation) => canceled(evaluation, AFTER_NEWER));
   }

@@ -1,14 +1,13 @@
 import { QUEUE_LIMITS, type QueueLimits } from "./queue.ts";
 
-/** Milliseconds. */
 export interface BrokerOptions extends Partial<QueueLimits> {
-  /** How long a dequeue is held at most, whatever the worker asks for. */
+  /** The longest time that a dequeue request is held open, even if the worker asks for longer. */
   readonly holdMaxMs?: number;
-  /** How long after its acknowledgement the end of an evaluation must have been applied here. */
+  /** How long the broker waits, after a worker's acknowledgement, for the evaluation to end on the broker's replica. */
   readonly ackLagMs?: number;
-  /** How long evaluations that overlap are gathered into one batch. */
+  /** How long deliveries pause after a partial batch, so that concurrent evaluations gather into a larger batch. */
   readonly gatherMs?: number;
-  /** Between two looks at evaluations that lost too many races. */
+  /** How often the broker retries evaluations that are blocked because too many of their plans conflicted. */
   readonly conflictRetryMs?: number;
 }
 
@@ -18,6 +17,6 @@ export function brokerSettings(options: BrokerOptions = {}): BrokerSettings {
   return { ...QUEUE_LIMITS, holdMaxMs: 5_000, ackLagMs: 5_000, gatherMs: 50, conflictRetryMs: 5_000, ...options };
 }
 
-/** A failed evaluation is tried again after a minute, and up to five more so that many do not come back together. */
+/** A failed evaluation is retried after a minute, plus up to five minutes of jitter to spread out the retries. */
 export const FOLLOW_UP_MS = 60_000;
 export const FOLLOW_UP_SPREAD_MS = 300_000;

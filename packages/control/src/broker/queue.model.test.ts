@@ -1,5 +1,5 @@
-// The queue against the promises in its header, whatever is done to it in whatever order. Would
-// catch: an evaluation lost in one of its places, two of a job out at once, a wrong order.
+// Checks the queue's documented invariants under random sequences of operations. Catches a lost evaluation, two
+// outstanding evaluations of one job, and a wrong delivery order.
 
 import { Evaluation } from "@steppe/proto";
 import { runs } from "@steppe/runtime/internal";
@@ -39,11 +39,11 @@ const acts: fc.Arbitrary<Act[]> = fc.array(
   { maxLength: 120 },
 );
 
-/** The queue, and what a caller knows of it from its answers alone. */
+/** The queue, with a model of its contents that is built from its return values alone. */
 class Watched {
   readonly queue: EvaluationQueue = new EvaluationQueue();
   readonly made: Map<string, Evaluation> = new Map();
-  /** Neither acknowledged, settled, superseded nor failed. */
+  /** The IDs of evaluations that are not yet acknowledged, settled, superseded or failed. */
   readonly open: Set<string> = new Set();
   readonly out: Map<string, string> = new Map();
   #nowMs = 0;
@@ -100,7 +100,7 @@ class Watched {
     this.out.delete(id);
   }
 
-  /** As the broker does after each step: what is superseded or failing is written, and ends. */
+  /** Ends superseded and failing evaluations, as the broker does after each step. */
   #collect(): void {
     for (const { ID } of this.queue.takeSuperseded()) {
       expect([...this.out.keys()]).not.toContain(ID);
@@ -116,7 +116,7 @@ test("evaluation queue, any history: one out a job, best first, nothing forgotte
     fc.property(acts, (history) => {
       const watched = new Watched();
       for (const act of history) watched.act(act);
-      // Given time and workers that acknowledge, everything that is open comes out.
+      // With enough time, and workers that acknowledge, every open evaluation leaves the queue.
       for (let round = 0; round < 100 && watched.open.size > 0; round++) {
         const ranks: number[] = [];
         for (let next = watched.dequeue(); next !== undefined; next = watched.dequeue()) {

@@ -15,7 +15,7 @@ function filled(...evaluations: Evaluation[]): EvaluationQueue {
   return queue;
 }
 
-/** Hands everything out at time 0; the token is the id. */
+/** Dequeues all ready evaluations at time 0, with the tokens `token-0`, `token-1` and so on. Returns their IDs. */
 function drain(queue: EvaluationQueue, types = ALL): string[] {
   const ids: string[] = [];
   for (let n = 0; ; n++) {

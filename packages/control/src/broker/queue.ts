@@ -2,42 +2,41 @@ import type { Evaluation } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
 import { Heap } from "../heap.ts";
 
-/** Milliseconds unless said otherwise. */
 export interface QueueLimits {
-  /** A delivery that is not acknowledged this long is taken back. */
+  /** A delivery that is not acknowledged within this time is reclaimed. */
   readonly nackTimeoutMs: number;
-  /** A delivery whose worker is silent this long is taken back. */
+  /** A delivery is reclaimed if its worker sends no keep-alive (`touch`) for this long. */
   readonly silenceMs: number;
   /**
-   * A delivery that its worker did not confirm by then was lost on the way, and is taken back. Longer than a worker
-   * decides in one go.
+   * A delivery whose receipt is not confirmed within this time counts as lost in transit, and is reclaimed. Must exceed
+   * the longest time for which scheduling blocks a worker's event loop.
    */
   readonly confirmMs: number;
-  /** So many deliveries, and the evaluation has failed. */
+  /** An evaluation fails after this many unsuccessful deliveries. */
   readonly deliveries: number;
 }
 
 export const QUEUE_LIMITS: QueueLimits = { nackTimeoutMs: 60_000, silenceMs: 5_000, confirmMs: 2_000, deliveries: 3 };
 
 /**
- * So many losses on the way count for nothing; after them, what looks like one may be a worker that dies of the
- * evaluation.
+ * This many unconfirmed deliveries of an evaluation do not count towards its delivery limit. Further ones do, because
+ * the evaluation may be crashing its workers.
  */
 const LOSSES_MAX = 3;
 
-/** Rest before the next delivery: 1 s after the first, then 20 s more for each. */
+/** The backoff before a redelivery: 1 s after the first delivery, then 20 s, 40 s and so on. */
 export function restMs(deliveries: number): number {
   return deliveries <= 1 ? 1_000 : (deliveries - 1) * 20_000;
 }
 
 type Place =
   | { readonly kind: "ready" }
-  /** Another evaluation of the job comes first. */
+  /** Queued behind another evaluation of the same job. */
   | { readonly kind: "waiting" }
   | Outstanding
-  /** Was taken back; not handed out before. */
+  /** Reclaimed from a worker, and not redelivered before `untilMs`. */
   | { readonly kind: "resting"; readonly untilMs: number }
-  /** Delivered too often. Keeps its job until the log says that it failed. */
+  /** Reached the delivery limit. Holds up the job's other evaluations until the failure is in the log. */
   | { readonly kind: "failing" };
 
 interface Outstanding {
@@ -46,9 +45,9 @@ interface Outstanding {
   readonly worker: string;
   readonly nackAtMs: number;
   heardMs: number;
-  /** The worker will say that it has it, and has not yet. */
+  /** The worker is expected to confirm receipt, and has not done so yet. */
   unconfirmed: boolean;
-  /** Came again while outstanding: taken in on ack, dropped on nack. */
+  /** Set if the evaluation was enqueued again while outstanding. It is then requeued on ack, and dropped on nack. */
   again: Evaluation | undefined;
 }
 
@@ -56,13 +55,13 @@ interface Item {
   evaluation: Evaluation;
   readonly key: JobKey;
   place: Place;
-  /** Those that were lost on the way do not count. */
+  /** Excludes deliveries that were lost in transit, which `losses` counts. */
   deliveries: number;
   losses: number;
 }
 
 interface JobLine {
-  /** Ready, outstanding, resting or failing. */
+  /** The job's current evaluation, which is ready, outstanding, resting or failing. */
   head: Item;
   readonly waiting: Set<Item>;
 }
@@ -73,17 +72,18 @@ export interface QueueStats {
   readonly waiting: number;
   readonly resting: number;
   readonly failing: number;
-  /** Ready and unacked, by scheduler type. */
+  /** The numbers of ready and unacknowledged evaluations, by scheduler type. */
   readonly byType: Readonly<Record<string, { readonly ready: number; readonly unacked: number }>>;
 }
 
 /**
- * Evaluations to be handed out now. Time and tokens are passed in; nothing here waits.
+ * The queue of deliverable evaluations. It is synchronous: the caller passes in the time and the delivery tokens.
  *
- * 1. An id is held once. 2. Of a job, at most one evaluation is ready, resting or outstanding.
- * 3. What is handed out is the highest priority there is among the types asked for, the oldest of
- * those. 4. What was taken in leaves only by `settle`, `ack`, or as superseded or failing, which
- * the caller collects and writes.
+ * 1. An evaluation ID is in the queue at most once.
+ * 2. At most one evaluation per job is ready, resting or outstanding.
+ * 3. `dequeue` returns the oldest evaluation of the highest priority among the requested types.
+ * 4. An evaluation leaves only through `settle` or `ack`, or as superseded or failing. The caller collects superseded
+ *    and failing evaluations, and writes them to the log.
  */
 export class EvaluationQueue {
   readonly #limits: QueueLimits;
@@ -116,8 +116,8 @@ export class EvaluationQueue {
   }
 
   /**
-   * The evaluation to process next, which `worker` then has to acknowledge with `token`. `confirms`: it touches it as
-   * soon as it has it.
+   * Delivers the next evaluation, which `worker` must acknowledge with `token`. `confirms` means that the worker will
+   * confirm receipt immediately, through `touch`.
    */
   dequeue(
     types: readonly string[],
@@ -144,17 +144,17 @@ export class EvaluationQueue {
     return best.evaluation;
   }
 
-  /** How many are out. */
+  /** The number of evaluations that are delivered but not yet acknowledged. */
   get unacked(): number {
     return this.#outstanding.size;
   }
 
-  /** Whether there is anything to hand out to a worker of these types. */
+  /** Whether an evaluation of one of these scheduler types is ready for delivery. */
   hasReady(types: readonly string[]): boolean {
     return this.#best(types) !== undefined;
   }
 
-  /** Whether the evaluation is out under this token. */
+  /** Whether the evaluation was delivered with this token, and is still outstanding. */
   holds(id: string, token: string): boolean {
     const place = this.#items.get(id)?.place;
     return place?.kind === "outstanding" && place.token === token;
@@ -176,7 +176,7 @@ export class EvaluationQueue {
     return true;
   }
 
-  /** The worker lives. */
+  /** Records a keep-alive from the worker, which also confirms receipt of its outstanding deliveries. */
   touch(worker: string, nowMs: number): void {
     for (const { place } of this.#outstanding) {
       if (place.kind !== "outstanding" || place.worker !== worker) continue;
@@ -185,13 +185,13 @@ export class EvaluationQueue {
     }
   }
 
-  /** The evaluation needs no processing any more, wherever it is. */
+  /** Removes an evaluation that no longer needs processing, whatever its state in the queue. */
   settle(id: string): void {
     const item = this.#items.get(id);
     if (item !== undefined) this.#leave(item);
   }
 
-  /** Takes back what was not acknowledged in time, and readies what has rested enough. */
+  /** Reclaims deliveries that have timed out, and makes evaluations ready whose backoff has ended. */
   advance(nowMs: number): void {
     for (const item of [...this.#outstanding]) if (this.#takenBackAtMs(item) <= nowMs) this.#takeBack(item, nowMs);
     for (const item of [...this.#resting]) if (restsUntilMs(item) <= nowMs) this.#makeReady(item);
@@ -205,14 +205,14 @@ export class EvaluationQueue {
     return due;
   }
 
-  /** Evaluations that a newer one of their job made needless, once each. */
+  /** Returns the evaluations that another evaluation of the same job has made redundant since the last call. */
   takeSuperseded(): Evaluation[] {
     const taken = this.#superseded;
     this.#superseded = [];
     return taken;
   }
 
-  /** Evaluations that reached the delivery limit, once each. */
+  /** Returns the evaluations that have reached the delivery limit since the last call. */
   takeFailing(): Evaluation[] {
     const taken = this.#failing;
     this.#failing = [];
@@ -243,7 +243,7 @@ export class EvaluationQueue {
     return best;
   }
 
-  /** Heaps keep what was settled while ready until it comes up. */
+  /** The heaps delete lazily, so they can still contain an item that has left the queue. */
   #isReady(item: Item): boolean {
     return item.place.kind === "ready" && this.#items.get(item.evaluation.ID) === item;
   }
@@ -296,8 +296,9 @@ export class EvaluationQueue {
   }
 
   /**
-   * The job's next evaluation takes its turn; it looks at everything that the others of its type would have looked at,
-   * so these are superseded. (Another type is another scheduler: that of a job that was purged and registered again.)
+   * Makes the job's next waiting evaluation ready. That evaluation does the work of all other waiting evaluations of
+   * its type, so they are superseded. Evaluations of another type stay, since they need another scheduler: a job can be
+   * purged and registered again with a different type.
    */
   #next(key: JobKey, line: JobLine): void {
     const [head, ...others] = [...line.waiting].sort((a, b) => waitsBefore(a.evaluation, b.evaluation));
@@ -321,16 +322,14 @@ function restsUntilMs({ place }: Item): number {
   return place.kind === "resting" ? place.untilMs : Number.POSITIVE_INFINITY;
 }
 
-/** Whether `a` is handed out before `b`: higher priority first, then the older one. */
+/** Whether `a` is delivered before `b`: higher priority first, then the older evaluation. */
 function handedOutBefore(a: Evaluation, b: Evaluation): boolean {
   if (a.Priority !== b.Priority) return a.Priority > b.Priority;
   if (a.CreateIndex !== b.CreateIndex) return a.CreateIndex < b.CreateIndex;
   return a.ID < b.ID;
 }
 
-/**
- * Among those that wait behind another one of their job: higher priority first, then the newer one, which knows more.
- */
+/** Orders the waiting evaluations of one job: higher priority first, then the newer one, which is more up to date. */
 function waitsBefore(a: Evaluation, b: Evaluation): number {
   return b.Priority - a.Priority || b.CreateIndex - a.CreateIndex || (a.ID < b.ID ? -1 : 1);
 }

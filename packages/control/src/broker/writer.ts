@@ -4,9 +4,8 @@ import { Alarm } from "../alarm.ts";
 import type { Propose } from "../region-log.ts";
 
 /**
- * Writes what the leader decides about evaluations, in batches: while one is being acknowledged,
- * the next gathers. Tries again until it is written or the term is over, when the next leader
- * finds the same things to write.
+ * Writes the broker's evaluation updates to the log in batches: the next batch gathers while one is in flight. Retries
+ * until the write succeeds or the term ends. The next leader then derives the same updates from the state.
  */
 export class EvaluationWriter {
   readonly #term: number;
@@ -54,7 +53,7 @@ export class EvaluationWriter {
   }
 }
 
-/** How many of them go into one command: at least one, at most a quarter of the smallest payload limit. */
+/** How many evaluations fit into one command (a quarter of the smallest payload limit); always at least one. */
 function countFitting(evaluations: readonly Evaluation[]): number {
   let bytes = 0;
   let count = 0;

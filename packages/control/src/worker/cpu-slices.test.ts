@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { CpuSlices } from "./cpu-slices.ts";
 
 /**
- * `begun` counts what was let in; each takes so many milliseconds. `turn` is one of the event loop. `clientsWait` may
- * be set.
+ * `ask` queues scheduling passes of `eachMs` each, and `begun` counts the passes that started. `turn` runs one event
+ * loop turn. Tests may change `clientsWait`.
  */
 function world(clientsWait = false, eachMs = 1) {
   const clock = createStepClock();

@@ -1,27 +1,25 @@
 import type { Clock } from "@steppe/model";
 
-/** Longest stretch of scheduling without a turn for requests and timers. */
+/** How long scheduling may run before it yields to the event loop, for requests and timers. */
 const SLICE_MS = 4;
-/** The same while clients wait. */
+/** Replaces `SLICE_MS` while API clients are waiting for responses. */
 const SHORT_SLICE_MS = 1;
-/**
- * Pause after a slice while clients wait, in lengths of its turn: then at most a seventh of the time is for scheduling.
- */
+/** While clients wait, a pause lasts this many times as long as the last slice: scheduling gets 1/7 of the time. */
 const PAUSE = 6;
-/** In a pause it is looked so often whether they still do. */
+/** How often a paused worker checks whether clients are still waiting. */
 const LOOK_MS = 1;
 
 /**
- * Cuts the scheduling of one evaluation after the other into slices, between which the event loop has a turn. While
- * `givesWay` says that clients wait, slices are shorter, with pauses between them: what a client waits for comes first,
- * and evaluations that pile up are seen to when it is calm. A slice begins in a turn of its own, so who wrote
- * what is to be scheduled has its answer before.
+ * Runs the scheduling of successive evaluations in time slices, and yields to the event loop between slices. While
+ * `givesWay` reports that API clients are waiting, slices are shorter and separated by pauses: requests take priority,
+ * and the backlog is processed when the load drops. Each slice starts in a new event loop turn, so the client whose
+ * write caused an evaluation gets its response first.
  */
 export class CpuSlices {
   readonly #clock: Clock;
   readonly #givesWay: () => boolean;
   readonly #waiting: (() => void)[] = [];
-  /** In a slice, or the turn or pause before the next. */
+  /** True during a slice, and during the event loop turn or pause before the next slice. */
   #busy = false;
 
   constructor(clock: Clock, givesWay: () => boolean = () => false) {
@@ -29,7 +27,7 @@ export class CpuSlices {
     this.#givesWay = givesWay;
   }
 
-  /** Resolves when the caller may schedule, which it has to do at once, without waiting for anything. */
+  /** Resolves when the caller may schedule. The caller must then do so synchronously, before any other `await`. */
   enter(): Promise<void> {
     const { afterTurn } = this.#clock;
     if (afterTurn === undefined) return Promise.resolve();
@@ -48,7 +46,7 @@ export class CpuSlices {
       const endMs = beganMs + (this.#givesWay() ? SHORT_SLICE_MS : SLICE_MS);
       do {
         this.#waiting.shift()?.();
-        // It schedules in the meantime.
+        // Yield one microtask, in which the caller that was just released does its scheduling.
         await undefined;
       } while (this.#waiting.length > 0 && this.#clock.monotonicMs() < endMs);
       await new Promise<void>(afterTurn);
@@ -57,7 +55,10 @@ export class CpuSlices {
     this.#busy = false;
   }
 
-  /** Until nobody waits, twice in a row: those whose writes share an entry are answered together, and ask again. */
+  /**
+   * Pauses for up to `longestMs`, until two consecutive checks find no waiting client. One check is not enough: clients
+   * whose writes share a log entry get their responses together, and then send new requests.
+   */
   async #pause(longestMs: number): Promise<void> {
     const endMs = this.#clock.monotonicMs() + longestMs;
     for (let calm = 0; calm < 2; calm = this.#givesWay() ? 0 : calm + 1) {

@@ -1,22 +1,22 @@
 import { EVALUATION_DESCRIPTIONS, maximumAttemptsReached, own } from "@steppe/model";
 import { Evaluation, type Outcome, Plan, PlanResult } from "@steppe/proto";
 
-/** Plans that may be refused in a row before the evaluation has failed. Nomad's numbers. */
+/** How many consecutive plans without progress fail an evaluation, by job type. The same limits as in Nomad. */
 const ATTEMPTS: Readonly<Record<string, number>> = { service: 5, batch: 2, system: 5, sysbatch: 2 };
 
 function attemptsOf(type: string): number {
   return own(ATTEMPTS, type) ?? 5;
 }
 
-/** What came of submitting a plan, all its parts. */
+/** The combined result of submitting all parts of a plan. */
 export interface Submission {
   readonly kind: "committed" | "partial" | "stale" | "refused";
-  /** Rows that took effect. */
+  /** The number of placements that were committed. */
   readonly placed: number;
   readonly reason: string;
 }
 
-/** `outcomes` of the parts that were submitted; parts after the first that did not commit whole are not. */
+/** Combines the outcomes of a plan's parts. Only the last can have failed, since submission stops at such a part. */
 export function submissionOf(outcomes: readonly Outcome[]): Submission {
   const placed = outcomes.reduce((sum, outcome) => sum + outcome.Placed, 0);
   const last = outcomes.at(-1);
@@ -26,7 +26,7 @@ export function submissionOf(outcomes: readonly Outcome[]): Submission {
   return { kind: last !== undefined && last.RejectedNodes.length > 0 ? "partial" : "committed", placed, reason: "" };
 }
 
-/** Something found no place, or only in that of others. */
+/** Whether the plan failed to place an allocation, or placed one only by preempting others. */
 export function lacksRoom({ Result, Placements }: Plan): boolean {
   return (
     Object.keys(Result?.FailedTGAllocs ?? {}).length > 0 ||
@@ -36,12 +36,12 @@ export function lacksRoom({ Result, Placements }: Plan): boolean {
 
 export type Move =
   | { readonly kind: "done" }
-  /** Look again, with this many attempts used. */
+  /** Schedule again. `used` counts the attempts without progress so far. */
   | { readonly kind: "again"; readonly used: number }
   | { readonly kind: "exhausted" }
   | { readonly kind: "error"; readonly reason: string };
 
-/** `used`: attempts without progress before this one. Progress starts the count again. */
+/** Decides how to continue after a plan. `used` counts earlier attempts without progress; any placement resets it. */
 export function nextMove(type: string, used: number, { kind, placed, reason }: Submission): Move {
   if (kind === "committed") return { kind: "done" };
   if (kind === "refused") return { kind: "error", reason };
@@ -49,7 +49,7 @@ export function nextMove(type: string, used: number, { kind, placed, reason }: S
   return now >= attemptsOf(type) ? { kind: "exhausted" } : { kind: "again", used: now };
 }
 
-/** The job a plan is made for, as the worker's replica has it; undefined when it is gone. */
+/** The version and indexes of the job that a plan is for, as read from the worker's replica. */
 interface PlannedJob {
   readonly Version: number;
   readonly CreateIndex: number;
@@ -57,8 +57,8 @@ interface PlannedJob {
 }
 
 /**
- * Gives an evaluation up that lost every race, and leaves a blocked one that tries again when the
- * cluster is calmer. `last` is the plan that did not commit: what it could not place stands.
+ * Builds the plan that fails an evaluation whose attempts all conflicted, and creates a blocked evaluation to retry
+ * later. `last` is the last rejected plan, whose placement failures are copied into the result.
  */
 export function exhaustedPlan(
   evaluation: Evaluation,

@@ -10,51 +10,48 @@ export interface WorkerDeps {
   readonly logger: Logger;
   readonly bus: Pick<Bus, "request" | "publish">;
   readonly view: Pick<StateView, "index" | "lease" | "jobs" | "evaluations">;
-  /** Writes plans, and nothing else. */
+  /** Used only for ApplyPlan commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
   readonly waitFor: WaitFor;
   /**
-   * Decides on the own replica as it stands. Synchronous: the state does not move under it. Its
-   * plan ends the evaluation.
+   * Computes the plan that concludes the evaluation, from the local replica. Synchronous, so the state cannot change
+   * during the call.
    */
   readonly schedule: (evaluation: Evaluation) => Plan;
   /**
-   * The same for a large job, in turns between which others are served; the state does not move meanwhile either.
-   * Absent: `schedule`.
+   * Like `schedule`, for a large job: yields to the event loop at intervals, while the state is held unchanged.
+   * Defaults to `schedule`.
    */
   readonly scheduleLarge?: (evaluation: Evaluation) => Promise<Plan>;
-  /**
-   * Whether clients of this process wait for answers, which come before what nobody waits for. Absent: none ever do.
-   */
+  /** Whether API clients are waiting for responses, which take priority over scheduling. Defaults to never. */
   readonly givesWay?: () => boolean;
-  /** What `schedule` counts as taken beside what the state shows. Absent: nothing. */
+  /** In-flight plans, whose resources `schedule` counts as used in addition to the usage in the state. */
   readonly underway?: PlansUnderway;
-  /** Cuts a plan into parts that each fit into a log entry; only the last one has its Result. */
+  /** Splits a plan into parts that each fit into a log entry. Only the last part carries the plan's `Result`. */
   readonly splitPlan: (plan: Plan) => readonly Plan[];
 }
 
-/** Plans that were made and of which it is not known yet what became of them. */
+/** Plans that have been submitted, and whose outcome is not yet known. */
 export interface PlansUnderway {
-  /** None of them places anything. */
+  /** True if no in-flight plan places an allocation. */
   readonly isEmpty: boolean;
   add(plan: Plan): void;
   remove(plan: Plan): void;
 }
 
-/** Milliseconds. */
 export interface WorkerOptions {
-  /** Tells workers apart in logs and at the broker. */
+  /** Identifies the worker in logs and to the broker. */
   readonly name: string;
-  /** Scheduler types it takes. */
+  /** The scheduler types whose evaluations the worker processes. */
   readonly types?: readonly string[];
-  /** Requests to the broker at once: while the plans of one are acknowledged, what another brought is scheduled. */
+  /** The number of concurrent batches: one batch can be scheduled while the plans of another are being committed. */
   readonly pipeline?: number;
-  /** Most evaluations that one request brings. */
+  /** The maximum number of evaluations per dequeue request. */
   readonly batch?: number;
-  /** How long the broker may hold a request. */
+  /** How long the broker may hold a dequeue request open. */
   readonly waitMs?: number;
-  /** How long the replica may take to catch up with an evaluation. */
+  /** How long the worker waits for its replica to reach the log index that an evaluation requires. */
   readonly catchUpMs?: number;
   readonly touchEveryMs?: number;
 }
@@ -65,12 +62,12 @@ export function workerSettings(options: WorkerOptions): WorkerSettings {
   return {
     types: ["service", "batch", "system", "sysbatch"],
     pipeline: 4,
-    // Their plans share an entry of the log. With all requests, some 190: 10 to 60 ms of scheduling small jobs.
+    // A batch's plans share a log entry. Four batches are about 190 evaluations: 10 to 60 ms of work for small jobs.
     batch: 48,
-    // A request that was lost, as when a NATS node dies, is made again this much later and a little more.
+    // A lost dequeue request, as when a NATS node dies, is retried after this time plus a margin.
     waitMs: 1_000,
     catchUpMs: 5_000,
-    // A broker gives a silent worker five times as long.
+    // The broker reclaims a worker's evaluations after five times this long without a keep-alive.
     touchEveryMs: 1_000,
     ...options,
   };

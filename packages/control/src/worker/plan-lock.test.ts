@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { PlanLock } from "./plan-lock.ts";
 
-/** Takes turns in the order given, each ended by its `end`; `begun` tells which have begun. */
+/** Requests the lock once per entry of `kinds`. `begun` lists the granted requests, and `end(n)` releases one. */
 function take(kinds: readonly ("alone" | "beside")[]) {
   const turns = new PlanLock();
   const begun: number[] = [];

@@ -1,14 +1,14 @@
 /**
- * Who of one worker may schedule while plans of others are on their way. A pass sees nothing of a plan that is not
- * applied yet and takes the same best nodes, so two large ones at once are one that is refused; small ones seldom
- * meet. First come, first served.
+ * A first-come, first-served shared/exclusive lock on scheduling within one worker. Concurrent scheduler passes prefer
+ * the same nodes, because the state does not show plans that are not yet applied. Of two concurrent large plans one
+ * would be rejected, so they take the lock exclusively. Small plans seldom conflict, and share the lock.
  */
 export class PlanLock {
   #holders = 0;
   #alone = false;
   readonly #waiting: { readonly alone: boolean; readonly enter: () => void }[] = [];
 
-  /** Runs `work` beside others, or `alone`: when none is under way, and then none begins. */
+  /** Runs `work` under the lock: exclusively if `alone` is true, otherwise shared. */
   async take<T>(alone: boolean, work: () => Promise<T>): Promise<T> {
     if (this.#waiting.length > 0 || !this.#mayEnter(alone)) {
       await new Promise<void>((enter) => this.#waiting.push({ alone, enter }));

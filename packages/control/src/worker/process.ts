@@ -12,16 +12,16 @@ type ProcessDeps = Pick<
   "clock" | "random" | "view" | "propose" | "waitFor" | "schedule" | "scheduleLarge" | "splitPlan" | "underway"
 >;
 
-/** What the evaluations of one worker share. */
+/** The lock and the time slicer that all evaluations of one worker share. */
 export interface Shared {
   readonly turns: PlanLock;
   readonly slices: CpuSlices;
 }
 
 /**
- * Sees one evaluation through: catch up, schedule, submit, look again where others were faster.
- * Resolves when the evaluation has ended in the log, by this worker or another; rejects when it should be
- * delivered again.
+ * Processes one evaluation: catches up with the log, schedules, submits the plan, and retries after a conflict.
+ * Resolves once this worker or another has ended the evaluation in the log. Rejects if the evaluation should be
+ * redelivered.
  */
 export async function processEvaluation(
   deps: ProcessDeps,
@@ -35,7 +35,7 @@ export async function processEvaluation(
   let lost = false;
   for (let used: number | undefined = 0; ; ) {
     const before: number = used;
-    // Whoever lost a race once is not to lose the next one to this worker's own plans.
+    // After a conflict, take the lock exclusively, so that the retry cannot conflict with this worker's other plans.
     used = await turns.take(isLarge || lost, async () => {
       await slices.enter();
       return await attempt(deps, catchUpMs, EvalID, before, isLarge);
@@ -46,8 +46,8 @@ export async function processEvaluation(
 }
 
 /**
- * One plan. The attempts used so far, when it is to be looked at again alone, or undefined when the evaluation has
- * ended.
+ * Computes and submits one plan. Returns undefined if the evaluation has ended. Otherwise returns the number of
+ * attempts used so far, and the caller retries under the exclusive lock.
  */
 async function attempt(
   deps: ProcessDeps,
@@ -61,7 +61,8 @@ async function attempt(
   if (evaluation === undefined || !isOpen(evaluation)) return undefined;
   const { scheduleLarge } = deps;
   const plan = isLarge && scheduleLarge !== undefined ? await scheduleLarge(evaluation) : deps.schedule(evaluation);
-  // What others will take may be refused them, and nothing would tell then that there is room after all.
+  // The missing capacity may only be reserved by in-flight plans. If those were rejected, nothing would unblock this
+  // evaluation, so retry once they have settled.
   if (deps.underway?.isEmpty === false && lacksRoom(plan)) return used;
   const move = nextMove(evaluation.Type, used, await submitSeen(deps, plan, catchUpMs));
   if (move.kind === "done") return undefined;
@@ -74,7 +75,7 @@ async function attempt(
   throw new Error(`could not mark the evaluation as failed: ${reason}`);
 }
 
-/** While it is on its way, other passes count what it takes. */
+/** Submits the plan. While the plan is in flight, other scheduler passes count its resources as used. */
 async function submitSeen(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise<Submission> {
   deps.underway?.add(plan);
   try {
@@ -84,7 +85,7 @@ async function submitSeen(deps: ProcessDeps, plan: Plan, catchUpMs: number): Pro
   }
 }
 
-/** Whole where it fits into a log entry. Who encodes it knows that; to find out before would be to encode it twice. */
+/** Splits the plan only if the proposer rejects it as too large. Checking the size first would encode it twice. */
 async function submit(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise<Submission> {
   try {
     return await submitParts(deps, [plan], catchUpMs);
@@ -94,7 +95,7 @@ async function submit(deps: ProcessDeps, plan: Plan, catchUpMs: number): Promise
   return await submitParts(deps, deps.splitPlan(plan), catchUpMs);
 }
 
-/** Parts go one after the other, since each is checked against what the ones before left. */
+/** Submits the parts sequentially, because each part is checked against the state that the earlier parts produced. */
 async function submitParts(deps: ProcessDeps, parts: readonly Plan[], catchUpMs: number): Promise<Submission> {
   const outcomes: Outcome[] = [];
   for (const part of parts) {

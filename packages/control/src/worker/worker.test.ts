@@ -3,7 +3,7 @@ import { settle } from "@steppe/runtime/internal";
 import { describe, expect, test } from "vitest";
 import { TestCluster } from "../testing/cluster.ts";
 
-/** What must hold whatever races there were: no node is over-committed, no name is placed twice. */
+/** Asserts the invariants that hold under any race: no node is over-committed, and no name is placed twice. */
 function expectSound(cluster: TestCluster): void {
   const { nodes, jobs } = cluster.client.view;
   for (let slot = 0; slot < nodes.length; slot++) {
@@ -169,7 +169,7 @@ describe("worker", () => {
     for (let n = 0; n < 4; n++) cluster.worker(`w${n}`, { from: n % 2 });
     await settle();
     await Promise.all(Array.from({ length: 20 }, (_, n) => cluster.job(`job-${n}`, 3)));
-    // First fit makes them collide so badly that some give up and try again seconds later.
+    // With first fit, plans conflict so often that some evaluations use up their attempts and are retried later.
     await clock.advance(190_000);
     for (let n = 0; n < 20; n++) expect(cluster.live(`job-${n}`)).toBe(3);
     expectSound(cluster);
@@ -201,7 +201,7 @@ describe("worker", () => {
       schedule: (_evaluation, place, member) => {
         const plan = place();
         calls += 1;
-        // Somebody takes node 0 out while the first plan is on its way.
+        // Make node 0 ineligible while the first plan is in flight.
         if (calls === 1) {
           const [node] = member.view.nodes.nodes;
           const command = { NodeID: node?.ID ?? "", Eligibility: "ineligible" };

@@ -16,43 +16,43 @@ import { PlanLock } from "./plan-lock.ts";
 import { processEvaluation, type Shared } from "./process.ts";
 
 export interface WorkerStats {
-  /** Evaluations being processed. */
+  /** The number of evaluations being processed. */
   readonly inHand: number;
   readonly processed: number;
-  /** Given back to be delivered again. */
+  /** The number of evaluations that were returned to the broker for redelivery. */
   readonly failed: number;
 }
 
 /**
- * Processes evaluations, in batches, `pipeline` of them at a time: scheduling is synchronous, so some are being
- * scheduled while the plans of others travel. The broker sees to it that they are of different jobs.
+ * Processes evaluations in batches, `pipeline` batches at a time. Scheduling is synchronous, so some evaluations are
+ * scheduled while the plans of others are in flight. The broker ensures that they belong to different jobs.
  *
- * Each batch is asked for under a name of its own. That name is touched when the batch comes, and
- * while any of it is in hand. So the broker can tell one that was lost on the way, and one whose worker died, and
- * makes it again within seconds. A worker that stops says so, and takes what is on its way to it.
+ * Each batch is requested under its own worker ID. The worker sends a keep-alive ("touch") for that ID when the batch
+ * arrives, and periodically until the batch is done. So the broker detects a lost response or a dead worker, and
+ * redelivers within seconds. A stopping worker notifies the broker, and still processes batches already sent.
  */
 export class Worker {
   readonly #deps: WorkerDeps;
   readonly #settings: WorkerSettings;
   readonly #stopping: AbortController = new AbortController();
   readonly #idle: AbortController = new AbortController();
-  /** Aborts when this worker stops and the broker had time to answer what it was asked. */
+  /** Aborts once this worker is stopping and the broker has had time to respond to its open requests. */
   readonly #left: AbortController = new AbortController();
-  /** Under these names the broker is being asked. */
+  /** The worker IDs of the open dequeue requests. Each request has its own ID. */
   readonly #waiting: Set<string> = new Set();
-  /** Names under which something is in hand. */
+  /** The worker IDs of the batches being processed. */
   readonly #inHand: Set<string> = new Set();
   readonly #shared: Shared;
-  /** Aborts when another term begins: whoever is being asked now no longer has anything to give. */
+  /** Aborts when a new leadership term begins, because the old leader's broker will deliver nothing more. */
   #termOver: AbortController = new AbortController();
-  /** Of having left and of this term's end. One a term: a composite signal costs more than what is asked under it. */
+  /** Cancels dequeue requests. Created once per term, because `AbortSignal.any` costs more than a request does. */
   #asking: AbortSignal = AbortSignal.any([this.#left.signal, this.#termOver.signal]);
-  /** Of stopping and of this term's end. */
+  /** Cancels the waits between requests when the worker stops or the term ends. */
   #resting: AbortSignal = AbortSignal.any([this.#stopping.signal, this.#termOver.signal]);
   #term = 0;
   #asked = 0;
   #evaluationsInHand = 0;
-  /** The highest index that a delivery had to wait for. */
+  /** The highest log index that any delivery has required this replica to reach (`WaitIndex`). */
   #toldIndex = 0;
   #processed = 0;
   #failed = 0;
@@ -72,7 +72,7 @@ export class Worker {
     this.#running ??= this.#run();
   }
 
-  /** Finishes what is in hand, then resolves. */
+  /** Resolves once the evaluations already delivered to this worker are processed. */
   async stop(): Promise<void> {
     if (!this.#stopping.signal.aborted) this.#leave();
     await this.#running;
@@ -116,7 +116,7 @@ export class Worker {
       const termOver = this.#termOver.signal;
       const resting = this.#resting;
       try {
-        // While this replica is behind, another worker is better asked than this one.
+        // Request nothing while this replica lags, so that the evaluations go to other workers.
         await this.#deps.waitFor(this.#toldIndex, resting);
         const deliveries = await this.#dequeue(name, this.#asking);
         failures = 0;
@@ -150,7 +150,7 @@ export class Worker {
   async #process(name: string, deliveries: readonly BrokerDelivery[]): Promise<void> {
     this.#inHand.add(name);
     this.#evaluationsInHand += deliveries.length;
-    // Written out in this turn, before anything is decided that may take long.
+    // Confirm receipt in this event loop turn, before scheduling starts, which may block for a long time.
     this.#tell(name);
     for (const { WaitIndex } of deliveries) this.#toldIndex = Math.max(this.#toldIndex, WaitIndex);
     await Promise.all(deliveries.map((delivery) => this.#see(delivery)));
@@ -172,8 +172,9 @@ export class Worker {
   }
 
   /**
-   * To be delivered again. What has ended is not told of: the broker reads the log. Has to arrive before this
-   * worker may be forgotten; if it does not, the broker takes back what falls silent.
+   * Returns a failed evaluation to the broker for redelivery (a nack). Success needs no message, because the broker
+   * reads the log. The nack is awaited so that it arrives before the keep-alives end. If it is lost, the broker
+   * reclaims the evaluation once they do.
    */
   async #giveBack(EvalID: string, Token: string): Promise<void> {
     const { bus, logger } = this.#deps;
@@ -196,10 +197,10 @@ export class Worker {
   }
 }
 
-/** With jitter, so that workers do not ask in step. */
+/** The backoff after a failed dequeue request. Jitter is added, so that workers do not retry in lockstep. */
 const BACKOFF = { baseMs: 20, maxMs: 500 };
-/** On top of the time the broker may hold a request. */
+/** A dequeue request times out this long after `waitMs`, the time for which the broker may hold it open. */
 const ANSWER_MS = 1_000;
-/** How long a worker that stops waits for answers to what it has asked; a broker that lives gives them at once. */
+/** How long a stopping worker waits for responses to its open dequeue requests. A live broker responds immediately. */
 const LEAVE_MS = 500;
 const ACK_MS = 7_000;
