@@ -2,7 +2,7 @@ import { createStepClock, settle } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { Alarm } from "./alarm.ts";
 
-/** Whether the wait is over, after everything ready has run. */
+/** Whether `wait` has resolved once all pending callbacks have run. */
 async function isOver(wait: Promise<void>): Promise<boolean> {
   let over = false;
   void wait.then(() => {

@@ -1,8 +1,8 @@
 import { type Clock, timer } from "@steppe/model";
 
 /**
- * What a loop sleeps on: woken by time, by `ring`, or by the end of its duty. A ring while nobody
- * waits is remembered, so that nothing said between two waits is missed.
+ * An interruptible sleep for a loop: the wait ends on a timeout, on `ring`, or when the signal aborts. A `ring` between
+ * two waits ends the next wait immediately, so no wake-up is lost.
  */
 export class Alarm {
   #rung = false;
@@ -27,7 +27,7 @@ export class Alarm {
         this.#wake = undefined;
         resolve();
       };
-      // At least a millisecond, so that a duty that is due but cannot go on never spins.
+      // Sleep for at least 1 ms, so that a loop whose work is due but cannot proceed never spins.
       const stop = timer(clock, Math.min(Math.max(Math.ceil(ms), 1), SLEEP_MAX_MS), wake);
       signal.addEventListener("abort", wake, { once: true });
       this.#wake = wake;
@@ -35,5 +35,5 @@ export class Alarm {
   }
 }
 
-/** Loops that wait for a wall-clock time look again this often, so a clock that jumped costs no more. */
+/** The longest sleep. Bounds how late a loop notices a wall-clock deadline after the clock has jumped. */
 const SLEEP_MAX_MS = 60_000;

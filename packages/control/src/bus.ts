@@ -1,19 +1,19 @@
 import type { RegionBus } from "@steppe/log";
 
-/** What the duties need of the region's bus. */
+/** The part of the region's message bus that the leader's duties and the workers use. */
 export type Bus = Omit<RegionBus, "close">;
 
 export const SUBJECTS = {
-  /** BrokerDequeueRequest, BrokerDequeueResponse. Served by the leader only. */
+  /** Takes a BrokerDequeueRequest and returns a BrokerDequeueResponse. Served by the leader only. */
   dequeue: "broker.dequeue",
-  /** BrokerAckRequest, BrokerAckResponse. Served by the leader only. */
+  /** Takes a BrokerAckRequest and returns a BrokerAckResponse. Served by the leader only. */
   ack: "broker.ack",
-  /** BrokerTouch. */
+  /** Carries BrokerTouch, a worker's keep-alive for the evaluations that it is processing. */
   touch: "broker.touch",
-  /** BrokerLeave. */
+  /** Carries BrokerLeave, which a worker sends when it stops. */
   leave: "broker.leave",
-  /** HeartbeatBatch, from whichever server the nodes talk to. */
+  /** Carries HeartbeatBatch, published by the server that received the nodes' heartbeats. */
   heartbeat: "heartbeat",
-  /** HeartbeatHistoryRequest, HeartbeatHistory. Served by every server. */
+  /** Takes a HeartbeatHistoryRequest and returns a HeartbeatHistory. Served by every server. */
   heartbeatHistory: "heartbeat.history",
 } as const;

@@ -1,4 +1,4 @@
-// Three servers lead in turn, each for a fraction of the time that a duty waits.
+// Three servers lead in turn, in terms that are much shorter than the timers of the leader's duties.
 import { mockNode } from "@steppe/model/internal";
 import { AclObjects, ChangeAcl, DeregisterJob, LockVariable } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";

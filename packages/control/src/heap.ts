@@ -2,8 +2,9 @@
 const COMPACT_MIN = 1_024;
 
 /**
- * Binary heap with lazy deletion. `before(a, b)` says that `a` leaves first; ties leave in any order. An item that is no
- * longer `isValid` is dropped when it comes first, or when the heap has doubled: it may be due in a year.
+ * A binary heap with lazy deletion. `before(a, b)` means that `a` is popped first; ties are in any order. An item that
+ * fails `isValid` is dropped when it reaches the top. That may take a year for a timer, so invalid items are also
+ * dropped whenever the heap has doubled in size.
  */
 export class Heap<T> {
   #items: T[] = [];
@@ -27,7 +28,7 @@ export class Heap<T> {
     this.#insert(item);
   }
 
-  /** Removes what `peek` returned. */
+  /** Removes the item that `peek` returned. */
   pop(): void {
     const last = this.#items.pop();
     if (this.#items.length > 0) this.#sink(last as T);

@@ -15,7 +15,7 @@ import { PeriodicLauncher } from "./periodic/loop.ts";
 import type { OnApplied, Propose } from "./region-log.ts";
 import { LockExpiry } from "./variable-locks/loop.ts";
 
-/** Everything the leader's duties need together; each one takes only its own part. */
+/** The combined dependencies of all leader duties. Each duty declares only the subset that it uses. */
 export interface LeaderDeps {
   readonly clock: Clock;
   readonly random: Random;
@@ -34,15 +34,15 @@ export interface LeaderOptions {
 }
 
 /**
- * What a server does while it leads. `run` is the `OnGain` of `Leadership`: it starts all duties
- * of a term and resolves when all have ended with its signal; when one of them fails, it rejects,
- * and the lease goes to another server.
+ * The duties that a server runs while it is the leader. `run` is the `OnGain` callback of `Leadership`: it starts all
+ * duties of a term, and resolves once the signal has ended them all. If a duty fails, `run` rejects and the server
+ * gives up the lease.
  *
- * The broker comes first, so that it follows from the first entry of the term what the other
- * duties write: nodes that went down and periodic children make evaluations.
+ * The broker starts first, so that it sees every evaluation that the other duties cause, such as by marking a node down
+ * or launching a periodic job.
  *
- * No election restarts a timer, or a duty would never be done while terms are shorter than its interval. A duty takes
- * its times from the state, or every server keeps them from its start, whether it leads or not.
+ * Elections never restart a timer, or else a duty would starve while terms are shorter than its interval. Each duty
+ * reads its times from the state, or every server tracks them from startup, whether it leads or not.
  */
 export class LeaderDuties {
   readonly #deps: LeaderDeps;
@@ -58,7 +58,7 @@ export class LeaderDuties {
     this.#locks = new LockExpiry(deps);
   }
 
-  /** Undefined while another server leads. */
+  /** Returns undefined unless this server is the leader. */
   brokerStats(): BrokerStats | undefined {
     return this.#broker?.stats();
   }

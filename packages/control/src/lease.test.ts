@@ -6,7 +6,7 @@ import { type Member, TestRegion } from "./testing/region.ts";
 interface Server {
   readonly member: Member;
   readonly leadership: Leadership;
-  /** What the duties lived through: "+term" and "-term". */
+  /** The history of this server's duties: "+N" when term N started, and "-N" when it ended. */
   readonly story: string[];
 }
 
@@ -89,7 +89,7 @@ describe("leadership (3 servers)", () => {
   test("a claim that the log takes only after an outage, is given back and nobody waits it out", async () => {
     const { region, leader, others } = await threeServers();
     leader.member.cut = true;
-    // Their claims reach the log, but they hear of it only when they have given up.
+    // The other servers' claims reach the log, but their replicas apply them only after the claims have timed out.
     for (const { member } of others) member.lagging = true;
     await region.clock.advance(6_100);
     expect(region.member("observer").view.lease?.Term).toBe(2);
@@ -144,7 +144,7 @@ describe("leadership, clocks", () => {
 
 test("leadership: the leader's process stood still, when it wakes it sees the next term and stops (2 servers)", async () => {
   const region = new TestRegion();
-  // Its clock and its replica stand still with it.
+  // Simulates a suspended process by freezing its monotonic clock and its replica.
   let stoodMs = 0;
   const { clock } = region;
   const own = { ...clock, monotonicMs: () => clock.monotonicMs() - stoodMs, after: clock.after };

@@ -12,22 +12,22 @@ import {
 } from "./lease/decide.ts";
 import type { LeaseDeps, LeaseOptions } from "./lease/deps.ts";
 
-/** Runs the duties of one term until the signal aborts; rejects when they cannot be done here. */
+/** Runs the leader's duties for one term, until the signal aborts. Rejects if this server cannot perform them. */
 export type OnGain = (term: number, signal: AbortSignal) => Promise<void>;
 
 /**
- * Who leads the region, as the log says, and this server's part in it.
+ * Leader election through a lease in the log: claims, renews and releases the lease for this server.
  *
- * 1. Duties run only between an acknowledged claim and the first of: a refused renewal, a higher
- *    term in the applied log, the end of the lease by the own monotonic clock, `stop`.
- * 2. The life of a claim counts from before it was sent, and a tenth of it is never used, so the
- *    holder ends first and others begin later, whatever their clocks say: a claim names the last
- *    change of the lease that it waited out, and is refused if there was a later one.
- * 3. Where 2 fails, the term in each command fences the old holder off. It fails for a process that stood still, and for
+ * 1. Duties start after an acknowledged claim. They stop at a refused renewal, a higher term in the applied log, the
+ *    lease's expiry by the local monotonic clock, or `stop`, whichever comes first.
+ * 2. The holder counts the TTL from before it sent the claim, and never uses the last tenth. So the holder stops before
+ *    another server starts, whatever their wall clocks say: a claim names the last lease change that the claimant
+ *    waited out, and is refused if the lease has changed since.
+ * 3. If rule 2 fails, the term in each command fences off the old holder. Rule 2 fails for a suspended process, and for
  *    a server that starts with a fast wall clock while the holder is cut off from the log (`seeAtStart`).
- * 4. A claim carries the digest of the own state, so that every replica checks itself against it.
- * 5. A claim or renewal that the log took only after an outage leaves a lease that nobody acts on. The server that
- *    it names gives it back, so that none has to wait it out.
+ * 4. A claim carries the digest of the claimant's state, against which every replica verifies its own state.
+ * 5. A claim or renewal that is committed only after an outage leaves a lease that no server acts on. The named holder
+ *    releases that lease, so that no server has to wait for its expiry.
  */
 export class Leadership {
   readonly #options: LeaseOptions;
@@ -39,7 +39,7 @@ export class Leadership {
   #seen: SeenLease;
   #held: HeldLease | undefined;
   #running: Promise<void> | undefined;
-  /** Before its first claim, a lease in this name is that of an earlier process, which may still run. */
+  /** Until the first claim, a lease in this server's name belongs to an earlier process, which may still run. */
   #hasClaimed = false;
 
   constructor(options: LeaseOptions, deps: LeaseDeps, onGain: OnGain) {
@@ -51,7 +51,7 @@ export class Leadership {
     this.#seen = seeAtStart(view, options.holder, clock.wallNs(), clock.monotonicMs(), this.#timing);
   }
 
-  /** The term this server acts in, or undefined when it does not lead. */
+  /** The current term if this server is the leader, otherwise undefined. */
   get term(): number | undefined {
     return this.#held?.term;
   }
@@ -60,7 +60,7 @@ export class Leadership {
     this.#running ??= this.#run();
   }
 
-  /** Ends the duties, gives the lease back where it is held, and resolves when both are done. */
+  /** Stops the duties, releases the lease if this server holds it, and resolves when both are done. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#running;
@@ -96,7 +96,7 @@ export class Leadership {
     }
   }
 
-  /** Rule 5. For a server that does not lead. */
+  /** Whether the log names this server as the holder although it is not leading (rule 5). Not called while leading. */
   #isAbandoned(): boolean {
     return this.#hasClaimed && !this.#seen.free && this.#seen.holder === this.#options.holder;
   }
@@ -143,7 +143,7 @@ export class Leadership {
     if (this.#seen.term === held.term) await this.#release(held.term);
   }
 
-  /** Renews until leadership ends; resolves with why it did. */
+  /** Renews the lease until leadership ends, and resolves with the reason why it ended. */
   async #keep(ended: AbortController): Promise<string> {
     const { clock } = this.#deps;
     for (;;) {
@@ -173,7 +173,7 @@ export class Leadership {
     this.#alarm.ring();
   }
 
-  /** An answer that comes when the term is over here changes nothing. */
+  /** Records the result of a renewal, unless this server has stopped leading in that term meanwhile. */
   #renewed(term: number, held: HeldLease): void {
     if (this.#held?.term === term) this.#held = held;
   }
@@ -185,14 +185,14 @@ export class Leadership {
   #claimOf(Term: number): ClaimLease {
     const { holder: Holder, address: Address, httpAddress: HTTPAddress } = this.#options;
     const { view, digest } = this.#deps;
-    // Before the first entry there is nothing to compare, and replicas remember 0 for it.
+    // Before the first entry there is no state to compare, and replicas record the digest of index 0 as 0.
     const Digest = view.index === 0 ? 0 : digest();
     const compared = { DigestIndex: view.index, Digest };
     const SeenIndex = Term === 0 ? this.#seen.index : undefined;
     return { Holder, Address, HTTPAddress, TTL: this.#timing.ttlMs * 1e6, Term, ...compared, SeenIndex };
   }
 
-  /** So that others need not wait for the lease to run out. Failing costs only that wait. */
+  /** Releases the lease, so that other servers need not wait for it to expire. A failure costs only that wait. */
   async #release(term: number): Promise<void> {
     const { propose, logger } = this.#deps;
     try {

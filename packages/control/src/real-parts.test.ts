@@ -1,5 +1,5 @@
-// The duties on the real log, applier, proposer, bus and scheduler, in real time: what fits only
-// their doubles would show here.
+// Runs the duties on the real log, applier, proposer, bus and scheduler, in real time, to catch code that works only
+// with the test doubles.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -103,7 +103,7 @@ test("control: many small jobs at once fill the nodes, none of their plans is re
   onApplied(({ outcomes }) => {
     for (const { RejectedNodes } of outcomes) refused.push(...RejectedNodes);
   });
-  // Each has room for seven.
+  // Each node has room for seven allocations.
   for (let n = 0; n < 6; n++) await propose({ $case: "RegisterNode", value: { Node: mockNode({}, n) } });
   const statuses = () => [...state.evaluations.byId.values()].map(({ Status }) => Status);
   const settled = until(() => statuses().filter((it) => it === "complete").length === 45);
@@ -112,7 +112,7 @@ test("control: many small jobs at once fill the nodes, none of their plans is re
   await Promise.all(
     Array.from({ length: 45 }, (_, n) => {
       const job: Job = mockJob({ ID: `job-${n}` });
-      // Ports are not counted on the way.
+      // No networks, because the ports of in-flight plans are not reserved.
       const TaskGroups = job.TaskGroups.map((it) => ({ ...it, Count: 1, Networks: [], Services: [] }));
       return propose({ $case: "RegisterJob", value: { ...command, Job: { ...job, TaskGroups } } });
     }),

@@ -3,8 +3,8 @@ import type { Command, Outcome } from "@steppe/proto";
 import type { Changes } from "@steppe/state";
 
 /**
- * Adds a command to the region's log and resolves with its outcome once this process's own replica
- * has applied it. Rejects when the outcome did not come in time or will never come.
+ * Appends a command to the region's log, and resolves with its outcome once the local replica has applied it. Rejects
+ * on a timeout, or if the outcome will never arrive.
  */
 export type Propose = (kind: NonNullable<Command["Kind"]>, options?: ProposeOptions) => Promise<Outcome>;
 

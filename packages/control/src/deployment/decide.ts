@@ -2,32 +2,32 @@ import { DEPLOYMENT_DESCRIPTIONS, nextReschedule, own } from "@steppe/model";
 import type { DeploymentState, Evaluation, Job } from "@steppe/proto";
 import type { AllocationView, DeploymentView } from "@steppe/state";
 
-/** What an active deployment needs done. */
+/** The leader's next action for an active deployment. */
 export type Decision =
   | { readonly kind: "fail"; readonly description: string; readonly rollback: boolean }
   | { readonly kind: "promote" }
-  /** An evaluation; these unhealthy allocations may be replaced by it. */
+  /** Create an evaluation, which may replace the unhealthy allocations whose IDs are in `replace`. */
   | { readonly kind: "advance"; readonly replace: readonly string[] }
   | { readonly kind: "wait" };
 
 const WAIT: Decision = { kind: "wait" };
 
-/** How the allocations of a deployment stand, counted in one go: there may be thousands. */
+/** A summary of a deployment's allocations, computed in one pass because there may be thousands. */
 export interface Census {
-  /** Wanted still. */
+  /** Unhealthy allocations whose desired status is still `run`. */
   readonly unhealthy: readonly AllocationView[];
-  /** Index at which the last of the wanted and healthy ones was told to be so; 0 = there are none. */
+  /** The latest log index at which an allocation with desired status `run` was reported healthy; 0 if there is none. */
   readonly newestHealthy: number;
   readonly groups: ReadonlyMap<string, GroupCensus>;
-  /** Of all groups. */
+  /** The number of non-terminal allocations across all task groups. */
   readonly live: number;
 }
 
 export interface GroupCensus {
   readonly live: number;
-  /** Of the live ones. */
+  /** How many of the live allocations are healthy. */
   readonly healthy: number;
-  /** Of the healthy ones. */
+  /** How many of the healthy allocations are canaries. */
   readonly canaries: number;
 }
 
@@ -55,9 +55,9 @@ export function takeCensus({ allocations }: DeploymentView): Census {
 }
 
 /**
- * Looks at a deployment as it stands, so a new leader decides as the last one would have. `liveOfJob`: live allocations
- * of the job, also those of before. `seenIndex`: health up to there is known to an evaluation that was, or will be,
- * processed.
+ * Decides from the current state alone, so a new leader decides as the previous leader would have. `liveOfJob` counts
+ * the job's live allocations, including those from before this deployment. Health reports up to the log index
+ * `seenIndex` are already covered by a processed or pending evaluation.
  */
 export function decideDeployment(
   entry: DeploymentView,
@@ -82,8 +82,9 @@ export function decideDeployment(
 }
 
 /**
- * All that is to be placed is, nothing of before is left, and not all of it is healthy yet: an evaluation would
- * find nothing to do. The first deployment of a job with thousands of allocations is in this state until its end.
+ * Whether the deployment only waits for health: all allocations are placed, no older ones remain, and some are not
+ * healthy yet. An evaluation would then have nothing to do. The first deployment of a job with thousands of allocations
+ * stays in this state until it ends.
  */
 function isRolledOut({ deployment }: DeploymentView, { groups, live }: Census, liveOfJob: number): boolean {
   const all = Object.entries(deployment.TaskGroups);
@@ -93,26 +94,26 @@ function isRolledOut({ deployment }: DeploymentView, { groups, live }: Census, l
   return !isHealthy && all.every(([name, { DesiredTotal }]) => (groups.get(name) ?? NOBODY).live >= DesiredTotal);
 }
 
-/** When the deployment fails unless an allocation turns healthy, unix nanoseconds; infinite when it does not. */
+/** The deployment's earliest progress deadline, in Unix nanoseconds; infinite if no deadline applies. */
 export function dueAtNs(entry: DeploymentView, census: Census = takeCensus(entry)): number {
   if (!entry.active) return Number.POSITIVE_INFINITY;
   const due = laggards(entry, census).map(([, { RequireProgressBy }]) => RequireProgressBy);
   return Math.min(Number.POSITIVE_INFINITY, ...due);
 }
 
-/** The index up to which evaluations of a job have seen, or will see, what happened. */
+/** The log index up to which a job's evaluations have taken, or will take, changes into account. */
 export function seenIndexOf(evaluations: Iterable<Evaluation>): number {
   let seen = 0;
   for (const { Status, WaitUntil, CreateIndex, SnapshotIndex } of evaluations) {
     if (Status === "canceled") continue;
-    // One that is on its way sees all that is there; one that waits may wait for long.
+    // A queued evaluation will soon see everything up to its creation. A delayed or blocked one may wait a long time.
     const isComing = Status === "pending" && WaitUntil === 0;
     seen = Math.max(seen, isComing ? CreateIndex : SnapshotIndex);
   }
   return seen;
 }
 
-/** Known to be so, or ended in failure before anybody could say. */
+/** Whether the allocation was reported unhealthy, or failed before its health was reported. */
 function isUnhealthy({ ClientStatus, isHealthy }: AllocationView): boolean {
   return isHealthy === false || (isHealthy === undefined && ClientStatus === "failed");
 }
@@ -121,7 +122,7 @@ function isHealthy(allocation: AllocationView): boolean {
   return allocation.isHealthy === true;
 }
 
-/** No replacement will come: the group allows no time for one, or its policy no further attempt. */
+/** Whether the allocation will not be replaced: its group has no progress deadline, or may not reschedule it again. */
 function isHopeless(allocation: AllocationView, { deployment }: DeploymentView, job: Job, nowNs: number): boolean {
   const state = own(deployment.TaskGroups, allocation.TaskGroup);
   if (state === undefined) return false;
@@ -139,15 +140,15 @@ function fail({ deployment }: DeploymentView, description: string, groups: Reado
   return { kind: "fail", description, rollback };
 }
 
-/** Groups that have to make progress. One whose canaries are all healthy waits for a person instead. */
+/** The task groups whose progress deadline applies. A group with all canaries healthy waits for promotion instead. */
 function laggards(entry: DeploymentView, { groups, unhealthy }: Census): [string, DeploymentState][] {
-  // Allocations that are placed or turn healthy during a pause set a deadline too. Resuming renews it.
+  // No deadline applies during a pause, although placements and health reports still set one. Resuming renews it.
   if (entry.deployment.Status === "paused") return [];
   return Object.entries(entry.deployment.TaskGroups).filter(([name, state]) => {
     if (state.RequireProgressBy === 0) return false;
     const { live, healthy, canaries } = groups.get(name) ?? NOBODY;
     const waitsForPromotion = state.DesiredCanaries > 0 && !state.Promoted;
-    // A multiregion deployment can wait long past its deadline. An allocation that is lost meanwhile is no failure of it.
+    // A multiregion deployment can wait long past its deadline. Losing an allocation meanwhile must not fail it.
     const isWaiting = waitsForPromotion
       ? state.HealthyAllocs >= state.DesiredCanaries
       : entry.deployment.Status === "blocked";

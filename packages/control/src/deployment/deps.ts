@@ -6,7 +6,7 @@ export interface DeploymentDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: Pick<StateView, "deployments" | "evaluations" | "jobs">;
-  /** Writes PromoteDeployment, FailDeployment and AdvanceDeployments, and nothing else. */
+  /** Used only for PromoteDeployment, FailDeployment and AdvanceDeployments commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }

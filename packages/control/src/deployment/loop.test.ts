@@ -25,7 +25,7 @@ function systemJob(update: Partial<UpdateStrategy>): Job {
 
 const changed = (job: Job): Job => ({ ...structuredClone(job), Meta: { changed: "yes" } });
 
-/** A led region with the real scheduler; nodes report what `health` says of each running allocation. */
+/** A region with a leader and the real scheduler. Nodes report the result of `health` for each running allocation. */
 async function world(health: (allocation: AllocationView) => boolean | undefined, servers = 1) {
   const cluster = new TestCluster();
   const all = Array.from({ length: servers }, (_, n) => cluster.server(`server-${n}`));

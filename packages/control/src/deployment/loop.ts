@@ -6,13 +6,12 @@ import { type Decision, decideDeployment, dueAtNs, seenIndexOf, takeCensus } fro
 import type { DeploymentDeps } from "./deps.ts";
 
 /**
- * Watches the active deployments during one term.
+ * Watches the active deployments during one leadership term.
  *
- * 1. What is to be done follows from the state alone, so nothing is lost with a leader.
- * 2. A deployment is looked at when it or one of its allocations changed, and at its deadline;
- *    changes of a quarter of a second, or longer where looking takes long, are looked at together, and make one
- *    evaluation a job.
- * 3. A write that failed is made again after a while, if it is still called for.
+ * 1. Every action follows from the state alone, so a change of leader loses nothing.
+ * 2. A deployment is checked when it or one of its allocations changes, and at its deadline. Changes are batched for
+ *    250 ms, or longer if checks are slow, and each batch creates at most one evaluation per job.
+ * 3. A failed write is retried after a delay, if it is still needed.
  */
 export class DeploymentWatcher {
   readonly #term: number;
@@ -20,9 +19,9 @@ export class DeploymentWatcher {
   readonly #signal: AbortSignal;
   readonly #alarm: Alarm = new Alarm();
   readonly #changed: Set<string> = new Set();
-  /** How long the last look took, writes aside. */
+  /** How long the last check of the changed deployments took, excluding its writes. */
   #lookedMs = 0;
-  /** Unix nanoseconds by deployment, of those that have a deadline. */
+  /** Progress deadlines in Unix nanoseconds, by deployment ID. */
   readonly #due: Map<string, number> = new Map();
 
   constructor(term: number, deps: DeploymentDeps, signal: AbortSignal) {
@@ -118,12 +117,12 @@ export class DeploymentWatcher {
     return { $case: "FailDeployment", value: { Term, DeploymentID, StatusDescription, Rollback } };
   }
 
-  /** Never rejects. What was refused is looked at again with the change that made it so. */
+  /** Never rejects. If the command fails or is refused, the deployments are checked again after a delay. */
   async #write(ids: readonly string[], command: NonNullable<Command["Kind"]>): Promise<void> {
     const { clock, logger, propose } = this.#deps;
     try {
       const { Refusal } = await propose(command, { signal: this.#signal });
-      // Looked at again, for its next deadline.
+      // Check these deployments again, to find their next deadlines.
       for (const id of ids) this.#changed.add(id);
       if (Refusal === undefined) return;
       logger.debug({ deployment: ids[0], step: command.$case, reason: Refusal.Message }, "deployment not written");
@@ -136,9 +135,9 @@ export class DeploymentWatcher {
   }
 }
 
-/** As Nomad does; bounds the evaluations of a job that rolls out to four a second. */
+/** How long changes are batched. Limits a deploying job to four evaluations per second, as in Nomad. */
 const GATHER_MS = 250;
-/** Looking at deployments of thousands of allocations takes at most a twentieth of the time. */
+/** The watcher waits this many times as long as its last check took, so huge deployments use at most 5% of the time. */
 const REST = 20;
-/** Deployments in one command. */
+/** The maximum number of deployments in one AdvanceDeployments command. */
 const ADVANCES_MAX = 500;

@@ -10,10 +10,10 @@ const DRAINED = "node-a";
 
 interface Shape {
   readonly count: number;
-  /** Taken over from other regions. */
+  /** The extra count that this region runs to cover for other regions. */
   readonly extra?: number;
   readonly maxParallel: number;
-  /** Health of each allocation, on the drained node and elsewhere: h(ealthy), u(nhealthy), ?, or m(arked). */
+  /** One letter per allocation on the drained node or elsewhere: h(ealthy), u(nhealthy), ? (unknown) or m(igrating). */
   readonly here: string;
   readonly elsewhere: string;
 }

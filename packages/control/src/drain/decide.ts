@@ -3,32 +3,32 @@ import { type AllocationView, groupOf, type JobView, type StateView, wantedCount
 
 type View = Pick<StateView, "nodes" | "jobs" | "failovers" | "singletons" | "logVersion">;
 
-/** What is to be done now about the nodes that drain. */
+/** The leader's next actions for the draining nodes. */
 export interface DrainMoves {
-  /** Allocations to be marked: they are to leave their nodes. */
+  /** IDs of the allocations to mark for migration off their nodes. */
   readonly migrate: readonly string[];
-  /** Nodes with nothing left on them that their drain was to move. */
+  /** IDs of the nodes whose drain has no allocations left to move. */
   readonly completed: readonly string[];
-  /** The next deadline, unix nanoseconds; never, when there is none. */
+  /** The next drain deadline, in Unix nanoseconds; infinite if there is none. */
   readonly nextDeadlineNs: number;
 }
 
-/** Deadlines so close to one that has come are taken together with it, nanoseconds. */
+/** When one drain's deadline passes, other drains whose deadlines fall within this window are forced too. */
 const DEADLINE_WINDOW_NS = 5e9;
 
-/** A node that drains, and what of it is left. */
+/** A draining node and its remaining allocations. */
 interface Draining {
   readonly node: Node;
   readonly strategy: DrainStrategy;
-  /** Not ended as far as the node has told; without system jobs where those are to be ignored. */
+  /** Allocations that have not ended on the node. Excludes system jobs if the drain ignores them. */
   readonly left: readonly AllocationView[];
   readonly isOver: boolean;
 }
 
 /**
- * The pace of drains. Each service group keeps `count - migrate.max_parallel` healthy allocations:
- * as replacements become healthy, the next leave. Batch allocations run on until the deadline.
- * System jobs leave a node last, when it has nothing else. At the deadline all that is left goes.
+ * Paces the drains. Each service group keeps `count - migrate.max_parallel` healthy allocations, and more allocations
+ * migrate as replacements become healthy. Batch allocations run until the deadline. System jobs leave a node last. At
+ * the deadline, all remaining allocations migrate.
  */
 export function decideDrains(view: View, nodeIds: Iterable<string>, nowNs: number): DrainMoves {
   const draining = drainingNodes(view, nodeIds, nowNs);
@@ -65,7 +65,7 @@ function isDue(node: Node | undefined, nowNs: number): boolean {
   return at > 0 && at <= nowNs;
 }
 
-/** A node that is down tells nothing more: there the servers' word is enough. */
+/** A node that is not ready cannot report a stopped allocation, so the servers' decision to stop it is enough. */
 function hasEnded(allocation: AllocationView, node: Node): boolean {
   return allocation.clientTerminal || (allocation.terminal && node.Status !== "ready");
 }
@@ -76,7 +76,7 @@ function isSystem({ Job }: AllocationView): boolean {
 
 const isMovable = ({ terminal, Migrate }: AllocationView): boolean => !terminal && !Migrate;
 
-/** At the deadline everything; and system jobs, once a node has nothing else. */
+/** Allocations that migrate without pacing: all of them at the deadline, and system jobs once nothing else remains. */
 function leavingAtOnce({ left, isOver }: Draining): AllocationView[] {
   return isOver || left.every(isSystem) ? left.filter(isMovable) : [];
 }
@@ -97,8 +97,8 @@ function pacedGroups(view: View, draining: readonly Draining[]): Map<JobView, Ma
 }
 
 /**
- * Which of a group leave now. What is not healthy keeps nothing up, so it may go at once; one of
- * which nobody knows yet is waited for, since its node tells soon.
+ * The candidates of one task group that migrate now. Unhealthy allocations add no availability, so they migrate
+ * immediately. An allocation of unknown health stays for now, because its node will report soon.
  */
 function nextOf(
   view: View,
@@ -108,7 +108,7 @@ function nextOf(
   leaving: ReadonlySet<AllocationView>,
 ): AllocationView[] {
   const group = groupOf(job, name);
-  // The scheduler stops those of a group that is gone.
+  // The scheduler itself stops the allocations of a removed group or a stopped job.
   if (group === undefined || job.Stop) return [];
   let healthy = 0;
   for (const it of allocations) {
@@ -120,7 +120,7 @@ function nextOf(
   return [...unhealthy, ...sorted.filter((it) => healthOf(it) === true).slice(0, Math.max(0, most))];
 }
 
-/** As its node judged. Where nobody is to judge, what runs is healthy. Undefined: not known yet. */
+/** The health that the node reported; undefined if not yet known. Without automatic checks, running means healthy. */
 function healthOf(allocation: AllocationView): boolean | undefined {
   const update = groupOf(allocation.Job, allocation.TaskGroup)?.Update;
   const isJudged = update !== undefined && update.HealthCheck !== "manual";

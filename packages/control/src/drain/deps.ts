@@ -6,7 +6,7 @@ export interface DrainDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: Pick<StateView, "nodes" | "jobs" | "failovers" | "singletons" | "logVersion">;
-  /** Writes MigrateAllocations and CompleteDrains, and nothing else. */
+  /** Used only for MigrateAllocations and CompleteDrains commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }

@@ -10,7 +10,7 @@ import { decideDrains } from "./decide.ts";
 const RUNS = runs(60);
 const HOUR = 3_600e9;
 
-/** State, drainer, scheduler and agents, each moving when the test says so. */
+/** A region whose drainer, scheduler and node agents each take a step only when the test calls them. */
 class Region {
   readonly ledger: Ledger = new Ledger();
   readonly nodes: readonly string[];
@@ -46,7 +46,7 @@ class Region {
     this.ledger.run({ $case: "UpdateNodeDrain", value });
   }
 
-  /** One look of the drainer; whether it had anything to do. */
+  /** Runs one pass of the drainer, and returns whether it had anything to do. */
   drainer(): boolean {
     const { state } = this.ledger;
     const { migrate, completed } = decideDrains(state, this.nodes, this.ledger.now);
@@ -69,7 +69,7 @@ class Region {
     return true;
   }
 
-  /** One allocation is brought where the servers want it. */
+  /** Acts as a node agent: reports one allocation as healthy or stopped, according to its desired status. */
   agent(which: number): boolean {
     const behind = this.#all().filter(({ terminal, clientTerminal, DeploymentStatus }) =>
       terminal ? !clientTerminal : DeploymentStatus?.Healthy !== true,
@@ -115,7 +115,7 @@ test("drains in any order with anything, never fewer than count - max_parallel h
       expect(region.healthy).toBe(count);
       let drains = 0;
       for (const { kind, which } of steps) {
-        // One node always stays, and each has room for seven: capacity allows.
+        // One node is never drained, and each node fits seven allocations, so there is always enough capacity.
         if (kind === "drain" && drains < nodes - 1) region.drain(drains++);
         else if (kind === "drainer") region.drainer();
         else if (kind === "scheduler") region.scheduler();

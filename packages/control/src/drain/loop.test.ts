@@ -8,7 +8,7 @@ import { TestCluster } from "../testing/cluster.ts";
 
 const idOf = (n: number) => mockNode({}, n).ID;
 
-/** A region with the real scheduler, and agents that do at once what they are told. `keepsQuiet`: tells no health. */
+/** A region with the real scheduler, and node agents that respond instantly. `keepsQuiet` suppresses health reports. */
 async function led(nodes: number) {
   const cluster = new TestCluster();
   const first = cluster.server("a");

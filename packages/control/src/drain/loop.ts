@@ -5,8 +5,8 @@ import { decideDrains } from "./decide.ts";
 import type { DrainDeps } from "./deps.ts";
 
 /**
- * Empties the nodes that drain, during one term, until the signal aborts. What is to be done
- * follows from the state alone, so a new leader goes on where the last one was.
+ * Moves allocations off draining nodes during one term, until the signal aborts. Every action follows from the state
+ * alone, so a new leader continues where the previous leader stopped.
  */
 export async function runDrains(term: number, deps: DrainDeps, signal: AbortSignal): Promise<void> {
   const { clock, view, onApplied } = deps;
@@ -19,7 +19,7 @@ export async function runDrains(term: number, deps: DrainDeps, signal: AbortSign
   for (const id of view.nodes.slotOf.keys()) look(id);
   const unsubscribe = onApplied(({ changes }) => {
     for (const id of changes.nodes) look(id);
-    // Allocations anywhere may be the replacements that are waited for.
+    // A changed allocation on any node may be a replacement that a drain is waiting for.
     if (draining.size > 0 && (changes.nodes.size > 0 || changes.allocations.size > 0)) alarm.ring();
   });
   while (!signal.aborted) {
@@ -28,7 +28,7 @@ export async function runDrains(term: number, deps: DrainDeps, signal: AbortSign
     const wrote = (await markAll(term, deps, migrate, signal)) && (await complete(term, deps, completed, signal));
     const untilMs = wrote ? (nextDeadlineNs - nowNs) / 1e6 : RETRY_MS;
     await alarm.wait(clock, Math.max(untilMs, 0), signal);
-    // What changes within a moment is looked at together: an entry that empties a node moves many.
+    // Wait briefly to handle changes in one batch: emptying a node changes many allocations.
     await new Alarm().wait(clock, GATHER_MS, signal);
   }
   unsubscribe();
@@ -55,7 +55,7 @@ async function complete(
   return wrote;
 }
 
-/** False when it is to be tried again. */
+/** Returns false if the command failed or was refused, and must be retried. */
 async function write(
   { logger, propose }: DrainDeps,
   kind: NonNullable<Command["Kind"]>,
@@ -72,5 +72,5 @@ async function write(
 }
 
 const GATHER_MS = 1_000;
-/** Ids in one command: about 180 kB. */
+/** The maximum number of allocation IDs in one command: about 180 kB. */
 const ALLOCATIONS_MAX = 5_000;

@@ -1,4 +1,4 @@
-// What nothing needs any more. Pure: looks at a view and a time.
+// Finds the objects that garbage collection can delete. Pure: depends only on a state view and the cutoff times.
 import { hasDeployments, isRegionalJob } from "@steppe/model";
 import type { Deployment, Evaluation, GarbageJob, Job, Node } from "@steppe/proto";
 import {
@@ -11,11 +11,11 @@ import {
   type StateView,
 } from "@steppe/state";
 
-/** What changed last at or before these times is old enough. Unix nanoseconds. */
+/** An object last modified at or before its cutoff, in Unix nanoseconds, is old enough to be collected. */
 export interface Cutoffs {
   readonly jobs: number;
   readonly evaluations: number;
-  /** Of batch jobs that are dead and still there. */
+  /** Replaces `evaluations` for the evaluations and allocations of batch and sysbatch jobs that still exist. */
   readonly batchEvaluations: number;
   readonly deployments: number;
   readonly nodes: number;
@@ -36,8 +36,8 @@ export function noGarbage(): Garbage {
 export type GcView = Pick<StateView, "jobs" | "evaluations" | "deployments" | "nodes" | "logVersion">;
 
 /**
- * Walks everything, one job, deployment or node a step: a step gives what of it is garbage, so that
- * its caller can rest between steps. Entries may apply between steps.
+ * Scans the whole state, and yields the garbage of one job, deployment or node per step, so that the caller can pause
+ * between steps. Log entries may be applied during those pauses.
  */
 export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage, void> {
   for (const key of keysOf(view)) yield ofJobKey(view, key, cutoffs);
@@ -54,14 +54,17 @@ export function* findGarbage(view: GcView, cutoffs: Cutoffs): Generator<Garbage,
   }
 }
 
-/** Without it, a takeover or a replacement would begin the rollout of the version again, even of one that failed. */
+/**
+ * Whether a multiregion job needs this deployment to choose the version of new allocations. If the deployment were
+ * deleted, a failover or a replacement would restart that version's rollout, even if the rollout had failed.
+ */
 function decidesStartVersion({ jobs, deployments }: GcView, deployment: Deployment): boolean {
   const { Namespace, JobID, JobVersion, JobCreateIndex } = deployment;
   const entry = jobs.get(Namespace, JobID);
   if (entry?.job.CreateIndex !== JobCreateIndex || !isRegionalJob(entry.job) || !hasDeployments(entry.job.Type))
     return false;
   if (entry.job.Version === JobVersion) return true;
-  // After a scaling, only the last failed deployment says that the registration has failed here.
+  // After the job is scaled, only the last failed deployment records that its registration failed in this region.
   const all = [...(deployments.ofJob(Namespace, JobID)?.entries ?? [])].map((it) => it.deployment);
   return (
     entry.job.Rollout === entry.rollout &&
@@ -69,7 +72,7 @@ function decidesStartVersion({ jobs, deployments }: GcView, deployment: Deployme
   );
 }
 
-/** Jobs, and those purged ones whose evaluations are left. */
+/** The keys of all jobs, including purged jobs that still have evaluations. */
 function keysOf({ jobs, evaluations }: GcView): Set<string> {
   return new Set([...jobs.byKey.keys(), ...evaluations.byJob.keys()]);
 }
@@ -95,7 +98,10 @@ function ofJobKey(view: GcView, key: string, cutoffs: Cutoffs): Garbage {
   return garbage;
 }
 
-/** A dead job that is stopped, or that has run its course, and of which nothing lives. */
+/**
+ * A job is garbage once it is dead, is stopped or a finished batch job, and has only old, ended allocations and
+ * evaluations.
+ */
 function isJobGarbage(view: GcView, job: JobView, evaluations: readonly Evaluation[], cutoff: number): boolean {
   const { Status, Stop, SubmitTime } = job.job;
   if (Status !== "dead" || !(Stop || runsOnce(job.job)) || SubmitTime > cutoff) return false;
@@ -112,7 +118,10 @@ function runsOnce({ Type, Periodic, ParameterizedJob, Dispatched }: Job): boolea
   return Periodic === undefined && (ParameterizedJob === undefined || Dispatched);
 }
 
-/** The scheduler looks at what ended: a batch task that is done must not run again, a failed one is to be followed. */
+/**
+ * Keeps the terminal allocations that the scheduler still needs: a completed batch allocation prevents a second run,
+ * and a failed allocation has yet to be replaced.
+ */
 function isAllocationGarbage(
   view: GcView,
   allocation: AllocationView,
@@ -123,7 +132,7 @@ function isAllocationGarbage(
   if (job === undefined || job.Status === "dead") return true;
   if (job.Type === "batch" || job.Type === "sysbatch") return allocation.Job.Version < job.Version && !job.Stop;
   if (allocation.DesiredStatus !== "run" || allocation.NextAllocation !== "") return true;
-  // No replacement can follow a failure in a group that was removed, or on a system job's node that is gone.
+  // No replacement will follow if the task group was removed, or if the job is a system job and the node is gone.
   if (groupOf(job, allocation.TaskGroup) === undefined) return true;
   if (job.Type === "system" && view.nodes.get(allocation.NodeID) === undefined) return true;
   return allocation.ClientStatus === "complete" || allocation.ClientStatus === "lost";

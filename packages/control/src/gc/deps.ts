@@ -7,11 +7,11 @@ export interface GcDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: GcView & Pick<StateView, "acl">;
-  /** Writes CollectGarbage and deletes expired tokens, and nothing else. */
+  /** Used only for CollectGarbage commands, and to delete expired tokens. */
   readonly propose: Propose;
 }
 
-/** Milliseconds. */
+/** How often garbage collection runs, and the minimum age at which each kind of object is collected. */
 export interface GcSettings {
   readonly intervalMs: number;
   readonly jobMs: number;
@@ -19,12 +19,12 @@ export interface GcSettings {
   readonly batchEvaluationMs: number;
   readonly deploymentMs: number;
   readonly nodeMs: number;
-  /** Absent where access control is off. */
+  /** Absent if ACLs are disabled. */
   readonly tokens?: TokenGcSettings | undefined;
 }
 
 export interface TokenGcSettings {
-  /** Counted from a token's expiry. */
+  /** How long a token is kept after it expires. */
   readonly thresholdMs: number;
   /** Only the authoritative region deletes global tokens. */
   readonly includesGlobal: boolean;

@@ -11,7 +11,7 @@ import { collectEverything, GarbageCollector } from "./loop.ts";
 
 const HOUR = 3600e9;
 
-/** A region with a node and helpers that bring jobs to where they end. */
+/** A region with one node, and functions that drive jobs to completion. */
 function world() {
   const ledger = new Ledger();
   const node = mockNode({ ID: ledger.id() });

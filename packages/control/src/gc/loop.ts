@@ -4,7 +4,7 @@ import { Alarm } from "../alarm.ts";
 import { type Cutoffs, findGarbage, type Garbage, noGarbage } from "./decide.ts";
 import type { GcDeps, GcSettings, TokenGcSettings } from "./deps.ts";
 
-/** Takes away what nothing needs any more. It lives as long as its server, so that no election restarts the interval. */
+/** Periodically deletes garbage. One instance lasts as long as its server, so elections do not restart the interval. */
 export class GarbageCollector {
   readonly #deps: GcDeps;
   readonly #settings: GcSettings;
@@ -16,7 +16,7 @@ export class GarbageCollector {
     this.#dueMs = deps.clock.monotonicMs() + settings.intervalMs;
   }
 
-  /** For one term, until the signal aborts. A round that is cut short stays due. */
+  /** Runs for one leadership term, until the signal aborts. An interrupted collection is still due in the next term. */
   async run(term: number, signal: AbortSignal): Promise<void> {
     const [deps, settings] = [this.#deps, this.#settings];
     const { clock, logger } = deps;
@@ -45,7 +45,7 @@ function cutoffsAt(nowNs: number, settings: GcSettings): Cutoffs {
   };
 }
 
-/** Everything that has ended is old enough: what a user who asks for it wants gone. */
+/** A collection that a user has forced: deletes every object that has ended, regardless of age. */
 export async function collectEverything(deps: GcDeps, signal: AbortSignal, tokens?: TokenGcSettings): Promise<number> {
   const now = Number.POSITIVE_INFINITY;
   const cutoffs = { jobs: now, evaluations: now, batchEvaluations: now, deployments: now, nodes: now };
@@ -53,7 +53,7 @@ export async function collectEverything(deps: GcDeps, signal: AbortSignal, token
   return (await collect(0, deps, cutoffs, signal)) || index;
 }
 
-/** Resolves with the log index at the end, 0 when there was nothing to do. */
+/** Deletes expired ACL tokens. Resolves with the log index of the last write, or 0 if there was nothing to delete. */
 async function collectTokens(
   { clock, view, propose }: GcDeps,
   settings: TokenGcSettings | undefined,
@@ -78,8 +78,8 @@ async function collectTokens(
 }
 
 /**
- * Resolves with the log index at the end, 0 when there was nothing to do. Written in commands well under the log's
- * limit, and walked in slices: a pass over a million evaluations must not hold up the lease.
+ * Deletes the garbage, and resolves with the log index of the last write, or 0 if there was none. Commands stay well
+ * under the log's size limit. The scan yields regularly, so that a million evaluations cannot delay a lease renewal.
  */
 async function collect(term: number, deps: GcDeps, cutoffs: Cutoffs, signal: AbortSignal): Promise<number> {
   const { clock, view, logger } = deps;
@@ -121,7 +121,7 @@ function sizeOf(garbage: Garbage): number {
   return LISTS.reduce((sum, list) => sum + garbage[list].length, 0);
 }
 
-/** One job may have more than a command holds. */
+/** Splits the garbage into commands, because even a single job may have more garbage than fits into one command. */
 function* split(garbage: Garbage): Generator<Garbage> {
   const longest = Math.max(...LISTS.map((list) => garbage[list].length));
   for (let at = 0; at < longest; at += BATCH_MAX) {
@@ -136,7 +136,7 @@ function* split(garbage: Garbage): Generator<Garbage> {
   }
 }
 
-/** Names in one command. Four lists of them, at 38 bytes each, are 300 kB; jobs' names may be longer. */
+/** The maximum IDs per list in one command. Four lists of 38-byte IDs take 300 kB; job names may be longer. */
 const BATCH_MAX = 2_000;
-/** Jobs, deployments and nodes that are looked at in a row. */
+/** How many jobs, deployments and nodes are scanned before the collector yields to the event loop. */
 const SLICE = 500;

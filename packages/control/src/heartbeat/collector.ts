@@ -2,14 +2,14 @@ import { type Clock, pause } from "@steppe/model";
 import { HeartbeatBatch } from "@steppe/proto";
 import { type Bus, SUBJECTS } from "../bus.ts";
 
-/** Passes on to the leader which nodes this server heard of, many in one message. */
+/** Publishes the node heartbeats that this server receives, in batches, for the leader and the other servers. */
 export class HeartbeatCollector {
   readonly #deps: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> };
   readonly #signal: AbortSignal;
   #heard: Set<string> = new Set();
   #sending = false;
 
-  /** Sends until the signal aborts. */
+  /** The collector publishes until the signal aborts. */
   constructor(deps: { readonly clock: Clock; readonly bus: Pick<Bus, "publish"> }, signal: AbortSignal) {
     this.#deps = deps;
     this.#signal = signal;
@@ -22,7 +22,7 @@ export class HeartbeatCollector {
 
   async #sendSoon(): Promise<void> {
     this.#sending = true;
-    // Rejects only when this server is closing; its nodes then go to another one.
+    // The pause ends early only if this server is closing. Its nodes then connect to another server.
     await pause(this.#deps.clock, GATHER_MS, this.#signal);
     this.#sending = false;
     const ids = [...this.#heard];
@@ -36,5 +36,5 @@ export class HeartbeatCollector {
 }
 
 const GATHER_MS = 200;
-/** 38 bytes each: well under the payload limit of a message. */
+/** The maximum node IDs per message. At 38 bytes each, they stay well under the payload limit. */
 const IDS_MAX = 10_000;

@@ -1,14 +1,14 @@
 import { groupOf, type NodeColumns } from "@steppe/state";
 import { Heap } from "../heap.ts";
 
-/** Milliseconds unless said otherwise. Nomad's numbers. */
+/** The timing of node heartbeats. The defaults in `HEARTBEAT_TIMING` are Nomad's. */
 export interface HeartbeatTiming {
   readonly ttlMinMs: number;
-  /** Heartbeats a second that the region wants to take at most. */
+  /** The target limit on heartbeats per second in the region. TTLs grow with the node count to stay within it. */
   readonly perSecondMax: number;
-  /** On top of the time a node was told. */
+  /** Extra time after a node's TTL before its heartbeat counts as missed. */
   readonly graceMs: number;
-  /** For a node from the first election after its last heartbeat: it may have to find another server. */
+  /** A node's time to find another server, counted from the first election after its last heartbeat. */
   readonly failoverMs: number;
 }
 
@@ -33,12 +33,12 @@ export function heartbeatTimingOf(server: {
   };
 }
 
-/** What a node is told: to be heard of within this many milliseconds. `fraction` in [0, 1) spreads the nodes. */
+/** A node's TTL: the milliseconds within which it must send a heartbeat. `fraction` in [0, 1) adds jitter. */
 export function ttlFor(nodeCount: number, fraction: number, timing: HeartbeatTiming = HEARTBEAT_TIMING): number {
   return baseTtlMs(nodeCount, timing) * (1 + fraction);
 }
 
-/** The longest that a node may have been told, by whichever server it talks to, and the grace. */
+/** The heartbeat timeout: the longest TTL that any server may have given a node, plus the grace time. */
 export function patienceMs(nodeCount: number, timing: HeartbeatTiming = HEARTBEAT_TIMING): number {
   return 2 * baseTtlMs(nodeCount, timing) + timing.graceMs;
 }
@@ -48,8 +48,8 @@ function baseTtlMs(nodeCount: number, timing: HeartbeatTiming): number {
 }
 
 /**
- * What a node is that was not heard of: disconnected while it may run something that its group lets
- * survive that, down otherwise. What was unknown for too long, the scheduler has given up by then.
+ * The status of a node that missed its heartbeat: `disconnected` while it may be running an allocation whose group sets
+ * `disconnect.lost_after`, otherwise `down`. Once that time has passed, the scheduler makes the allocation terminal.
  */
 export function silentStatus(nodes: Pick<NodeColumns, "allocationsOf">, id: string): "down" | "disconnected" {
   for (const allocation of nodes.allocationsOf(id)) {
@@ -66,16 +66,16 @@ interface Entry {
 }
 
 interface Timer {
-  /** When it was last heard of, or first seen; -Infinity: no matter. */
+  /** When the node last sent a heartbeat, or was first seen. -Infinity if `takeDue` must not extend the deadline. */
   heardMs: number;
   deadlineMs: number;
-  /** The one entry of the heap that counts; due no later than the deadline. */
+  /** The node's only valid heap entry, which is due no later than `deadlineMs`. */
   entry: Entry;
 }
 
 /**
- * One deadline a node. Moving a deadline back, which each heartbeat does, touches no heap: the
- * entry is put in again where it belongs when it comes up, once a deadline instead of once a heartbeat.
+ * One heartbeat deadline per node. Each heartbeat postpones a deadline without touching the heap: the outdated entry is
+ * reinserted only when it reaches the top. So the heap changes once per timeout period, not once per heartbeat.
  */
 export class HeartbeatTimers {
   readonly #timers: Map<string, Timer> = new Map();
@@ -92,7 +92,7 @@ export class HeartbeatTimers {
     return this.#timers.has(id);
   }
 
-  /** Without `heardMs` the deadline stands, however the region grows. */
+  /** Sets the node's deadline. Only if `heardMs` is given can `takeDue` extend it after the region has grown. */
   set(id: string, deadlineMs: number, heardMs = Number.NEGATIVE_INFINITY): void {
     const timer = this.#timers.get(id);
     if (timer === undefined) this.#timers.set(id, { heardMs, deadlineMs, entry: this.#push(id, deadlineMs) });
@@ -108,8 +108,8 @@ export class HeartbeatTimers {
   }
 
   /**
-   * Takes out the nodes whose deadline has passed. One that was set when the region was smaller may
-   * since have been told a longer TTL: it is given today's patience, counted from when it was heard.
+   * Removes and returns the nodes whose deadline has passed. If the region has grown since a deadline was set, the node
+   * may have been given a longer TTL. So each node gets at least the current `patienceMs` after its last heartbeat.
    */
   takeDue(nowMs: number, patienceMs = 0): string[] {
     const due: string[] = [];

@@ -10,7 +10,7 @@ export interface HeartbeatDeps {
   readonly bus: Pick<Bus, "subscribe">;
   readonly nodes: FailoverGrace;
   readonly view: Pick<StateView, "nodes">;
-  /** Writes UpdateNodeStatus, and nothing else. */
+  /** Used only for UpdateNodeStatus commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }

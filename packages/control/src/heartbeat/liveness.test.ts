@@ -4,7 +4,7 @@ import { TestCluster } from "../testing/cluster.ts";
 import { HeartbeatCollector } from "./collector.ts";
 import { watchHeartbeats } from "./liveness.ts";
 
-/** A node has 3 s: two of the shortest TTL, and the grace. */
+/** Gives a heartbeat timeout of 3 s: twice the minimum TTL, plus the grace time. */
 const TIMING = { ttlMinMs: 1_000, graceMs: 1_000, failoverMs: 300_000, perSecondMax: 50 };
 const idOf = (n: number) => mockNode({}, n).ID;
 

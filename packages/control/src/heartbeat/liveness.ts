@@ -1,12 +1,13 @@
-// Which nodes are alive, as every server sees it from the heartbeats on the bus. A node's status cannot say that: after
-// an election it stays `ready` for minutes, whether or not the node is still there.
+// Tracks which nodes are alive, on every server, from the heartbeats on the bus. A node's status does not show that:
+// after an election it stays `ready` for minutes, even if the node is gone.
 //
-// 1. A node is heard for one heartbeat time after a heartbeat of it was seen, by this server or by one that it asked.
-// 2. A node is silent once servers have listened for that long in vain. Time in which this server was cut off or
-//    suspended does not count, so its own trouble never makes a node silent.
-// 3. A server that starts takes over what another one knows. If there is none, every node is neither heard nor silent.
-// 4. The first election after a node's last heartbeat gives it a grace period, which later ones do not restart. It too
-//    passes only while this server listens. After an outage, enough of it is left for the node to reconnect.
+// 1. A node is "heard" for one heartbeat timeout after this server, or a server whose history it fetched, saw a
+//    heartbeat.
+// 2. A node is "silent" once servers have listened for a whole timeout without a heartbeat. Time during which this
+//    server was partitioned or suspended does not count, so a server's own outage never makes a node silent.
+// 3. A starting server fetches another server's history. Without one, nodes start as neither heard nor silent.
+// 4. The first election after a node's last heartbeat starts a grace period, which later elections do not restart. This
+//    period too elapses only while this server listens. After an outage, enough remains for the node to reconnect.
 
 import { type Clock, pause } from "@steppe/model";
 import { HeartbeatBatch, HeartbeatHistory, HeartbeatHistoryRequest } from "@steppe/proto";
@@ -15,21 +16,21 @@ import { type Bus, SUBJECTS } from "../bus.ts";
 import { type HeartbeatTiming, patienceMs } from "./decide.ts";
 
 export interface NodeLiveness {
-  /** A heartbeat of the node was seen lately. */
+  /** Whether the node has sent a heartbeat within the heartbeat timeout. */
   isHeard(nodeId: string): boolean;
-  /** The node has had its whole heartbeat time, and was not heard. */
+  /** Whether servers have listened for a whole heartbeat timeout without a heartbeat from the node. */
   isSilent(nodeId: string): boolean;
-  /** The age of its last heartbeat; infinite if none was seen. */
+  /** The age of the node's last heartbeat; infinite if none was seen. */
   heardAgoMs(nodeId: string): number;
 }
 
 export interface WatchedNodes extends NodeLiveness {
-  /** Grows whenever a node's liveness changes. */
+  /** Increases whenever a node's liveness changes. */
   readonly revision: number;
 }
 
 export interface FailoverGrace {
-  /** What is left of the node's grace period; undefined if there was no election since its last heartbeat. */
+  /** The remaining time of the node's grace period; undefined if there was no election since its last heartbeat. */
   graceLeftMs(nodeId: string): number | undefined;
 }
 
@@ -45,13 +46,13 @@ export interface LivenessDeps {
 const TICK_MS = 250;
 /** A longer gap between two ticks means that the process was suspended or stalled. */
 const TICK_MAX_MS = 1_000;
-/** The request goes to any one server, which may hang. These bound how long that delays the start. */
+/** A history request goes to an arbitrary server, which may hang. These two limits bound the delay to startup. */
 const HISTORY_TIMEOUT_MS = 500;
 const HISTORY_FAILURES_MAX = 3;
-/** About 50 bytes each: well under the payload limit of a message. */
+/** Nodes per page of history. At about 50 bytes each, they stay well under the payload limit of a message. */
 const HISTORY_PAGE_SIZE = 10_000;
 
-/** Resolves when it knows what the region's other servers know. Watches until the signal aborts. */
+/** Resolves after trying to fetch another server's heartbeat history. Tracks heartbeats until the signal aborts. */
 export async function watchHeartbeats(
   deps: LivenessDeps,
   timing: HeartbeatTiming,
@@ -83,18 +84,21 @@ async function fetchHistory(bus: LivenessDeps["bus"], tracker: LivenessTracker, 
       if (page.Nodes.length < HISTORY_PAGE_SIZE) return;
       After = page.Nodes.at(-1)?.ID ?? "";
     } catch {
-      // Usually there is no other server, or only ones of an older release. Then the nodes' next heartbeats tell.
+      // Usually no other server exists, or all run an older release. The nodes' next heartbeats then fill the gap.
       failures += 1;
     }
   }
 }
 
 interface TrackedNode {
-  /** On the monotonic clock; undefined if it was never heard. */
+  /** The monotonic time of the node's last heartbeat; undefined if none was seen. */
   readonly heardAtMs: number | undefined;
-  /** For how long servers have listened in vain. */
+  /** How long servers have listened without a heartbeat from the node. */
   quietMs: number;
-  /** It ends with the node's status: a change to `ready` may be the only sign of a heartbeat that was missed here. */
+  /**
+   * The grace period after an election. It ends when the node's status differs from `ofStatus`, because a change to
+   * `ready` may be the only sign of a heartbeat that this server missed.
+   */
   grace?: { leftMs: number; readonly ofStatus: string | undefined } | undefined;
   status: "heard" | "unknown" | "silent";
 }
@@ -106,7 +110,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
   readonly #nodes = new Map<string, TrackedNode>();
   #tickedAtMs: number;
   #term: number | undefined;
-  /** For how long this server has not listened, up to now. */
+  /** How long this server has been partitioned or suspended; 0 while it can receive heartbeats. */
   #outageMs = 0;
 
   constructor(deps: LivenessDeps, timing: HeartbeatTiming) {
@@ -131,7 +135,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
   graceLeftMs(id: string): number | undefined {
     const grace = this.#nodes.get(id)?.grace;
     if (grace === undefined || grace.ofStatus !== this.#statusOf(id)) return undefined;
-    // A term may begin before the first tick after a suspension.
+    // After a suspension, a new term may call this before `tick` has accounted for the outage.
     const stalledMs = this.#deps.clock.monotonicMs() - this.#tickedAtMs - TICK_MAX_MS;
     return Math.max(grace.leftMs, this.#reconnectMs(stalledMs));
   }
@@ -140,7 +144,10 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
     return this.#deps.view.nodes.get(id)?.Status;
   }
 
-  /** A node backs off for about as long as it has failed, and never for longer than its shortest heartbeat time. */
+  /**
+   * The time a node needs to reconnect: its backoff is about as long as the outage, up to the shortest heartbeat
+   * timeout.
+   */
   #reconnectMs(outageMs: number): number {
     return Math.min(outageMs, patienceMs(0, this.#timing));
   }
@@ -169,7 +176,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
       if (node.grace !== undefined) node.grace.leftMs = Math.max(node.grace.leftMs - listenedMs, reconnectMs);
       else if (isNewTerm)
         node.grace = { leftMs: Math.max(this.#timing.failoverMs, limitMs), ofStatus: this.#statusOf(id) };
-      // A region that grows allows its nodes more time, which must not revive a silent one.
+      // The timeout grows with the number of nodes, and that must not revive a node that is already silent.
       if (node.status !== "silent") {
         node.quietMs += listenedMs;
         const isHeard = nowMs - (node.heardAtMs ?? -Infinity) < limitMs;
@@ -184,7 +191,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
     if (isNews) this.#changed();
   }
 
-  /** One page, in the order of IDs, so that any server can give the next. */
+  /** Returns one page of the history. Nodes are sorted by ID, so that any server can serve the next page. */
   history(after: string): HeartbeatHistory {
     const nowMs = this.#deps.clock.monotonicMs();
     const page = [...this.#nodes].filter(([id]) => id > after).sort(([a], [b]) => (a < b ? -1 : 1));
@@ -199,7 +206,7 @@ class LivenessTracker implements WatchedNodes, FailoverGrace {
     };
   }
 
-  /** Takes effect with the next tick. A heartbeat that was seen here meanwhile is newer. */
+  /** Merges another server's history, effective at the next tick. Nodes heard here meanwhile keep their newer data. */
   adopt({ Nodes }: HeartbeatHistory): void {
     const nowMs = this.#deps.clock.monotonicMs();
     for (const { ID, HeardAgoMs, QuietMs, Silent, GraceLeftMs } of Nodes) {

@@ -4,7 +4,7 @@ import { TestCluster } from "../testing/cluster.ts";
 import { HeartbeatCollector } from "./collector.ts";
 
 const TIMING = { heartbeat: { ttlMinMs: 1_000, graceMs: 1_000, failoverMs: 20_000, perSecondMax: 50 } };
-/** Two of the shortest TTL and the grace. */
+/** The heartbeat timeout: twice the minimum TTL, plus the grace time. */
 const PATIENCE_MS = 3_000;
 
 const idOf = (n: number) => mockNode({}, n).ID;

@@ -5,7 +5,7 @@ import { SUBJECTS } from "../bus.ts";
 import { HeartbeatTimers, type HeartbeatTiming, patienceMs, silentStatus } from "./decide.ts";
 import type { HeartbeatDeps } from "./deps.ts";
 
-/** Marks nodes down, or disconnected, that were not heard of in time, during one term, until the signal aborts. */
+/** Marks nodes that miss their heartbeat as down or disconnected. Runs for one term, until the signal aborts. */
 export async function runHeartbeats(
   term: number,
   deps: HeartbeatDeps,
@@ -18,7 +18,7 @@ export async function runHeartbeats(
 
   const isTimed = (id: string): boolean => {
     const node = view.nodes.get(id);
-    // A disconnected one is looked at again and again, until nothing on it may survive any longer.
+    // A disconnected node keeps its timer, so that it is marked down once no allocation tolerates the disconnect.
     return node !== undefined && node.Status !== "down";
   };
   const heard = (id: string): void => {
@@ -41,20 +41,20 @@ export async function runHeartbeats(
   const take = (payload: Uint8Array): void => {
     const dueMs = timers.nextDueMs();
     HeartbeatBatch.decode(payload).NodeIDs.forEach(heard);
-    // After a failover, a node that is heard of is due sooner than one that is not.
+    // A heartbeat can move a deadline earlier, by replacing the long grace period that follows an election.
     if (timers.nextDueMs() < dueMs) alarm.ring();
   };
   bus.subscribe(SUBJECTS.heartbeat, take, signal);
   while (!signal.aborted) {
     await alarm.wait(clock, timers.nextDueMs() - clock.monotonicMs(), signal);
     if (signal.aborted || timers.nextDueMs() > clock.monotonicMs()) continue;
-    // What falls due within a moment goes into one command: a rack that lost power, say.
+    // Wait briefly, so that nodes that fail together, such as a rack that lost power, share one command.
     await new Alarm().wait(clock, GATHER_MS, signal);
     const patience = patienceMs(view.nodes.size, timing);
     const missed = timers.takeDue(clock.monotonicMs(), patience);
     for (const status of ["down", "disconnected"] as const) {
       const silent = missed.filter((id) => silentStatus(view.nodes, id) === status);
-      // Those that are so already are timed all the same.
+      // Restart the timers of all disconnected nodes, including nodes that already had that status.
       if (status === "disconnected") for (const id of silent) timers.set(id, clock.monotonicMs() + patience);
       const changed = silent.filter((id) => view.nodes.get(id)?.Status !== status);
       await mark(term, deps, timers, status, changed, signal);
@@ -82,12 +82,12 @@ async function mark(
     } catch (error) {
       if (signal.aborted) return;
       logger.warn({ err: error, nodes: NodeIDs.length }, "marking nodes down failed; trying again");
-      // Timed again, so that a node that is heard of before the next try stays up.
+      // Retry through the timers, so that a node that sends a heartbeat before the retry stays up.
       for (const id of NodeIDs) if (!timers.has(id)) timers.set(id, clock.monotonicMs() + RETRY_MS);
     }
   }
 }
 
 const GATHER_MS = 100;
-/** Ids in one command: about 180 kB. */
+/** The maximum number of node IDs in one command: about 180 kB. */
 const NODES_MAX = 5_000;

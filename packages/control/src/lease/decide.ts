@@ -1,41 +1,41 @@
 import type { Lease } from "@steppe/proto";
 import type { LeaseDeps } from "./deps.ts";
 
-/** What follows from the life of a claim. All milliseconds. */
+/** The durations that derive from the lease's TTL. */
 export interface LeaseTiming {
   readonly ttlMs: number;
-  /** The holder renews this long after it sent its last good claim. */
+  /** The holder renews this long after sending its last successful claim or renewal. */
   readonly renewAfterMs: number;
-  /** The holder acts this long after it sent its last good claim, and no longer. */
+  /** The holder stops leading this long after sending its last successful claim or renewal. */
   readonly safeForMs: number;
-  /** Between two attempts when one failed. */
+  /** The delay before a failed claim or renewal is retried. */
   readonly retryMs: number;
 }
 
 /**
- * A third of the life leaves time for a second and third renewal. A tenth is held back for clocks
- * that run at different rates: far more than quartz drifts, even under a virtual machine.
+ * Renewing after a third of the TTL leaves time for a second and third attempt. The last tenth is a margin for clocks
+ * that run at different rates, and far exceeds real drift, even in a virtual machine.
  */
 export function timingOf(ttlMs: number): LeaseTiming {
   return { ttlMs, renewAfterMs: ttlMs / 3, safeForMs: ttlMs * 0.9, retryMs: ttlMs / 10 };
 }
 
-/** The lease as the applied log last told of it, on the own monotonic clock. */
+/** The lease as last seen in the applied log, with its expiry converted to the local monotonic clock. */
 export interface SeenLease {
-  /** 0: none was ever claimed. */
+  /** 0 if no lease was ever claimed. */
   readonly term: number;
   readonly holder: string;
-  /** Of its last change: a claim must know of it. */
+  /** The log index of the lease's last change, which a new claim must cite. */
   readonly index: number;
-  /** Released, or run out when it was seen. */
+  /** Whether the lease was already released or expired when it was seen. */
   readonly free: boolean;
-  /** Own monotonic time from which it cannot be renewed any more, as far as can be told from here. */
+  /** This server's estimate of when the lease expires and can no longer be renewed, on the local monotonic clock. */
   readonly runsOutMs: number;
 }
 
 /**
- * `logTimeNs` is the log time at which it was seen: what is left of the lease in log time is
- * counted from now on the own clock, so that wall clocks that differ between servers do not matter.
+ * Converts a lease, seen at log time `logTimeNs`, to the local clock. The lease's remaining log time is added to the
+ * monotonic `nowMs`, so differences between the servers' wall clocks do not matter.
  */
 export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs: number): SeenLease {
   if (lease === undefined) return { term: 0, holder: "", index: 0, free: true, runsOutMs: nowMs };
@@ -45,13 +45,13 @@ export function see(lease: Readonly<Lease> | undefined, logTimeNs: number, nowMs
 }
 
 /**
- * As `see`, for the lease that the server `self` finds at start.
+ * Like `see`, for the lease that the server named `self` finds at startup.
  *
  * Any entry after the lease's last change may have made log time jump, so another server's lease then counts as just
  * renewed. That does not delay a region's restart, because the last holder need not wait for itself.
  *
- * Log time stands still in a region that was down, so the wall clock is asked too: where it says that the lease ran out
- * longer ago than its life, half a life of silence is enough. A holder renews in less, should the wall clock be wrong.
+ * Log time stands still while a region is down, so the wall clock is checked too. If by that clock the lease expired at
+ * least one TTL ago, the server waits at most half a TTL. Should the clock be wrong, a live holder renews sooner.
  */
 export function seeAtStart(
   { lease, index, time }: LeaseDeps["view"],
@@ -68,20 +68,20 @@ export function seeAtStart(
   return longPast ? { ...seen, runsOutMs: Math.min(seen.runsOutMs, nowMs + timing.ttlMs / 2) } : seen;
 }
 
-/** When a server that does not hold the lease claims it. `jitter` in [0, 1) keeps the servers apart. */
+/** The time at which a server that is not the holder claims the lease. `jitter` in [0, 1) staggers the servers. */
 export function claimAtMs(seen: SeenLease, jitter: number, timing: LeaseTiming): number {
-  // A free lease needs no patience with clocks, only enough spread that not all claim at once.
+  // A free lease needs no margin for clock drift, only enough jitter that the servers do not all claim at once.
   return seen.runsOutMs + jitter * timing.ttlMs * (seen.free ? 0.01 : 0.1);
 }
 
-/** What a holder knows of its own claim. */
+/** The holder's local record of its lease. */
 export interface HeldLease {
   readonly term: number;
-  /** Own monotonic time before the last acknowledged claim or renewal was sent. */
+  /** The local monotonic time just before the last acknowledged claim or renewal was sent. */
   readonly sentMs: number;
-  /** A renewal is under way. */
+  /** Whether a renewal is in flight. */
   readonly renewing: boolean;
-  /** Not to be renewed before. */
+  /** The monotonic time at which the next renewal is due. */
   readonly renewAtMs: number;
 }
 
@@ -90,7 +90,7 @@ export type HolderAction =
   | { readonly kind: "renew" }
   | { readonly kind: "wait"; readonly ms: number };
 
-/** What a holder does next. It resigns by its own clock before anyone else can have the lease. */
+/** The holder's next action. The holder resigns by its own clock before any other server can acquire the lease. */
 export function decideHolder(held: HeldLease, seen: SeenLease, nowMs: number, timing: LeaseTiming): HolderAction {
   if (seen.term > held.term) return { kind: "resign", reason: `term ${seen.term} is held by ${seen.holder}` };
   const endMs = held.sentMs + timing.safeForMs;

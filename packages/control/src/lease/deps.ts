@@ -7,20 +7,20 @@ export interface LeaseDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly view: Pick<StateView, "lease" | "index" | "time">;
-  /** Digest of the own state as it stands after `view.index`. */
+  /** The digest of this replica's state at `view.index`. */
   digest(): number;
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }
 
 export interface LeaseOptions {
-  /** Name of the server; one process at a time has it. */
+  /** This server's name, which only one process may use at a time. */
   readonly holder: string;
-  /** gRPC and HTTP addresses others reach the holder at, ip:port. */
+  /** The gRPC and HTTP addresses at which this server is reachable, as ip:port. */
   readonly address: string;
   readonly httpAddress: string;
-  /** Life of a claim. Default 3 s: how long scheduling pauses at most when the holder dies. */
+  /** The lease's duration, 3 s by default. Bounds how long scheduling pauses when the holder dies. */
   readonly ttlMs?: number;
-  /** No other server can claim it, so there is none to keep apart from. */
+  /** No other server can claim the lease, so claims need no jitter. */
   readonly isAlone?: boolean;
 }

@@ -4,7 +4,7 @@ import { Cron } from "croner";
 
 type Periodic = NonNullable<Job["Periodic"]>;
 
-/** Ticks of cron expressions, unix nanoseconds. Whole seconds, in the job's time zone. */
+/** Finds ticks: the whole seconds that match a job's cron expressions in its time zone, as Unix nanoseconds. */
 export interface CronTicks {
   /** The first tick after a time; undefined when there is none. */
   next(periodic: Periodic, afterNs: number): number | undefined;
@@ -14,16 +14,16 @@ export interface CronTicks {
 
 export const cronTicks: CronTicks = { next: nextLaunch, latest: latestLaunch };
 
-/** When a periodic job launches next after a time, the earliest of its expressions; undefined when never. */
+/** The first time after `afterNs` that matches any of the job's cron expressions; undefined if there is none. */
 export function nextLaunch(periodic: Periodic, afterNs: number): number | undefined {
   const after = new Date(Math.floor(afterNs / 1e6));
   const ticks = crons(periodic).map((cron) => real(cron, after, (from) => cron.nextRun(from)));
   return earliest(ticks.filter((tick) => tick !== undefined));
 }
 
-/** When it should last have been launched, at or before a time. */
+/** The last time at or before `untilNs` that matches any of the job's cron expressions. */
 export function latestLaunch(periodic: Periodic, untilNs: number): number | undefined {
-  // The library looks before its reference, and a tick on it counts.
+  // The library searches strictly before the given time, so add 1 ms to include a tick at exactly `untilNs`.
   const before = new Date(Math.floor(untilNs / 1e6) + 1);
   const ticks = crons(periodic).map((cron) => real(cron, before, (from) => cron.previousRuns(1, from)[0]));
   const found = ticks.filter((tick) => tick !== undefined);
@@ -31,8 +31,8 @@ export function latestLaunch(periodic: Periodic, untilNs: number): number | unde
 }
 
 /**
- * The first tick, milliseconds, at a time that the expression names. A time that is left out on the day when clocks go
- * forward has none then, as in Nomad; the library moves it to the end of the gap.
+ * Steps to the first tick that really matches the expression, in Unix milliseconds. A time that is skipped when
+ * daylight saving begins has no tick that day, as in Nomad. The library would move that tick to the end of the gap.
  */
 function real(cron: Cron, from: Date, step: (from: Date) => Date | null | undefined): number | undefined {
   let tick = step(from);
@@ -40,12 +40,12 @@ function real(cron: Cron, from: Date, step: (from: Date) => Date | null | undefi
   return tick?.getTime();
 }
 
-/** Why a cron expression is none, or undefined when it is one. */
+/** The reason why a cron expression or time zone is invalid, or undefined if both are valid. */
 export function cronError(spec: string, timeZone: string): string | undefined {
   const parsed = parse(spec, timeZone);
   if (!(parsed instanceof Cron)) return parsed.message;
   try {
-    // An unknown time zone shows only when a time is computed.
+    // The library detects an unknown time zone only when it computes a time.
     parsed.nextRun();
     return undefined;
   } catch (error) {
@@ -53,7 +53,7 @@ export function cronError(spec: string, timeZone: string): string | undefined {
   }
 }
 
-/** Expressions that do not parse, which validation keeps out, launch nothing. */
+/** Parses the job's cron expressions. Skips invalid expressions, which job validation normally rejects. */
 function crons(periodic: Periodic): Cron[] {
   const timeZone = isTimeZone(periodic.TimeZone) ? periodic.TimeZone : "UTC";
   return cronSpecs({ Periodic: periodic })
@@ -62,8 +62,8 @@ function crons(periodic: Periodic): Cron[] {
 }
 
 /**
- * Five fields are minutes to weekdays. A sixth is the year, as users of this API know it, whereas
- * the library would take six for seconds to weekdays. Seven are seconds to years for both.
+ * Five fields are minute to weekday, and seven are second to year. In Nomad, six fields are minute to year, but the
+ * library would read them as second to weekday, so a seconds field is prepended.
  */
 function parse(spec: string, timezone: string): Cron | Error {
   const fields = spec.trim().replace(FULL_NAME, "$1").split(/\s+/);
@@ -75,7 +75,7 @@ function parse(spec: string, timezone: string): Cron | Error {
   }
 }
 
-/** Months and weekdays written out, of which the library knows the first three letters. */
+/** Matches a full month or weekday name, and captures the three-letter abbreviation that the library accepts. */
 const FULL_NAME =
   /\b(jan(?=uary)|feb(?=ruary)|mar(?=ch)|apr(?=il)|jun(?=e)|jul(?=y)|aug(?=ust)|sep(?=tember)|oct(?=ober)|nov(?=ember)|dec(?=ember)|sun(?=day)|mon(?=day)|tue(?=sday)|wed(?=nesday)|thu(?=rsday)|fri(?=day)|sat(?=urday))[a-z]+\b/gi;
 
@@ -85,7 +85,7 @@ function isTimeZone(timeZone: string | undefined): timeZone is string {
     new Intl.DateTimeFormat("en", { timeZone });
     return true;
   } catch {
-    // Its only way to say no. Validation keeps such names out.
+    // `Intl` reports an unknown time zone only by throwing. Job validation normally rejects such names.
     return false;
   }
 }

@@ -4,13 +4,13 @@ import type { CronTicks } from "./cron.ts";
 
 export interface PeriodicJob {
   readonly job: Job;
-  /** Unix nanoseconds of the last launch, or of the registration. */
+  /** The time of the last launch, or of the job's registration if there was none, in Unix nanoseconds. */
   readonly lastLaunch: number;
 }
 
 /**
- * The tick after the last launch, unix nanoseconds: what is due next, or was missed. Undefined for
- * a job that launches nothing.
+ * The first cron tick after the last launch, in Unix nanoseconds; a missed tick lies in the past. Undefined if the job
+ * will not launch again.
  */
 export function dueAtNs({ job, lastLaunch }: PeriodicJob, ticks: Pick<CronTicks, "next">): number | undefined {
   if (job.Periodic === undefined || !isPeriodicActive(job)) return undefined;
@@ -18,8 +18,8 @@ export function dueAtNs({ job, lastLaunch }: PeriodicJob, ticks: Pick<CronTicks,
 }
 
 /**
- * The tick to launch for now: of those since the last launch the latest, so that a region that was
- * down over several launches one. Undefined when none has come.
+ * The cron tick to launch now, or undefined if none is due. Picks the latest tick since the last launch, so that a
+ * region that was down for several ticks launches the job only once.
  */
 export function launchNow(periodic: PeriodicJob, nowNs: number, ticks: CronTicks): number | undefined {
   const dueNs = dueAtNs(periodic, ticks);

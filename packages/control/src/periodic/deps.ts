@@ -7,7 +7,7 @@ export interface PeriodicDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: Pick<StateView, "jobs" | "logVersion">;
-  /** Writes LaunchPeriodic, and nothing else. */
+  /** Used only for LaunchPeriodic commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
   readonly ticks: CronTicks;

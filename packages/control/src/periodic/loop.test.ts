@@ -13,7 +13,7 @@ function periodic(fields: Partial<NonNullable<Job["Periodic"]>>): Job {
   return { ...job, Periodic: { ...base, TimeZone: "UTC", ...fields } };
 }
 
-/** A region that has been led for a second. */
+/** A region whose servers have run for a second, so that it has a leader. */
 async function led(servers = 1) {
   const cluster = new TestCluster();
   const all = Array.from({ length: servers }, (_, n) => cluster.server(`server-${n}`));

@@ -12,9 +12,9 @@ interface Due {
 }
 
 /**
- * Launches periodic jobs at their ticks during one term. What was launched last is in the state,
- * where a tick that is not later launches nothing: so a tick is launched once, whichever leaders
- * try, and one that nobody tried is launched by the next leader.
+ * Launches periodic jobs at their cron ticks during one term. The state records each job's last launch, and only a
+ * later tick launches the job again. So a tick launches once even if several leaders propose it, and the next leader
+ * launches a missed tick.
  */
 export class PeriodicLauncher {
   readonly #term: number;
@@ -25,7 +25,7 @@ export class PeriodicLauncher {
     (a, b) => a.atNs < b.atNs,
     (due) => this.#due.get(due.key) === due,
   );
-  /** The entry of each job that counts; others in the heap are out of date. */
+  /** Each job's valid heap entry. All other entries in the heap are stale. */
   readonly #due: Map<JobKey, Due> = new Map();
   readonly #launching: Set<JobKey> = new Set();
 
@@ -52,7 +52,7 @@ export class PeriodicLauncher {
     unsubscribe();
   }
 
-  /** In slices: reading a cron expression takes a tenth of a millisecond, and the lease is to be renewed meanwhile. */
+  /** Yields to the event loop regularly: parsing a cron expression takes 0.1 ms, and lease renewals must not wait. */
   async #planAll(keys: readonly JobKey[]): Promise<void> {
     for (const [i, key] of keys.entries()) {
       if (i % SLICE === SLICE - 1) await new Alarm().wait(this.#deps.clock, 0, this.#signal);
@@ -100,7 +100,7 @@ export class PeriodicLauncher {
       if (this.#signal.aborted) return;
       logger.warn({ err: error, job }, "periodic launch failed; trying again");
     }
-    // The tick is still due: not to be tried again at once.
+    // The tick is still due, so without this delay the launch would be retried immediately.
     await new Alarm().wait(clock, RETRY_MS, this.#signal);
   }
 }

@@ -6,7 +6,6 @@ import { Worker } from "../worker/worker.ts";
 import { firstFit } from "./first-fit.ts";
 import { type Member, TestRegion } from "./region.ts";
 
-/** A server: it may lead. */
 export interface TestServer {
   readonly member: Member;
   readonly leadership: Leadership;
@@ -18,13 +17,13 @@ export interface TestWorker {
   readonly worker: Worker;
 }
 
-/** A region with servers and workers on it, and the few things tests ask of one. */
+/** A test region with servers and workers, and shortcuts for common writes and reads. */
 export class TestCluster {
   readonly region: TestRegion = new TestRegion();
-  /** A member that is asked and told things, and does nothing by itself. */
+  /** A passive member, through which tests read the state and propose commands. */
   readonly client: Member = this.region.member("client");
 
-  /** Runs the duties and leads in turn with the others. Nodes need no heartbeat, unless told otherwise. */
+  /** Starts a server that competes for the lease and runs the duties. By default, nodes need not send heartbeats. */
   server(
     name: string,
     options: LeaderOptions = { heartbeat: { ttlMinMs: 1e9, failoverMs: 1e9 } },
@@ -40,7 +39,7 @@ export class TestCluster {
     return { member, leadership, duties };
   }
 
-  /** `schedule` is first fit from node `from` on, unless given. */
+  /** Starts a worker. Unless `schedule` is given, it schedules by first fit, beginning at node number `from`. */
   worker(name: string, options: { from?: number; pipeline?: number; schedule?: Schedule } = {}): TestWorker {
     const member = this.region.member(name);
     const { from = 0, pipeline = 4, schedule } = options;
@@ -62,14 +61,14 @@ export class TestCluster {
     return await this.client.propose(kind);
   }
 
-  /** `count` nodes with room for seven allocations of `job` each. */
+  /** Registers `count` nodes, each with room for seven allocations of a job created by `job()`. */
   async nodes(count: number, from = 0): Promise<void> {
     for (let n = from; n < from + count; n++) {
       await this.write({ $case: "RegisterNode", value: { Node: mockNode({}, n) } });
     }
   }
 
-  /** Registers a service job of so many allocations; resolves with the id of its evaluation. */
+  /** Registers a service job with `count` allocations, and resolves with the ID of its evaluation. */
   async job(id: string, count: number, fields: Partial<Job> = {}): Promise<string> {
     const job = mockJob({ ID: id, Name: id });
     for (const group of job.TaskGroups) group.Count = count;
@@ -98,5 +97,5 @@ export class TestCluster {
   }
 }
 
-/** What a worker's scheduler does: `place` is the ordinary thing. */
+/** Overrides a test worker's scheduler. Calling `place`, or returning undefined, gives the default first-fit plan. */
 export type Schedule = (evaluation: Evaluation, place: () => Plan, member: Member) => Plan | undefined;

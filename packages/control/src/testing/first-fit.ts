@@ -3,9 +3,9 @@ import { AllocMetric, Evaluation, Placements, Plan, PlanResult, Stops } from "@s
 import { askOf, type JobView, type StateView } from "@steppe/state";
 
 /**
- * The smallest scheduler that is one: each missing name goes to the first node with room, what is
- * over the count is stopped, and what finds no room waits in a blocked evaluation. `from` turns the
- * order of the nodes, so that racing workers can be made to collide, or not to.
+ * A minimal scheduler. Each missing allocation goes to the first node with room, a stopped job's allocations are
+ * stopped, and allocations that do not fit wait in a blocked evaluation. `from` rotates the order of the nodes, so that
+ * a test can choose whether racing workers collide.
  */
 export function firstFit(view: StateView, evaluation: Evaluation, random: Random, from = 0): Plan {
   const job = view.jobs.get(evaluation.Namespace, evaluation.JobID);
@@ -31,7 +31,7 @@ export function firstFit(view: StateView, evaluation: Evaluation, random: Random
   return plan;
 }
 
-/** Number of allocations of the group that found no room. */
+/** Adds the group's missing allocations to `plan`, and returns how many did not fit. */
 function place(view: StateView, job: JobView, name: string, plan: Plan, random: Random, from: number): number {
   const group = job.job.TaskGroups.find(({ Name }) => Name === name);
   if (group === undefined) return 0;

@@ -2,13 +2,13 @@ import type { Bus } from "../bus.ts";
 
 type Handler = (payload: Uint8Array) => Promise<Uint8Array>;
 
-/** A region's bus in one process. Each member has its own end of it, which can be cut. */
+/** An in-process message bus for a region. Each member has its own connection, which a test can cut. */
 export class LocalBus {
   readonly #servers: Map<string, { readonly member: Member; readonly handle: Handler }[]> = new Map();
   readonly #subscribers: Map<string, { readonly member: Member; readonly handle: (p: Uint8Array) => void }[]> =
     new Map();
 
-  /** The end of one process. While `isCut()` says so, nothing passes it in either direction. */
+  /** Returns one member's connection. While `isCut()` is true, no message passes in either direction. */
   connect(isCut: () => boolean = () => false): Bus {
     const member: Member = { isCut };
     return {

@@ -8,9 +8,8 @@ import type { AppliedEntry, Propose } from "../region-log.ts";
 import { LocalBus } from "./local-bus.ts";
 
 /**
- * A region in one process: a log that is an array, and replicas of the real state that apply it.
- * Everything passes through the production codecs, so replicas share no object. Proposals of one
- * turn share no entry; each is its own.
+ * A region in one process: the log is an array, which replicas of the real state machine apply. Entries pass through
+ * the production codecs, so replicas share no objects. Each proposal gets its own entry, without batching.
  */
 export class TestRegion {
   readonly clock: StepClock = createStepClock();
@@ -20,7 +19,7 @@ export class TestRegion {
   #lastTime = 0;
   #lastTimeAtMs = 0;
 
-  /** A process with a replica, up to date. `clock`: its own, when it is not the region's. */
+  /** Adds a simulated process with an up-to-date replica. `clock` overrides the region's clock for that process. */
   member(name: string, clock: Clock = this.clock): Member {
     const member = new Member(this, name, clock, this.members.length + 1);
     this.members.push(member);
@@ -39,7 +38,7 @@ export class TestRegion {
   }
 }
 
-/** One process of the region: its replica and its ends of log and bus. It is what the duties need. */
+/** One simulated process of the region: a replica with connections to the log and the bus. */
 export class Member implements LeaderDeps {
   readonly name: string;
   readonly clock: Clock;
@@ -48,11 +47,11 @@ export class Member implements LeaderDeps {
   readonly bus: Bus;
   readonly state: State = new State();
   readonly view: StateView = this.state;
-  /** As on a server that has just started. */
+  /** No node has a grace period yet, as on a server that has just started. */
   readonly nodes: LeaderDeps["nodes"] = { graceLeftMs: () => undefined };
-  /** Applies nothing while set, like a replica that lags. `catchUp` after unsetting it. */
+  /** While true, the replica applies no entries. Call `catchUp` after clearing the flag. */
   lagging = false;
-  /** Neither log nor bus reach it, nor it them. */
+  /** While true, this member is partitioned from the log and the bus, in both directions. */
   cut = false;
   readonly #region: TestRegion;
   readonly #listeners: Set<(applied: AppliedEntry) => void> = new Set();

@@ -8,24 +8,25 @@ export interface VariableLockDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly view: Pick<StateView, "variables" | "lease" | "time">;
-  /** Writes ExpireVariableLocks, and nothing else. */
+  /** Used only for ExpireVariableLocks commands. */
   readonly propose: Propose;
   readonly onApplied: OnApplied;
 }
 
-/** Of a few hundred bytes each, well below what one entry may have. */
+/** The maximum locks per command. At a few hundred bytes each, they stay well under the size limit of a log entry. */
 const BATCH_MAX = 500;
 
 /**
- * Ends locks that are not renewed. It only says when to look: `apply` decides by log time whether a lock has run out.
+ * Expires variable locks that are not renewed. This class only proposes an expiry: `apply` decides it by log time.
  *
- * A holder may have been unable to renew while there was no leader. So the first election after a renewal gives the lock
- * its whole time again, as a grace period that later elections do not restart. That passes only while there is a leader,
- * and after an outage, as much is left of it as the outage took. Every server counts it, by the entries of the lease.
+ * A lock's holder may have been unable to renew while there was no leader. So the first election after a renewal starts
+ * a grace period of one lock TTL, which later elections do not restart. The period elapses only while there is a
+ * leader. After an outage, it lasts at least as long as the outage did, up to the TTL. Every server tracks the period
+ * from the log times of the lease entries.
  */
 export class LockExpiry {
   readonly #deps: VariableLockDeps;
-  /** A renewal replaces the key. */
+  /** Each lock's remaining grace period. A renewal replaces the lock object, and so discards its entry. */
   readonly #graceLeftNs = new WeakMap<VariableLock, number>();
 
   constructor(deps: VariableLockDeps) {
@@ -45,7 +46,7 @@ export class LockExpiry {
     });
   }
 
-  /** For one term, until the signal aborts. */
+  /** Runs for one leadership term, until the signal aborts. */
   async run(term: number, signal: AbortSignal): Promise<void> {
     const { clock, logger, view, propose, onApplied } = this.#deps;
     const alarm = new Alarm();
@@ -66,7 +67,7 @@ export class LockExpiry {
         const value = { Term: term, Locks: due.slice(0, BATCH_MAX) };
         const { Removed } = await propose({ $case: "ExpireVariableLocks", value }, { signal });
         if (Removed > 0) logger.info({ locks: Removed }, "variable locks expired");
-        // Log time is behind this clock.
+        // No lock expired, because log time is behind this server's clock.
         else await new Alarm().wait(clock, RETRY_MS, signal);
       } catch (error) {
         if (!signal.aborted) logger.warn({ err: error }, "expiring variable locks failed; trying again");
@@ -77,7 +78,7 @@ export class LockExpiry {
   }
 }
 
-/** Locks whose time is over at `nowNs`, and when the next one's is. */
+/** Returns the locks that have expired by `nowNs`, and the earliest expiry of the others. */
 export function dueLocks(
   locked: Iterable<Variable>,
   graceEndNs: (lock: VariableLock) => number,
