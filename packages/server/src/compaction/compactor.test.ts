@@ -1,5 +1,5 @@
-// Snapshots made in a process out of the last one and the log behind it: the same state, verified; and
-// one that would hold another state is not kept.
+// A child process builds each snapshot from the previous snapshot and the later entries. The result must match the
+// replica's state, or it is not kept.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -84,7 +84,7 @@ test("snapshot: what comes out is another state, nothing is kept of it", async (
   expect(readdirSync(folder)).toEqual([]);
 });
 
-/** Gives out what there is, and then nothing more, until it is left alone. */
+/** An entry source that yields all entries but the last, and then hangs forever. */
 function stalled(pieces: (from: number, to: number) => AsyncIterable<Uint8Array>) {
   const begun = Promise.withResolvers<void>();
   const source: EntrySource = {

@@ -6,18 +6,17 @@ import { type MakeTask, runInChild, type UploadTask } from "./run-in-child.ts";
 
 export interface Compaction extends Omit<MakeTask, "kind" | "journal"> {
   readonly source: EntrySource;
-  /** Gives up. */
+  /** Cancels the compaction. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Makes a snapshot out of the last one and the entries behind it; it is in the folder, durably, when this
- * resolves. Rejects, and leaves the folder as it was, when it cannot be written or would hold another state
- * than the replica's.
+ * Builds a snapshot from the previous snapshot and the entries after it, and resolves once the file is durable.
+ * Rejects, leaving the directory unchanged, if the write fails or the result differs from the replica's state.
  */
 export type Compact = (compaction: Compaction) => Promise<void>;
 
-/** In a process of its own. */
+/** Builds the snapshot in a child process. */
 export const compact: Compact = ({ source, signal, ...task }) =>
   runInChild(
     { ...task, kind: "make", journal: source.kind === "journal" ? source.folder : undefined },
@@ -25,7 +24,7 @@ export const compact: Compact = ({ source, signal, ...task }) =>
     source.kind === "pieces" ? source.pieces((task.from ?? 0) + 1, task.index) : undefined,
   );
 
-/** In this process, which waits for it: where there is only one, as in the simulator. */
+/** Builds snapshots in the calling process, which blocks it. For single-process settings such as the simulator. */
 export function compactHere(files: Files, snapshots: SnapshotFolder): Compact {
   return ({ source, signal, ...task }) =>
     replay(
@@ -40,9 +39,9 @@ export function compactHere(files: Files, snapshots: SnapshotFolder): Compact {
 }
 
 /**
- * Uploads a snapshot of the folder to the region's log, in a process of its own: in the server it took seconds of the
- * thread that serves for each 100 MB, and its buffers had V8 collect the whole heap over and over. Rejects when NATS
- * does not take it.
+ * Uploads a local snapshot to the region's log from a child process. Inside the server, an upload took seconds of the
+ * main thread per 100 MB, and its buffers caused repeated full garbage collections. Rejects if NATS does not accept the
+ * snapshot.
  */
 export function upload(task: Omit<UploadTask, "kind">, signal: AbortSignal): Promise<void> {
   return runInChild({ ...task, kind: "upload" }, signal);

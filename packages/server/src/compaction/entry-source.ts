@@ -1,16 +1,16 @@
 import { encodeRecord, type LogRecord, type ReplicatedLog } from "@steppe/log";
 
-/** Where the entries behind a snapshot are, for whoever makes the next. */
+/** Where compaction reads the log entries that follow the previous snapshot. */
 export type EntrySource =
-  /** In the journal of this folder, which can be read while this process adds to it. */
+  /** From the journal in this directory, which can be read while the server appends to it. */
   | { readonly kind: "journal"; readonly folder: string }
   /**
-   * With this process: from..to as the bytes of a journal. A piece may lie where the next will, so it is used up before
-   * that is asked for.
+   * From this process: `pieces` streams the entries `from` to `to` in the journal's byte format. Chunks may share a
+   * buffer, so each chunk must be consumed before the next is requested.
    */
   | { readonly kind: "pieces"; pieces(from: number, to: number): AsyncIterable<Uint8Array> };
 
-/** What the log itself keeps, of a process that has no copy of it. */
+/** Reads the entries from the log itself, for a server that keeps no journal. */
 export function sourceOf(log: Pick<ReplicatedLog, "tail">): EntrySource {
   return { kind: "pieces", pieces: (from, to) => tailed(log, from, to) };
 }

@@ -5,8 +5,8 @@ import type { MakeTask } from "./run-in-child.ts";
 import { aboutOf, decodeSnapshotPieces } from "./snapshot-state.ts";
 
 /**
- * Puts the state of the last snapshot, moved on by the entries behind it, into the folder, durably. Rejects, and writes
- * nothing, when the replica's state is another one, or the signal aborts.
+ * Loads the snapshot at `from`, applies the entries up to `index`, and durably saves the result as a new snapshot.
+ * Rejects without writing if the result's digest differs from the replica's, or if the signal aborts.
  */
 export async function replay(
   snapshots: SnapshotFolder,

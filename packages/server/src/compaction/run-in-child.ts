@@ -1,5 +1,5 @@
-// Makes and uploads snapshots in a child process, which has a low priority unless the snapshot is urgent. The server sends
-// the task as JSON, and the child replies with the result.
+// Makes and uploads snapshots in a child process, which has a low priority unless the snapshot is urgent. The server
+// sends the task as JSON, and the child replies with the result.
 import { type ChildProcess, fork } from "node:child_process";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
@@ -8,28 +8,28 @@ import type { NatsOptions } from "@steppe/log/nats";
 import { checkSpawn } from "@steppe/runtime/spawn";
 
 interface TaskOptions {
-  /** Of the snapshots. */
+  /** The directory of the snapshot files. */
   readonly folder: string;
-  /** Done beside those that serve, not behind them. */
+  /** Run the child process at normal CPU priority, instead of below the server's. */
   readonly urgent: boolean;
   readonly region: string;
-  /** The log that the snapshots are of. */
+  /** The log that the snapshots belong to. */
   readonly log: LogIdentity;
   readonly index: number;
 }
 
-/** To make the snapshot of the state at `index`. */
+/** A task that creates the snapshot of the state at `index`. */
 export interface MakeTask extends TaskOptions {
   readonly kind: "make";
-  /** Index of the snapshot in the folder to begin with; undefined: begin with nothing. */
+  /** The index of the local snapshot to start from; undefined to start from an empty state. */
   readonly from: number | undefined;
-  /** Of the state, as the replica had it. */
+  /** The replica's state digest at `index`, which the new snapshot must match. */
   readonly digest: number;
-  /** Folder of the journal to read; without one, its bytes come by the standard input. */
+  /** The directory of the journal to read. If undefined, the entries arrive on standard input. */
   readonly journal: string | undefined;
 }
 
-/** To upload the snapshot of `index`, which is in the folder. */
+/** A task that uploads the local snapshot at `index` to NATS. */
 export interface UploadTask extends TaskOptions {
   readonly kind: "upload";
   readonly nats: Omit<NatsOptions, "logger">;
@@ -41,16 +41,16 @@ export type SnapshotTask = MakeTask | UploadTask;
 export type ChildAnswer = { readonly kind: "done" } | { readonly kind: "failed"; readonly message: string };
 
 /**
- * How V8 keeps its heap. One thread collects, as more of them would at the server's expense. Nobody waits for it, so it
- * may stand still for a collection of the whole heap, which is then made once, with no trace of it in between. The
- * young generation is small, for a large one would wash out of the machine's cache what the server has there; with 1
- * MiB the cost of finding the heap's pages, once a collection, shows.
+ * V8 flags for the child process. Garbage collection is single-threaded, because more threads would take CPU from the
+ * server. It is not incremental, because pauses do not matter here and a single full pass is cheaper. The young
+ * generation is small, so that it does not evict the server's data from the CPU cache. At 1 MiB, however, the fixed
+ * cost of each collection becomes noticeable.
  */
 const HEAP = ["--max-semi-space-size=8", "--single-threaded-gc", "--no-incremental-marking"];
 
 /**
- * Resolves when the task is done; rejects with what went wrong in it. The process is killed when the signal aborts.
- * `input` is what it reads from its standard input; a piece may lie where the next will.
+ * Runs the task in a child process, and rejects with the child's error if it fails. The signal kills the child. `input`
+ * is piped to the child's standard input, and its chunks may reuse one buffer.
  */
 export async function runInChild(
   task: SnapshotTask,
@@ -58,9 +58,9 @@ export async function runInChild(
   input?: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   signal.throwIfAborted();
-  // Sources run as TypeScript, builds as JavaScript; the file has the extension of this one.
+  // Sources run as TypeScript and builds as JavaScript, so the child's script has the same extension as this file.
   const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
-  // A list of processes tells by the folder whose it is.
+  // The directory is an argument only so that a process listing shows which server the child belongs to.
   const child = checkSpawn(
     fork(fileURLToPath(new URL(`./snapshot-process.${extension}`, import.meta.url)), [task.folder], {
       execArgv: ["--disable-warning=ExperimentalWarning", ...HEAP],
@@ -70,8 +70,8 @@ export async function runInChild(
   const stop = () => child.kill("SIGKILL");
   signal.addEventListener("abort", stop, { once: true });
   try {
-    // Should it have ended, its end tells more than that it took no options.
-    // Not on its command line, which everybody on the machine may read.
+    // The task may hold credentials, so it is sent over IPC: any local user can read a command line. A send error is
+    // ignored, because the child has then exited, and its exit status is the more useful error.
     child.send(task, () => undefined);
     await Promise.all([answerOf(child), input && feed(input, child.stdin as Writable)]);
   } catch (error) {
@@ -83,7 +83,7 @@ export async function runInChild(
   }
 }
 
-/** Whether it went well. What ends without a word has failed. */
+/** Resolves if the child reports success. Rejects if it reports a failure, or exits without a report. */
 function answerOf(child: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     child.once("message", (answer: ChildAnswer) => {
@@ -96,7 +96,7 @@ function answerOf(child: ChildProcess): Promise<void> {
   });
 }
 
-/** Stops when the process takes no more, which has another end to be told of. */
+/** Writes the chunks to the child's standard input. Stops silently on a write error: `answerOf` reports the cause. */
 async function feed(pieces: AsyncIterable<Uint8Array>, input: Writable): Promise<void> {
   input.on("error", () => undefined);
   for await (const piece of pieces) {

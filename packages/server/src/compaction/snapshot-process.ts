@@ -1,8 +1,7 @@
 /**
- * The process that makes a snapshot, or uploads one to the region's NATS, and ends. To make it, it has a state of its
- * own, which it takes from the last snapshot and moves on by the entries behind it. So nothing waits for a snapshot in
- * the process that serves, whose heap and garbage collector have nothing to do with it either; and a snapshot that does
- * not lead where the log leads is found here, before anything relies on it.
+ * The child process that creates one snapshot, or uploads one to the region's NATS, and then exits. It builds its own
+ * copy of the state from the previous snapshot and the entries after it. So a snapshot neither blocks the server nor
+ * burdens its heap, and a snapshot that disagrees with the log is detected before anything relies on it.
  */
 import { once } from "node:events";
 import { readJournal, recordsIn, SnapshotFolder } from "@steppe/log";
@@ -12,15 +11,15 @@ import { lowerPriority } from "@steppe/runtime/lower-priority";
 import { replay } from "./replay.ts";
 import type { ChildAnswer, MakeTask, SnapshotTask, UploadTask } from "./run-in-child.ts";
 
-// A terminal tells all processes of a group to end; when this one does is for the server to say.
+// A terminal signals the whole process group. Ignore those signals: the server decides when this process ends.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
-// Its server is no more.
+// Exit if the parent server has gone.
 process.on("disconnect", () => process.exit(1));
 const [task] = (await once(process, "message")) as [SnapshotTask];
 const answer = await outcomeOf(task);
 process.send?.(answer, () => process.exit(0));
 
-/** What goes wrong is told to the server, which has a log to write to. */
+/** Runs the task. An error is returned for the server to log, because this process has no logger. */
 async function outcomeOf(task: SnapshotTask): Promise<ChildAnswer> {
   try {
     if (!task.urgent) lowerPriority();

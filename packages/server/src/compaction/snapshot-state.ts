@@ -2,7 +2,7 @@ import type { LogIdentity, SnapshotMeta } from "@steppe/log";
 import { STEPPE_VERSION } from "@steppe/model/version";
 import { SnapshotDecoder, type State } from "@steppe/state";
 
-/** Rebuilds the state from a snapshot as it is read. Rejects as the reading does, and as `SnapshotDecoder` throws. */
+/** Decodes the state from a streamed snapshot. Rejects on a read error or a decoding error. */
 export async function decodeSnapshotPieces(pieces: AsyncIterable<Uint8Array>): Promise<State> {
   const decoder = new SnapshotDecoder();
   for await (const piece of pieces) decoder.push(piece);

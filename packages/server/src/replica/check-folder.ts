@@ -1,20 +1,21 @@
-// What a server's folder must be before it is served: this region's, and whole.
+// Startup checks that a server's data directory belongs to this region and has not lost its log.
 import type { FoundLog, ReplicatedLog, SnapshotFolder } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Entry } from "@steppe/proto";
 
-/** The smallest page of SQLite. It takes a shorter file for a new one, and deletes the write-ahead log beside it. */
+/** SQLite's smallest page size. SQLite treats a shorter file as a new database, and deletes its write-ahead log. */
 const DATABASE_BYTES_MIN = 512;
 
 /**
- * Whether a server without a journal has had a log. Every version makes the snapshots' folder once the log is durable
- * and before it serves, so a crash during the first start leaves none. A keyring alone is how a restore begins.
+ * Whether a server without a journal has had a log before. Every release creates the snapshot directory after the log
+ * is durable and before serving, so a crash during the first start leaves no such directory. A keyring does not count,
+ * because an operator puts it into an empty data directory before a restore.
  */
 export async function hadLog(files: Files, folder: string): Promise<boolean> {
   return (await files.list(folder)).some((name) => name === "snapshots" || name.startsWith("log.db.snapshot-"));
 }
 
-/** Throws when a log that there was is gone: to begin again would drop all that the region had, without a word. */
+/** Throws if the server had a log that is now missing: starting afresh would silently drop the region's state. */
 export async function refuseLostLog(files: Files, folder: string): Promise<void> {
   const path = `${folder}/log.db`;
   if (((await files.size(path)) ?? 0) >= DATABASE_BYTES_MIN || !(await hadLog(files, folder))) return;
@@ -30,7 +31,10 @@ export async function hasEmbeddedLog(files: Files, folder: string): Promise<bool
   return (await files.size(`${folder}/log.db`)) !== undefined;
 }
 
-/** Throws when NATS has no log of the region. For a server that has followed a log and has no journal to rebuild it from. */
+/**
+ * Throws when NATS has no log of the region. For a server that has followed a log and has no journal to rebuild it
+ * from.
+ */
 export async function refuseLostStream(logs: readonly FoundLog[], files: Files, folder: string): Promise<void> {
   if (logs.length > 0) return;
   if (await hasEmbeddedLog(files, folder)) {
@@ -47,11 +51,14 @@ export async function refuseLostStream(logs: readonly FoundLog[], files: Files, 
 
 type Payloads = readonly { readonly payload: Uint8Array }[];
 
-/** Throws when the folder's data are another region's. `found`: the region of its snapshot. `first`: its oldest records. */
+/**
+ * Throws if the data directory belongs to another region. `found` is the region named in its snapshot. Without a
+ * snapshot, the region is inferred from `first`, its oldest log records.
+ */
 export function refuseOtherRegion(region: string, found: string | undefined, first: Payloads): void {
   if (found !== undefined && found !== region)
     throw new Error(`the data directory belongs to region ${found}, not ${region}`);
-  // A log begins with who leads, and each server is called `name.region`.
+  // A log begins with a lease claim, whose holder is named `name.region`.
   const holder = found === undefined ? firstHolder(first) : undefined;
   if (holder !== undefined && !holder.endsWith(`.${region}`)) {
     throw new Error(`the data directory belongs to the region of server ${holder}, not to ${region}`);
@@ -80,7 +87,7 @@ function firstHolder(records: Payloads): string | undefined {
   return undefined;
 }
 
-/** The oldest records of a log that this process orders, some at least; none of an empty one. */
+/** The first batch of records in an embedded log; empty if the log has no records. */
 export async function oldestRecords(log: ReplicatedLog): Promise<Payloads> {
   const first = await log.firstIndex();
   if ((log.lastIndexHere ?? 0) < first) return [];

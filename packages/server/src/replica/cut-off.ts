@@ -1,17 +1,17 @@
 import { noQuorum, type ReplicatedLog, SILENCE_MAX_MS } from "@steppe/log";
 import { type Clock, pause } from "@steppe/model";
 
-/** Whether this server is cut off from its region's log, so that whoever relies on it should go to another one. */
+/** Reports whether this server is cut off from its region's log, in which case clients should use another server. */
 export interface CutOff {
   /** Throws `no-quorum` while cut off. */
   refuse(): void;
-  /** Aborts, with a `no-quorum` error, once cut off. Good for one stretch in touch: ask for it again. */
+  /** Returns a signal that aborts with `no-quorum` once the server is cut off. Get a new signal after reconnecting. */
   signal(): AbortSignal;
 }
 
 const LOOK_MS = 500;
 
-/** Looks until the signal aborts. */
+/** Polls the connection to the log until `stopping` aborts. */
 export function watchCutOff(
   { log, clock }: { readonly log: Pick<ReplicatedLog, "silenceMs">; readonly clock: Clock },
   stopping: AbortSignal,
@@ -37,7 +37,7 @@ export function watchCutOff(
   };
 }
 
-/** At once, so that the caller can ask a server that is in touch. Throws `no-quorum`. */
+/** Throws `no-quorum` if this server is cut off from the log. Failing fast lets the client try another server. */
 export function refuseIfCutOff(log: Pick<ReplicatedLog, "silenceMs">): void {
   if (log.silenceMs() > SILENCE_MAX_MS) throw noQuorum();
 }

@@ -21,22 +21,22 @@ import { describeLoss } from "./lost-entries.ts";
 import { type RegionConnection, type RegionDeps, recordsOf, type UploadSnapshot } from "./open-region.ts";
 import { isRebuildAsked, serverFolder, takeRebuildRequest, writeLogStatus } from "./operator-files.ts";
 
-/** How a server with a disk of its own reaches its region's logs. */
+/** The means by which a server with a journal accesses its region's logs. */
 export interface LogAccess {
   readonly logs: RegionLogs;
   readonly bus: RegionBus;
   openLog(identity: LogIdentity): Promise<RegionLog>;
   readonly kind: string;
   readonly compact: Compact;
-  /** To one of the logs, from the snapshots of this server. */
+  /** Returns a function that uploads this server's snapshots to the given log. */
   upload?(log: LogIdentity): UploadSnapshot;
   /** Why a new log cannot be created now, if that is known. */
   obstacle?(): Promise<string | undefined>;
-  /** Of what all of these use. */
+  /** Closes the connection that the logs and the bus share. */
   close(): Promise<void>;
 }
 
-/** Compares what this server holds on its disk with the region's logs, and follows one once that is settled. */
+/** Compares this server's data with the region's logs, waits until a log is selected, and follows that log. */
 export async function selectAndFollowLog(
   deps: RegionDeps,
   files: Files,
@@ -52,7 +52,7 @@ export async function selectAndFollowLog(
   const name = `${config.name}.${region}`;
   const { logs, bus, openLog, kind, compact, upload, obstacle, close } = await connect(store);
   const held = async () => {
-    // What came over a connection that has ended meanwhile is taken in, or never, before the position is told.
+    // Records from a connection that has just closed must be journaled or dropped before the position is reported.
     await clock.after(1);
     await store.journal.idle();
     return { name, position: store.position() };
@@ -93,7 +93,7 @@ export async function selectAndFollowLog(
       signal,
     );
     const { identity } = settled;
-    // A node that does not sync could lose the order to seal the old log but keep the seal, and NATS would be stuck.
+    // A NATS node that does not sync could lose the command that sealed the old log but keep the seal, and get stuck.
     if (settled.verdict.kind === "adopt") await deps.logPeers?.syncStore();
     const log = await openLog(identity);
     await store.follow(log, settled, deps.logPeers !== undefined && syncsOwnNats(config.server));
@@ -132,10 +132,13 @@ export async function selectAndFollowLog(
   }
 }
 
-/** The snapshot first: until the last moment the region goes on, and a failure changes nothing. */
+/**
+ * Replaces the region's log with a new log that starts from `state`. The snapshot is uploaded first, so the region
+ * keeps working until the old log is sealed, and a failed upload changes nothing.
+ */
 async function replaceLog(logs: RegionLogs, state: State, random: Random): Promise<number> {
   const found = await logs.list();
-  // They describe the logs of the region that saved the snapshot, and what a restore discards is no loss.
+  // The rebuild sources describe the logs at the time of the snapshot. Entries that a restore discards are no loss.
   state.rebuildSources = [];
   state.continueAt(Math.max(state.index, ...found.map(({ last }) => last)) + INDEX_GAP);
   const epoch = 1 + Math.max(...found.map((log) => log.identity.epoch));

@@ -1,10 +1,10 @@
 /**
- * From one server on its embedded log to several on NATS, without losing a write.
+ * Grows a region from one server with an embedded log to several servers on NATS, without losing a write.
  *
- * 1. The server serves alone until enough new servers wait for the region's first log. They cannot make it without it.
- * 2. It stops serving, and stores its whole state as a snapshot of `EMBEDDED_LOG`.
- * 3. It removes the embedded log. After a crash before this step it serves alone again; after it, it goes on with 4.
- * 4. Whoever holds such a snapshot makes the region's first log from it (`log/src/recovery`).
+ * 1. The server runs alone until enough new servers are waiting for the first NATS log, which they cannot create alone.
+ * 2. The server stops serving, and stores its whole state as a snapshot of `EMBEDDED_LOG`.
+ * 3. The server deletes the embedded log. A crash before this step leads back to step 1, and a later crash to step 4.
+ * 4. The server that holds such a snapshot creates the region's first NATS log from it (`log/src/recovery`).
  */
 import { decodeReport, EMBEDDED_LOG, openEmbeddedLog, REPORTS } from "@steppe/log";
 import { connectNats, createNatsBus } from "@steppe/log/nats";
@@ -19,7 +19,7 @@ import { natsOptions } from "./open-nats-region.ts";
 import { loadState } from "./open-replica.ts";
 import { serverFolder } from "./operator-files.ts";
 
-/** New servers report twice a second. */
+/** How long each round collects reports from new servers, which report twice a second. */
 const WINDOW_MS = 1000;
 
 export interface GrowDeps {
@@ -28,7 +28,7 @@ export interface GrowDeps {
   readonly logger: Logger;
 }
 
-/** Step 1. Resolves early when the signal aborts. */
+/** Step 1: resolves once enough new servers are waiting for a log, or when the signal aborts. */
 export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, signal: AbortSignal): Promise<void> {
   const { name, region, server } = deps.config;
   const connect = () => connectNats({ ...natsOptions(nats), name: `${name}.${region}.grow`, logger: deps.logger });
@@ -44,7 +44,8 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
     isNew.set(report.name, report.position.identity === undefined);
   };
   bus.subscribe(REPORTS, hear, signal);
-  // One more new server, and they make a log by themselves. One that holds data belongs to another history.
+  // Wait for exactly `bootstrap_expect - 1` empty servers. With one more, they would create a log on their own. A
+  // server that already has data belongs to another history.
   const areThere = () => isNew.size === (server.bootstrapExpect ?? 1) - 1 && [...isNew.values()].every(Boolean);
   while (!signal.aborted && !areThere()) {
     isNew.clear();
@@ -54,7 +55,7 @@ export async function untilNewServersWait(deps: GrowDeps, nats: NatsConfig, sign
   await connection.close();
 }
 
-/** Steps 2 and 3, while the server is closed. */
+/** Steps 2 and 3: saves the embedded log's state as a snapshot, then deletes that log. The server must be closed. */
 export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<void> {
   const files = createFiles();
   const folder = serverFolder(config.dataDir);
@@ -67,7 +68,7 @@ export async function leaveEmbeddedLog({ config, logger }: GrowDeps): Promise<vo
   } finally {
     await store.journal.close();
   }
-  // In order of their names, so the log goes before the files that it needs.
+  // Sorted by name, so that `log.db` is deleted before the files that it depends on.
   for (const name of (await files.list(folder)).filter((it) => it.startsWith("log.db")).sort()) {
     await files.remove(`${folder}/${name}`);
     await files.syncFolder(folder);

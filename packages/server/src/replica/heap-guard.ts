@@ -1,18 +1,18 @@
-// The limit on the state as a whole. All servers hold the same state, so they would run out of memory together, and
-// again at each restart.
+// Limits the total size of the state. All servers hold the same state, so without a limit they would run out of memory
+// together, and again after each restart.
 import { type Clock, type Logger, SteppeError } from "@steppe/model";
 import type { Command } from "@steppe/proto";
 import type { Writer } from "./write.ts";
 
 export interface Heap {
   readonly limitBytes: number;
-  /** In use after the last full garbage collection. */
+  /** The heap usage after the last full garbage collection. */
   readonly bytes: number;
   /** Runs a full garbage collection. */
   collect(): void;
 }
 
-/** V8 gives up when collections are frequent and leave more than four fifths of the limit. */
+/** The heap is full above this fraction of its limit. V8 aborts if frequent collections leave over 80% in use. */
 const SHARE_MAX = 0.75;
 /** A forced collection blocks the server for about a second for each 2 GB. */
 const COLLECT_EVERY_MS = 10_000;
@@ -27,7 +27,7 @@ export function guardHeap(writer: Writer, heap: Heap, clock: Clock, logger: Logg
   let isLogged = false;
   const check = () => {
     if (isFull() && clock.monotonicMs() - collectedMs >= COLLECT_EVERY_MS) {
-      // The figure may be from before a purge, and V8 collects only when more is allocated.
+      // `heap.bytes` may predate a purge, because V8 collects only when more memory is allocated.
       heap.collect();
       collectedMs = clock.monotonicMs();
       isLogged = false;

@@ -6,19 +6,19 @@ import { LostEntries, type RecordedLoss } from "./lost-entries.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
 export interface InspectedLog {
-  /** What the server last said of its log; undefined when it never did. */
+  /** The log status that the server last wrote to its data directory; undefined if it never wrote one. */
   readonly status: string | undefined;
-  /** Unix nanoseconds at which it said so. */
+  /** When the status was written, in Unix nanoseconds. */
   readonly time: number;
-  /** The log that its journal is of; undefined when it holds nothing. */
+  /** The log that the server's journal belongs to; undefined if the journal is empty. */
   readonly identity: LogIdentity | undefined;
   readonly first: number;
   readonly last: number;
-  /** Those that no operator has acknowledged. */
+  /** The ranges of lost log entries that no operator has acknowledged yet. */
   readonly losses: readonly RecordedLoss[];
 }
 
-/** What a server's data directory says of its log, whether it runs or not. Changes nothing. */
+/** Reads the log's status from a server's data directory. Read-only, and works whether or not the server is running. */
 export async function inspectLog(dataDir: string): Promise<InspectedLog> {
   const files = createFiles();
   const status = await readLogStatus(files, dataDir);
@@ -27,7 +27,7 @@ export async function inspectLog(dataDir: string): Promise<InspectedLog> {
   return { status: status?.status, time: status?.time ?? 0, ...journal, losses };
 }
 
-/** Ends the reports of a server's lost entries, whether it runs or not. Deletes nothing. */
+/** Stops a server from reporting its lost entries. Deletes nothing, and works whether or not the server is running. */
 export async function acknowledgeLosses(dataDir: string): Promise<RecordedLoss[]> {
   const files = createFiles();
   if ((await readLogStatus(files, dataDir)) === undefined) throw notAJournaledServer(dataDir);

@@ -30,22 +30,22 @@ import { addSource, type Comparison, compareWithSources, recordsOf } from "./reb
 
 export interface LocalStoreOptions {
   readonly files: Files;
-  /** Absolute. */
+  /** The absolute path of the server's directory. */
   readonly folder: string;
   readonly region: string;
   readonly logger: Logger;
 }
 
 /**
- * What a server holds by itself: a snapshot and the journal behind it. Together they are the state as
- * of the last entry that it applied.
+ * A server's data on its own disk: a snapshot, and a journal of the entries after it. Together they give the state as
+ * of the last entry that the server applied.
  */
 export class LocalStore {
   readonly journal: Journal;
   readonly snapshots: SnapshotFolder;
   readonly lostEntries: LostEntries;
   readonly #options: LocalStoreOptions;
-  /** Of the snapshot; undefined: none, the journal begins with the log. */
+  /** The current snapshot's metadata. Undefined if there is no snapshot: the journal then starts at the first entry. */
   #about: SnapshotMeta | undefined;
 
   constructor(
@@ -73,7 +73,7 @@ export class LocalStore {
     return { identity: about.log, last: about.index, mark: undefined };
   }
 
-  /** Reads the snapshot and the journal behind it. Resolves with what is wrong with them, if anything. */
+  /** Reads the snapshot and the journal entries after it. Resolves with an error message if either is damaged. */
   async findDamage(): Promise<string | undefined> {
     const { journal, snapshots } = this;
     const { identity: log, last: to } = journal;
@@ -88,13 +88,13 @@ export class LocalStore {
     }
   }
 
-  /** The state as of the snapshot; what the journal has behind it is still to be applied. */
+  /** The state as of the snapshot, without the journal's later entries. */
   async loadSnapshot(): Promise<State> {
     if (this.#about === undefined) return new State();
     return await decodeSnapshotPieces(this.snapshots.records(this.#about.index));
   }
 
-  /** The state with which a log that is rebuilt from this server's data begins, at index `base`. */
+  /** The initial state, at index `base`, of a log that is rebuilt from this server's data. */
   async loadForRebuild(base: number): Promise<State> {
     const state = await this.loadAll();
     const { identity, last } = this.position();
@@ -119,9 +119,9 @@ export class LocalStore {
   }
 
   /**
-   * Makes ready to follow a log: what is held is kept where the log goes on from it, else the log's
-   * own snapshot takes its place. Afterwards the journal takes the record after `position().last`.
-   * `isSynced`: whether the log is known to sync each entry, so that only a rebuild can have discarded any.
+   * Prepares this store to follow `log`. The local data is kept if the log continues from it, and is otherwise replaced
+   * by the log's snapshot. Afterwards the journal expects the record after `position().last`. `isSynced` means that the
+   * log is known to sync each entry, so that only a rebuild can have discarded entries.
    */
   async follow(log: RegionLog, { verdict }: SelectedLog, isSynced = false): Promise<void> {
     const { logger } = this.#options;
@@ -145,8 +145,8 @@ export class LocalStore {
   }
 
   /**
-   * Before `state` replaces this server's data: reports the journal's entries that `state` lacks. Resolves with whether
-   * the journal may have any, and must therefore be kept.
+   * Reports the journal entries that `state` lacks, before `state` replaces this server's data. Resolves with true if
+   * the journal may contain such entries, and must therefore be kept.
    */
   async #accountForJournal(state: State, verdict: Verdict, isSynced: boolean): Promise<boolean> {
     const { logger } = this.#options;
@@ -175,8 +175,8 @@ export class LocalStore {
   }
 
   /**
-   * Falls back from an incomplete snapshot to the one before it, if that is complete and the journal goes on from it.
-   * Resolves with what is still missing.
+   * If the current snapshot is incomplete, falls back to the previous snapshot, provided that it is complete and the
+   * journal continues from it. Resolves with a description of the data that is still missing, if any.
    */
   async #repair(log?: RegionLog): Promise<string | undefined> {
     const index = this.#about?.index ?? 0;
@@ -212,7 +212,7 @@ export class LocalStore {
     return acceptsIncomplete(this.#options.files, this.#options.folder);
   }
 
-  /** Saves a state whole, in one go: before it is served. */
+  /** Saves a snapshot of `state` from this process. For use before serving begins, while the state cannot change. */
   async saveSnapshot(state: State, identity: LogIdentity): Promise<void> {
     const about = aboutOf(state, this.#options.region, identity);
     await this.snapshots.save(about, encodeSnapshot(state));
@@ -220,8 +220,8 @@ export class LocalStore {
   }
 
   /**
-   * A snapshot was put into the folder. The one before it stays, with the journal from there on: what happened
-   * between the two can then still be told. All that is older has done its duty.
+   * Makes a newly saved snapshot the current one, and deletes older data. The previous snapshot and the journal after
+   * it are kept, so that the events between the two snapshots can still be replayed.
    */
   async adopted(about: SnapshotMeta): Promise<void> {
     this.#about = about;
@@ -233,7 +233,8 @@ export class LocalStore {
   }
 
   /**
-   * Index of the snapshot before that one which the journal goes on from; 0 when that goes on from the log's beginning.
+   * The index of the snapshot before `index`, or 0 if there is none. Returns `index` itself if the journal does not
+   * reach back that far.
    */
   async #before(index: number): Promise<number> {
     const older = (await this.snapshots.indexes()).filter((it) => it < index).at(-1) ?? 0;
@@ -241,8 +242,8 @@ export class LocalStore {
   }
 
   /**
-   * The newest state from which the journal leads to the entry of that index; undefined when no snapshot is old enough.
-   * What the journal has behind it is still to be applied.
+   * Loads the newest snapshot from which the journal can be replayed up to the entry at `index`; undefined if no
+   * snapshot is old enough. The caller applies the journal's entries.
    */
   async loadBefore(index: number): Promise<State | undefined> {
     const { journal, snapshots } = this;
@@ -273,7 +274,7 @@ export class LocalStore {
   }
 }
 
-/** Opens what is there. A journal that does not go on from the snapshot is of no use without it, nor is it used. */
+/** Opens the existing snapshot and journal. A journal that does not continue from the snapshot is moved aside. */
 export async function openLocalStore(options: LocalStoreOptions): Promise<LocalStore> {
   const { files, folder, logger } = options;
   await files.makeFolder(`${folder}/snapshots`);

@@ -1,5 +1,5 @@
-// The record of log entries that a rebuild has discarded: one file in `<data_dir>/server/lost` for each loss. The file's
-// name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming its file.
+// The record of log entries that a rebuild has discarded: one file in `<data_dir>/server/lost` for each loss. The
+// file's name has the indexes, and its lines have the commands. An operator acknowledges a loss by renaming its file.
 import { type LogRecord, replaceFile } from "@steppe/log";
 import { type Files, formatTime, type Logger, own } from "@steppe/model";
 import { type Command, Entry } from "@steppe/proto";
@@ -8,7 +8,7 @@ import type { State } from "@steppe/state";
 const UNACKNOWLEDGED = /^epoch-(\d+)-indexes-(\d+)-to-(\d+)\.jsonl$/;
 
 export interface Loss {
-  /** Of the log that had the entries. */
+  /** The epoch of the log that contained the lost entries. */
   readonly epoch: number;
   readonly from: number;
   readonly to: number;
@@ -23,16 +23,16 @@ export function describeLoss({ from, to }: Pick<Loss, "from" | "to">): string {
 export class LostEntries {
   readonly #files: Files;
   readonly #folder: string;
-  /** While it is empty, health checks do not touch the disk, which may hang. */
+  /** The cached unacknowledged losses. While the list is empty, health checks skip the disk, which may hang. */
   #known: RecordedLoss[] | undefined;
 
-  /** `folder`: the server's. */
+  /** `folder` is the server's directory, `<data_dir>/server`. */
   constructor(files: Files, folder: string) {
     this.#files = files;
     this.#folder = `${folder}/lost`;
   }
 
-  /** Only the first call can reject. If the disk fails later, the losses that were last seen stand. */
+  /** Only the first call can reject. If the disk fails later, the last list that was read is returned. */
   async unacknowledged(): Promise<RecordedLoss[]> {
     if (this.#known?.length === 0) return [];
     try {
@@ -43,7 +43,7 @@ export class LostEntries {
     return this.#known;
   }
 
-  /** Resolves with the losses under their new paths. */
+  /** Acknowledges all losses by renaming their files. Resolves with the losses and their new paths. */
   async acknowledge(): Promise<RecordedLoss[]> {
     const acknowledged: RecordedLoss[] = [];
     for (const loss of await this.unacknowledged()) {
@@ -55,7 +55,7 @@ export class LostEntries {
     return acknowledged;
   }
 
-  /** Durable once it resolves. `commands` are lines of `lostCommands`; none if this server never had the entries. */
+  /** Records a loss durably. `commands` is from `lostCommands`, or empty if this server never had the entries. */
   async record(loss: Loss, commands: readonly string[], logger: Logger): Promise<void> {
     const path = `${this.#folder}/epoch-${loss.epoch}-indexes-${loss.from}-to-${loss.to}.jsonl`;
     await this.#files.makeFolder(this.#folder);
@@ -74,7 +74,7 @@ export class LostEntries {
   }
 }
 
-/** A line of JSON for each command of the records that changes data, and that `state` has not applied since. */
+/** Returns one JSON line for each command in `records` that changes data and is not applied in `state`. */
 export async function lostCommands(records: AsyncIterable<LogRecord>, state: State): Promise<string[]> {
   const lines: string[] = [];
   for await (const { index, payload } of records) {
@@ -88,13 +88,13 @@ export async function lostCommands(records: AsyncIterable<LogRecord>, state: Sta
   return lines;
 }
 
-/** An idle region writes only leases, and the no-op entries of reads. */
+/** False for lease commands and the no-op entries of reads, which even an idle region writes. */
 function changesData(kind: Command["Kind"]): boolean {
   if (kind?.$case === "Barrier") return kind.value.Keys !== undefined;
   return kind?.$case !== "ClaimLease" && kind?.$case !== "ReleaseLease";
 }
 
-/** Reads `this`, because a Buffer has already been converted when `value` arrives. */
+/** A JSON replacer. Reads the original from `this`, because a Buffer's `toJSON` has already converted `value`. */
 function bytesAsBase64(this: Record<string, unknown>, key: string, value: unknown): unknown {
   const original = own(this, key);
   return original instanceof Uint8Array ? Buffer.from(original).toString("base64") : value;

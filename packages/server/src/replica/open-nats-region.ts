@@ -19,7 +19,7 @@ import { selectAndFollowLog } from "./follow-log.ts";
 import { openDisk, type RegionConnection, type RegionDeps, type UploadSnapshot } from "./open-region.ts";
 import { readLogStatus, serverFolder } from "./operator-files.ts";
 
-/** Workers, and servers that keep no journal. */
+/** Opens the region's log on NATS without a local journal: for workers, and for servers that keep no journal. */
 export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {
   const { config, clock, logger } = deps;
   const { region } = config;
@@ -45,8 +45,9 @@ export async function openTrusted(deps: RegionDeps): Promise<RegionConnection> {
 }
 
 /**
- * A failure with an outside NATS is taken for a wrong configuration. With the server's own it is temporary: that nats-server
- * restarts and reloads while the cluster forms, and each reload refuses the clients that are just logging in.
+ * Connects to NATS. With an external NATS, a failure is treated as a configuration error. With the server's own NATS it
+ * is retryable: that nats-server restarts and reloads while the cluster forms, and each reload refuses clients that are
+ * logging in.
  */
 async function connect({ config, logger, logPeers }: RegionDeps): Promise<NatsConnection> {
   const options = { ...natsOptions(natsOf(config)), name: `${config.name}.${config.region}`, logger };
@@ -88,7 +89,10 @@ export async function openJournaled(deps: RegionDeps): Promise<RegionConnection>
   });
 }
 
-/** NATS places a replica only on a node that it has heard of since its start. Rejects while NATS does not answer. */
+/**
+ * Returns a message if too few NATS nodes are running to create a log. NATS places replicas only on nodes that it has
+ * seen since it started. Rejects while an external NATS does not respond.
+ */
 async function missingNodes(connection: NatsConnection, { config, logPeers }: RegionDeps): Promise<string | undefined> {
   const { replicas } = natsOf(config);
   const running = logPeers?.live().size;
@@ -97,21 +101,21 @@ async function missingNodes(connection: NatsConnection, { config, logPeers }: Re
   if (running === undefined) {
     return (await probe) ? `a new log needs ${replicas} running NATS nodes. Start the missing ones` : undefined;
   }
-  // A cluster that does not answer is reset, which needs all these servers too.
+  // A failed probe also counts as missing nodes: an unresponsive cluster is reset, which needs as many servers.
   if (!(await probe.catch(() => true))) return undefined;
   return `a new log needs ${replicas} running servers. Start the missing ones, or replacements with empty data directories`;
 }
 
 async function hasFollowed({ dataDir }: ServerSettings): Promise<boolean> {
   if (await hasEmbeddedLog(createFiles(), serverFolder(dataDir))) return true;
-  // The file is replaced atomically: one that cannot be read was damaged with the journal.
+  // The status file is replaced atomically, so an unreadable file was damaged along with the journal.
   return await readLogStatus(createFiles(), dataDir).then(
     (it) => it?.status === "following",
     () => true,
   );
 }
 
-/** Closes the connection when it throws. */
+/** Throws, after closing the connection, if NATS has no log for the region. */
 async function requireStream(
   connection: NatsConnection,
   { config, clock, logger, signal = new AbortController().signal }: RegionDeps,
@@ -140,7 +144,7 @@ function natsOf({ nats }: ServerSettings): NonNullable<ServerSettings["nats"]> {
 
 type Credentials = Omit<NatsOptions, "name" | "logger">;
 
-/** How to reach a region's NATS. */
+/** Converts the `nats` configuration into connection options. */
 export function natsOptions({ servers, auth, tls }: NatsConfig): Credentials {
   return {
     servers,
@@ -151,7 +155,7 @@ export function natsOptions({ servers, auth, tls }: NatsConfig): Credentials {
   };
 }
 
-/** Files that are not named are left out: an undefined one would count as given. */
+/** Omits the paths that are not configured, because a property set to undefined would count as given. */
 function tlsFiles({ caFile, certFile, keyFile }: NatsTlsConfig) {
   return {
     ...(caFile !== undefined && { caFile }),

@@ -23,24 +23,24 @@ import type { LogPeers } from "./log-peers.ts";
 import { serverFolder } from "./operator-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 
-/** A process's ends of its region's log and bus. */
+/** A process's connections to its region's log and message bus. */
 export interface RegionConnection {
   readonly log: ReplicatedLog;
   readonly bus: RegionBus;
   /** "jetstream" or "embedded". */
   readonly kind: string;
-  /** Where a server keeps its own; undefined in a process that keeps nothing. */
+  /** The server's local storage; undefined in a process that stores nothing, such as a worker. */
   readonly local?: LocalDisk;
   /**
-   * Replaces the region's log by one that begins with this state, under an index past all before;
-   * resolves with that index. Whoever follows the old one learns that it is gone.
+   * Replaces the region's log with a new log that starts from `state`, at an index above all earlier indexes. Resolves
+   * with that index. Followers of the old log learn that it is gone.
    */
   replace?(state: State): Promise<number>;
-  /** Calls `onLost` when another server shows that the log lacks what was applied. */
+  /** Calls `onLost` when another server's report shows that the log has lost entries that were already applied. */
   watchReports?(onLost: (error: LogGapError) => void): void;
-  /** What this server holds of the region's log, once all that it took from it is on its disk. Absent: nothing. */
+  /** This server's position in the log, once all received entries are on its disk. Absent without a journal. */
   logPosition?(): Promise<Report>;
-  /** Of what both use, to be called when both are closed. */
+  /** Closes the connection that the log and the bus share. Call it after closing both. */
   closeTransport(): Promise<void>;
 }
 
@@ -49,61 +49,58 @@ export interface RegionDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Ends the wait for a log that can be followed. */
+  /** Aborts the wait for a usable log. */
   readonly signal?: AbortSignal;
-  /** Of the region; those that answer are heard before the log is relied on. */
+  /** The region's other servers, which are polled for their log positions before this server trusts the log. */
   readonly others?: OtherServers;
-  /** Where the servers run NATS themselves. */
+  /** Set only if the servers run NATS themselves. */
   readonly logPeers?: Pick<LogPeers, "holdsReadLeases" | "journalsNeeded" | "live" | "syncStore"> | undefined;
-  /** Why the log that was followed before was left. */
+  /** When the region is reopened: the error that made this server abandon the previous log. */
   readonly lost?: LogGapError | undefined;
-  /** The log in this process, where it was begun before. */
+  /** The embedded log, if `RegionOpener` has already started to open it. */
   readonly begun?: Promise<EmbeddedLog> | undefined;
 }
 
-/** A server's own disk. */
+/** A server's local storage for snapshots and its journal. */
 export interface LocalDisk {
   readonly files: Files;
-  /** Which of the region's logs is followed. */
+  /** The log that this server follows. */
   readonly identity: LogIdentity;
-  /** Of the snapshots. */
+  /** The directory of the snapshot files. */
   readonly folder: string;
   readonly snapshots: SnapshotFolder;
-  /** Snapshot and journal; undefined where the log is trusted alone. */
+  /** The snapshot and journal; undefined if the server keeps no journal and relies on the log alone. */
   readonly store: LocalStore | undefined;
   readonly compact: Compact;
-  /** What snapshots are made of. */
+  /** The source of the log entries from which new snapshots are built. */
   readonly source: EntrySource;
-  /** How a snapshot gets to the log without this thread; undefined: by `saveSnapshot`. */
+  /** Uploads a snapshot to the log off the main thread. If undefined, the log's `saveSnapshot` is used. */
   readonly upload?: UploadSnapshot | undefined;
 }
 
-/** Brings a snapshot to the log, as `saveSnapshot` does, without the calling thread reading it. */
+/** Uploads a snapshot file to the log, like `saveSnapshot`, but without reading the file on the calling thread. */
 export type UploadSnapshot = (snapshot: {
   readonly folder: string;
   readonly index: number;
-  /** Beside those that serve, not behind them. */
+  /** Upload at normal CPU priority, instead of below the server's. */
   readonly urgent: boolean;
-  /** Gives up. */
+  /** Cancels the upload. */
   readonly signal: AbortSignal;
 }) => Promise<void>;
 
 export type OpenRegion = (deps: RegionDeps) => Promise<RegionConnection>;
 
-/**
- * Over NATS, or in this process where the configuration names no NATS. Waits for as long as the region's log must not
- * be followed.
- */
+/** Opens the region's log on NATS if configured, or else the embedded log. Waits until the log is safe to follow. */
 export const openRegion: OpenRegion = async (deps) => {
   const { config } = deps;
   if (config.nats === undefined) return await openEmbedded(deps);
   if (config.server.enabled) await makePrivateFolder(createFiles(), serverFolder(config.dataDir), deps.logger);
-  // A process without NATS need not load what speaks to it.
+  // Imported lazily, so that a process without NATS does not load the NATS client.
   const { openJournaled, openTrusted } = await import("./open-nats-region.ts");
   return config.server.enabled && keepsJournal(config.server) ? await openJournaled(deps) : await openTrusted(deps);
 };
 
-/** Of a server that keeps snapshots only. */
+/** Opens the local storage of a server that keeps snapshots but no journal. */
 export async function openDisk(
   identity: LogIdentity,
   source: EntrySource,
@@ -122,11 +119,11 @@ export async function* recordsOf(state: State): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Opens regions. A log in this process is begun at once, for its thread starts while all else of an agent is made; who
- * opens the region a second time opens it again.
+ * Opens a region, with a head start for an embedded log: the constructor begins to open that log, so that its thread
+ * starts while the rest of the agent is set up. Only the first `open` uses that log; later calls reopen it.
  */
 export class RegionOpener {
-  /** Resolves when that thread is launched, or will not be. Synchronous work before then delays it. */
+  /** Resolves once the embedded log's thread is launched, or never will be. Synchronous work delays the launch. */
   readonly launched: Promise<unknown> = Promise.resolve();
   #begun: Promise<EmbeddedLog> | undefined;
 
@@ -134,7 +131,7 @@ export class RegionOpener {
     if (!config.server.enabled || config.nats !== undefined) return;
     const prepared = prepareLog(config, logger);
     this.#begun = prepared.then(openEmbeddedLog);
-    // Told to whoever opens the region.
+    // Avoids an unhandled rejection. The caller of `open` gets the error.
     this.#begun.catch(() => undefined);
     this.launched = prepared.catch(() => undefined);
   }
@@ -145,7 +142,7 @@ export class RegionOpener {
     return openRegion({ ...deps, begun });
   };
 
-  /** Closes what was begun and not opened. */
+  /** Closes the embedded log that the constructor opened, unless `open` has taken it over. */
   async close(): Promise<void> {
     const log = await this.#begun?.catch(() => undefined);
     this.#begun = undefined;

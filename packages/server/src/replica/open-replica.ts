@@ -29,20 +29,20 @@ import type { Replica } from "./replica.ts";
 export interface ReplicaDeps {
   readonly config: ServerSettings;
   readonly openRegion: OpenRegion;
-  /** How entries change the state: `apply` of `packages/state`. */
+  /** The state machine: `apply` from `packages/state`. */
   readonly apply: typeof apply;
   readonly meter?: Meter;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Ends the wait for a log that can be followed. */
+  /** Aborts the wait for a usable log. */
   readonly signal?: AbortSignal;
   readonly others?: OtherServers;
   readonly logPeers?: RegionDeps["logPeers"];
-  /** The newest version of the log's entries that all servers of the region read; default: this one's. */
+  /** The highest log version that all servers of the region can read. Defaults to this build's version. */
   readonly logVersion?: () => number;
   readonly lost?: LogGapError | undefined;
-  /** The replica cannot go on: serving from it would be wrong. */
+  /** Called when the replica cannot continue, and must no longer serve requests. */
   onFatal(error: Error): void;
 }
 
@@ -50,21 +50,21 @@ export interface OpenedReplica {
   readonly replica: Replica;
   readonly bus: RegionBus;
   readonly oldWorkers: OldWorkers;
-  /** Where a server keeps its own. */
+  /** The server's local storage; undefined in a process that stores nothing. */
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly logPosition: RegionConnection["logPosition"];
-  /** Whether entries that the journal had at the start are still to be applied. */
+  /** Whether some entries that were in the journal at startup have not been applied yet. */
   isReplaying(): boolean;
   readonly settings: {
     /** "jetstream" or "embedded". */
     readonly kind: string;
-    /** Bytes of one log record. */
+    /** The maximum size of one log record, in bytes. */
     readonly payloadMax: number;
   };
 }
 
-/** Opens the region's log, loads its newest snapshot and goes on from there. */
+/** Opens the region's log, loads the newest snapshot, and starts applying the entries after it. */
 export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   const { clock, random, logger, meter = NO_METER } = deps;
   const applied = meteredApply(deps.apply, meter, clock);
@@ -104,7 +104,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
     maySplit: () => logSupports(deps.logVersion?.() ?? LOG_VERSION, "chunks"),
   });
   const proposer = meteredProposer(given, meter, clock);
-  // Behind the proposer: who wrote is answered before who waits.
+  // Registered after the proposer's listener, so that writers get their responses before blocking queries wake.
   applier.onDurable(({ changes }) => watches.publish(changes));
   const freshness = createFreshness(log, proposer);
   const journalEnd = local?.store?.journal.last ?? 0;
@@ -127,7 +127,7 @@ export async function openReplica(deps: ReplicaDeps): Promise<OpenedReplica> {
   };
 }
 
-/** For the state in an operator's snapshot. */
+/** Checks the state of a snapshot that an operator restores. Throws if it is incomplete, unless that was accepted. */
 async function complete(state: State, isAccepted: () => Promise<boolean>): Promise<State> {
   if (state.logVersion > 0) return state;
   const missing = missingFromVariables(state.variables.byKey.values(), state.rootKeys.byId.size);
@@ -150,7 +150,7 @@ export async function loadState(
   return state;
 }
 
-/** Log time as this replica can tell it now: that of the last entry, and the time since it was applied here. */
+/** Estimates the current log time: the last entry's time, plus the time elapsed since this replica applied it. */
 function replicaTime(state: State, applier: Applier<Changes>, clock: Clock): () => number {
   let appliedMs = clock.monotonicMs();
   applier.onApplied(() => {
@@ -160,9 +160,9 @@ function replicaTime(state: State, applier: Applier<Changes>, clock: Clock): () 
 }
 
 /**
- * The clock that entries are stamped by. Log time never goes back, so one server whose clock ran
- * ahead would stop it for all others until theirs caught up, and no lease could run out meanwhile;
- * it has to go on from where it is.
+ * The clock for entry timestamps, which is never behind the estimated log time. Log time never goes backwards. With
+ * plain wall clocks, one server's fast clock would therefore freeze log time until the other clocks caught up, and no
+ * lease could expire meanwhile.
  */
 function stampClock(clock: Clock, logTimeNs: () => number): Clock {
   return {

@@ -1,18 +1,18 @@
-// How an operator on a server's machine and the server speak where the API cannot be used: by files in its
-// data directory. Who may write there may decide.
+// Files in the data directory through which an operator and a server communicate when the API is unavailable. Write
+// access to the directory is the only authorization.
 
 import { replaceFile } from "@steppe/log";
 import { type Files, SteppeError } from "@steppe/model";
 
-/** Where a server keeps what is its own. */
+/** The server's subdirectory of the agent's data directory. */
 export function serverFolder(dataDir: string): string {
   return `${dataDir}/server`;
 }
 
 export interface LogStatus {
-  /** "following", or why nothing is served. */
+  /** "following", or the reason why the server is not serving. */
   readonly status: string;
-  /** Unix nanoseconds at which this was written. */
+  /** When the status was written, in Unix nanoseconds. */
   readonly time: number;
 }
 
@@ -30,7 +30,7 @@ export async function isRebuildAsked(files: Files, dataDir: string): Promise<boo
   return (await files.size(`${serverFolder(dataDir)}/${REQUEST}`)) !== undefined;
 }
 
-/** A request counts once. `refusal`: why the server does not act on it. */
+/** Deletes the rebuild request, so that it takes effect only once. `refusal` records why the server declined it. */
 export async function takeRebuildRequest(files: Files, dataDir: string, refusal?: string): Promise<void> {
   const folder = serverFolder(dataDir);
   if (refusal !== undefined) await replaceFile(files, `${folder}/${REFUSAL}`, new TextEncoder().encode(refusal));
@@ -56,7 +56,7 @@ export async function readLogStatus(files: Files, dataDir: string): Promise<LogS
   return JSON.parse(new TextDecoder().decode(await files.read(path))) as LogStatus;
 }
 
-/** The index of the bootstrap that an operator who lost its token wants to do again; 0 where nobody asked. */
+/** The index that an operator wrote to allow a new ACL bootstrap after losing the token; 0 if there is no file. */
 export async function readResetIndex(files: Files, dataDir: string): Promise<number> {
   for (const path of [`${serverFolder(dataDir)}/${RESET}`, `${dataDir}/${RESET}`]) {
     if ((await files.size(path)) === undefined) continue;

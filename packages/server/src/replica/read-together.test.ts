@@ -1,4 +1,4 @@
-// How fresh reads that come together are.
+// Concurrent reads share one catch-up request to the log, without losing freshness.
 import { type Clock, SteppeError } from "@steppe/model";
 import { QueryOptions } from "@steppe/proto";
 import { DigestMismatchError, State } from "@steppe/state";
@@ -8,7 +8,7 @@ import { createReader, type ReadReplica } from "./read.ts";
 
 const CONSISTENT = QueryOptions.create({ Consistent: true });
 
-/** A replica of a log on another machine, in turns that the test ends. */
+/** A reader on a replica of a remote log. The test ends each event loop turn by hand. */
 function world({ isCutOff = false, failure }: { isCutOff?: boolean; failure?: Error } = {}) {
   const questions: { kind: "default" | "consistent"; answer: (index: number) => void; fail: (error: Error) => void }[] =
     [];
@@ -30,7 +30,7 @@ function world({ isCutOff = false, failure }: { isCutOff?: boolean; failure?: Er
   const clock: Clock = {
     monotonicMs: () => 0,
     wallNs: () => 0,
-    // No time passes: what waits ends by its signal.
+    // Timers never fire: a wait ends only through its signal.
     after: (_ms, signal) =>
       new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason), { once: true })),
     afterTurn: (work) => void turns.push(work),

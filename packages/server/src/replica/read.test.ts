@@ -9,7 +9,7 @@ import { createReader, type ReadReplica } from "./read.ts";
 const call = { signal: new AbortController().signal, timeoutMs: 5000 };
 const KEY = { kind: "job", id: "default/web" } as const;
 
-/** A replica that applied entry 7 and kept 6. */
+/** A replica that has applied entry 7, but is durable only up to entry 6. */
 function world() {
   const timers: { readonly ms: number; readonly fire: () => void }[] = [];
   const keep = Promise.withResolvers<void>();

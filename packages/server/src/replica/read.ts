@@ -16,8 +16,8 @@ export interface Reader {
   readonly view: StateView;
   readonly clock: Clock;
   /**
-   * Answers a read as fresh as its options ask, blocking until the key changed after
-   * MinQueryIndex. Rejects with `no-quorum` when the log cannot say how fresh this replica is.
+   * Serves a read at the consistency that `query` requests. With `MinQueryIndex`, blocks until `key` has changed after
+   * that index. Rejects with `no-quorum` if the log cannot confirm that this replica is up to date.
    */
   read<T>(
     query: QueryOptions | undefined,
@@ -26,13 +26,13 @@ export interface Reader {
     find: (view: StateView) => Found<T>,
   ): Promise<Answer<T>>;
   /**
-   * What takes long to find, in turns with what others ask for. The view stays as it is meanwhile. As fresh as a
-   * default read.
+   * Runs an expensive read in time slices, between which other requests are served. No entries are applied meanwhile,
+   * so the view is stable. Has the consistency of a default read.
    */
   readLong<T>(call: Call, find: (view: StateView) => Steps<T>): Promise<T>;
 }
 
-/** One thing as it was last changed at `index`; undefined when it is not there, which its table changed last. */
+/** The read result for one object, last modified at `index`. If the object is missing, its table's indexes are used. */
 export function foundAt<T>(
   { indexes }: Pick<StateView, "indexes">,
   table: Parameters<StateView["indexes"]["changedAt"]>[0],
@@ -42,13 +42,13 @@ export function foundAt<T>(
   return { changedAt: index ?? indexes.deletedAt(table), index: index ?? indexes.changedAt(table), value };
 }
 
-/** Something that changes whenever one of the tables does. */
+/** The read result for a value that counts as changed whenever any of `tables` changes. */
 export function foundIn<T>({ indexes }: StateView, tables: readonly TableName[], value: T): Found<T> {
   const index = Math.max(0, ...tables.map((table) => indexes.changedAt(table)));
   return { changedAt: index, index, value };
 }
 
-/** What it reads, and what tells how fresh that is. */
+/** The parts of a replica that a reader needs: the state, and the means to check its freshness. */
 export type ReadReplica = Pick<Replica, "view" | "watches" | "freshness"> & {
   readonly log: Pick<Replica["log"], "lastIndexHere" | "silenceMs">;
   readonly proposer: Pick<Replica["proposer"], "barrier">;
@@ -70,7 +70,7 @@ export function createReader(replica: ReadReplica, clock: Clock, fraction: () =>
       const look = () => notBefore(view.indexes.replacedAt, find(view));
       const found =
         minIndex === 0 ? look() : await blockingQuery(look, { minIndex, maxTime, key, call }, watches, clock, fraction);
-      // Calls from other servers still arrive while a diverged one closes.
+      // A server whose state has diverged still receives calls from other servers while it shuts down.
       if (replica.applier.failure instanceof DigestMismatchError) throw noQuorum(replica.applier.failure);
       if (found.index > replica.applier.durableIndex) await untilKept(replica, found.index, query, call, clock);
       return { value: found.value, meta: queryMeta(replica, clock, found.hashed || found.index) };
@@ -94,7 +94,7 @@ function notBefore<T>(replacedAt: number, found: Found<T>): Found<T> {
   return { ...found, changedAt: Math.max(found.changedAt, replacedAt), index: Math.max(found.index, replacedAt) };
 }
 
-/** Nobody to ask and nothing to wait for. */
+/** Whether a default read can skip catching up: this process owns the log, and has applied all of it. */
 function isCurrent({ log, view }: ReadReplica, consistent: boolean): boolean {
   return !consistent && log.lastIndexHere === view.index;
 }
@@ -106,8 +106,8 @@ interface CatchUp {
 }
 
 /**
- * Reads that come in one turn of the event loop ask the log together, once all of them are there: what is asked
- * is asked after each of them came, and the timer is the question's and not each read's.
+ * Lets the reads that arrive in one event loop turn share one catch-up request to the log, and one timer. The request
+ * is sent at the end of the turn, so it starts after each of those reads arrived.
  */
 class CatchUps {
   readonly #replica: ReadReplica;
@@ -119,7 +119,7 @@ class CatchUps {
     this.#clock = clock;
   }
 
-  /** Resolves when this replica holds what the log held when this was called. */
+  /** Resolves once this replica has applied every entry that was in the log at the time of the call. */
   join(consistent: boolean, timeoutMs: number): Promise<void> {
     const gathering = this.#gathering.find((it) => it.consistent === consistent && it.timeoutMs === timeoutMs);
     if (gathering !== undefined) return gathering.done;
@@ -136,13 +136,13 @@ class CatchUps {
   }
 }
 
-/** What it takes to hold what the log holds. */
+/** The parts of a replica that `catchUp` needs. */
 export type CatchUpReplica = Pick<ReadReplica, "proposer" | "freshness"> & {
   readonly log: Pick<Replica["log"], "silenceMs">;
   readonly applier: Pick<Replica["applier"], "waitFor">;
 };
 
-/** Waits until this replica holds what the log holds now. Rejects with `no-quorum` when that takes longer. */
+/** Waits until this replica has applied every entry now in the log. Rejects with `no-quorum` after `timeoutMs`. */
 export async function catchUp(
   { log, proposer, freshness, applier }: CatchUpReplica,
   consistent: boolean,
@@ -156,12 +156,10 @@ export async function catchUp(
   });
 }
 
-/** A stale read goes on while the disk takes nothing: it waits so long for what it shows to be there. */
+/** How long a stale read waits for its result to be durable. It then responds anyway, in case the disk has stalled. */
 const STALE_WAIT_MS = 50;
 
-/**
- * What is read may be on its way to this server's disk. Its index is told once it is there, so that it never goes back.
- */
+/** Waits until `index` is durable on this server, so that the index that clients see never goes backwards. */
 async function untilKept(
   { applier }: ReadReplica,
   index: number,
@@ -175,7 +173,7 @@ async function untilKept(
   await (AllowStale ? kept.catch(() => undefined) : kept);
 }
 
-/** Rejects with `no-quorum` when the work fails or takes longer; the work is given the signal that says so. */
+/** Rejects with `no-quorum` if `work` fails or exceeds `ms`. The signal passed to `work` aborts at that timeout. */
 async function caughtUpWithin(ms: number, clock: Clock, work: (late: AbortSignal) => Promise<void>): Promise<void> {
   try {
     await within(clock, ms, () => new Error(`this server did not catch up with the log within ${ms} ms`), work);
@@ -195,8 +193,8 @@ function queryMeta({ view, log }: ReadReplica, clock: Clock, index: number): Que
 }
 
 /**
- * Whether an object of a namespace is among those that a query means. Of all namespaces, a caller sees those in
- * which any of the capabilities is there.
+ * Returns a filter for the namespaces that a query covers. For the wildcard `*`, those are the namespaces in which the
+ * caller has at least one of the capabilities in `anyOf`.
  */
 export function inNamespace(
   query: Pick<QueryOptions, "Namespace"> | undefined,

@@ -3,9 +3,9 @@
 import { type Journal, type LogIdentity, type LogRecord, markOf, type Position, sameLog } from "@steppe/log";
 import type { RebuildSource } from "@steppe/proto";
 
-/** More entries than lie between two snapshots by default. Each costs 5 bytes in every snapshot. */
+/** Exceeds the default number of entries between two snapshots. Each checksum adds 5 bytes to every snapshot. */
 const CHECKSUMS_MAX = 32_768;
-/** A server may miss several rebuilds in a row. */
+/** How many rebuilds are remembered, since a server may miss several in a row. */
 const SOURCES_MAX = 3;
 
 type ReadableJournal = Pick<Journal, "first" | "last" | "read">;
@@ -18,7 +18,7 @@ export type Comparison =
   /** The log was restored from a snapshot, or rebuilt by a release that records no source. */
   | { readonly kind: "no source" };
 
-/** The sources of a state that is rebuilt from `journal`, which follows `log` up to index `last`. */
+/** Returns `sources` plus the record of a rebuild from `journal`, which holds `log` up to index `last`. */
 export async function addSource(
   sources: readonly RebuildSource[],
   log: LogIdentity,
@@ -40,7 +40,7 @@ export async function compareWithSources(
     sameLog(own.identity, { epoch: Epoch, id: LogID, base: Base }),
   );
   if (source === undefined) {
-    // A rebuild from an older log, or from a rival of the same epoch, has none of this log's entries.
+    // A rebuild from an older log, or from a different log of the same epoch, has none of this log's entries.
     const isBypassed = (sources.at(-1)?.Epoch ?? Number.POSITIVE_INFINITY) <= own.identity.epoch;
     return isBypassed ? { kind: "discarded", from: own.identity.base + 1 } : { kind: "no source" };
   }
@@ -54,7 +54,7 @@ export async function compareWithSources(
   return { kind: isCompared ? "kept" : "too old" };
 }
 
-/** The journal's records within a range of indexes, as far as it has them. */
+/** Yields the records with indexes `from` to `to`, skipping any that the journal does not contain. */
 export async function* recordsOf(journal: ReadableJournal, from: number, to: number): AsyncGenerator<LogRecord> {
   for (let next = Math.max(from, journal.first, 1); next <= Math.min(to, journal.last); ) {
     const records = await journal.read(next);

@@ -5,7 +5,7 @@ import { logReplayProgress } from "./replay-progress.ts";
 
 type Listener = Parameters<Applier<unknown>["onApplied"]>[0];
 
-/** The log of a server that applies one entry every 2 s, from a snapshot at index 10 up to index 20. */
+/** The messages logged by a server that applies one entry every 2 s, from a snapshot at index 10 up to index 20. */
 async function logged(journalEnd: number) {
   const [clock, logger] = [createStepClock(), recordingLogger()];
   const listeners = new Set<Listener>();

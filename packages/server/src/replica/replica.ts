@@ -2,7 +2,7 @@ import type { Applier, Freshness, Proposer, ReplicatedLog } from "@steppe/log";
 import type { Changes, State, StateView } from "@steppe/state";
 import type { Watches } from "@steppe/watch";
 
-/** One copy of a region's state with what keeps it current: the same in servers and in workers. */
+/** A replica of a region's state, with the components that keep it current. Servers and workers use the same type. */
 export interface Replica {
   readonly log: ReplicatedLog;
   readonly state: State;

@@ -1,4 +1,4 @@
-// The operator's side of `operator log rebuild`: leaves a request in a server's data directory, and watches what comes of it.
+// The CLI's side of `operator log rebuild`: writes a request into a server's data directory, and polls for the result.
 import { type Clock, MILLISECOND } from "@steppe/model";
 import { createClock, createFiles } from "@steppe/runtime";
 import { inspectLog, notAJournaledServer } from "./inspect-log.ts";
@@ -12,20 +12,20 @@ import {
 } from "./operator-files.ts";
 
 const POLL_MS = 200;
-/** A server that needs a rebuild says so within this time: it waits out one NATS election first. */
+/** A server that needs a rebuild updates its status within this time. It first waits out one NATS election. */
 const REACT_MS = 15_000;
-/** For each step before the rebuild: to reset NATS, to elect its leader, to find the log missing. */
+/** The timeout of each step before the rebuild: resetting NATS, electing its leader, and finding the log missing. */
 const STEP_MS = 60_000;
 const FINISH_MS = 600_000;
-/** A server that waits writes its status at least this often, and one that rebuilds does not. */
+/** A waiting server rewrites its status at least this often. A longer silence means that it is rebuilding. */
 const WAITING_MS = 5000;
 
 const NOT_LOST =
   "the server has not found its log lost, or is not running. If NATS has no majority, first start the missing servers or their replacements";
 
 /**
- * Resolves with the epoch of the new log once the server follows it. Rejects with the reason otherwise; the request is then
- * withdrawn, since at a later start it could discard writes that only other servers hold.
+ * Resolves with the epoch of the new log once the server follows it. Rejects with the reason otherwise; the request is
+ * then withdrawn, since at a later start it could discard writes that only other servers hold.
  */
 export async function requestRebuild(
   dataDir: string,

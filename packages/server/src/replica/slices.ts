@@ -1,9 +1,9 @@
 import type { Clock, Steps } from "@steppe/model";
 
-/** Longest stretch of one request's work while others wait. */
+/** How long one computation may block the event loop before it yields. */
 const SLICE_MS = 10;
 
-/** Runs steps to their end. Between slices of them the event loop has a turn, so that nobody waits for all of it. */
+/** Runs a generator to completion, yielding to the event loop every `SLICE_MS` so that other requests are served. */
 export async function inSlices<T>(steps: Steps<T>, clock: Clock): Promise<T> {
   const { afterTurn } = clock;
   for (let endMs = clock.monotonicMs() + SLICE_MS; ; ) {

@@ -3,28 +3,28 @@ import type { Command, Outcome, WriteOptions } from "@steppe/proto";
 import { KEY_REUSED, readIndexOf, type StateView } from "@steppe/state";
 import type { Replica } from "./replica.ts";
 
-/** Letter for letter the API's: tools match it. */
+/** Must equal Nomad's message exactly, because tools match on it. */
 const REJECTED = "Job registration, dispatch, and scale are disabled by the scheduler configuration";
 
-/** While jobs are shed as load, only management tokens get through. Throws `permission-denied`. */
+/** Throws `permission-denied` while `RejectJobRegistration` is set to shed load. Management tokens are exempt. */
 export function refuseIfRejecting(view: StateView, { access }: Pick<Call, "access">): void {
   if (access?.isManagement) return;
   if (view.schedulerConfiguration.RejectJobRegistration) throw new SteppeError("permission-denied", REJECTED);
 }
 
-/** The ID was given to something else before. A request without a fingerprint is whatever the ID stands for. */
+/** Whether a request ID was first used for a different request. An empty fingerprint matches any request. */
 function isAnother(first: string, fingerprint: string): boolean {
   return first !== "" && fingerprint !== "" && first !== fingerprint;
 }
 
 export interface Writer {
-  /** The stamp for commands that carry a point in time. */
+  /** The current time, for commands that carry a timestamp. */
   wallNs(): number;
-  /** Takes a command through the log. A refusal by the state machine is thrown as it stands. */
+  /** Proposes a command and resolves with its outcome. Throws the state machine's refusal as a `SteppeError`. */
   write(options: WriteOptions | undefined, call: Call, kind: NonNullable<Command["Kind"]>): Promise<Outcome>;
 }
 
-/** The outcome of a request, or what it says against it, thrown. */
+/** Returns a successful outcome. Throws if the command was refused, or if its request ID belongs to another request. */
 export function settled(outcome: Outcome, fingerprint: string): Outcome {
   if (isAnother(outcome.Fingerprint, fingerprint)) throw new SteppeError("key-reused", KEY_REUSED);
   const refusal = outcome.Refusal;
@@ -32,18 +32,18 @@ export function settled(outcome: Outcome, fingerprint: string): Outcome {
   throw new SteppeError(isErrorCode(refusal.Code) ? refusal.Code : "internal", refusal.Message);
 }
 
-/** `keepsWrites`: whether all servers of the region know those that come late. */
+/** `keepsWrites` reports whether all servers of the region support queued writes, whose outcomes are kept longer. */
 export function createWriter({ proposer }: Replica, clock: Clock, keepsWrites: () => boolean = () => true): Writer {
   return {
     wallNs: () => clock.wallNs(),
     async write(options, call, kind) {
-      // The client going away does not take back a write: no signal is passed on.
+      // `call.signal` is deliberately not passed on: a client that disconnects does not cancel its write.
       const { RequestID: requestId = "", Fingerprint: fingerprint = "", WaitUntil } = options ?? {};
       const rememberLong = (WaitUntil !== undefined && keepsWrites()) || undefined;
       const named = requestId === "" ? {} : { requestId, fingerprint, rememberLong };
       for (;;) {
         const outcome = await proposer.propose(kind, { ...named, timeoutMs: call.timeoutMs });
-        // The rejection of an optimistic attempt with the same request ID says nothing about this command.
+        // Retry if the `stale-read` refusal belongs to an earlier, optimistic attempt with the same request ID.
         if (outcome.Refusal?.Code !== "stale-read" || readIndexOf(kind) !== undefined)
           return settled(outcome, fingerprint);
       }

@@ -5,7 +5,7 @@ import { decodeSnapshotPieces } from "../compaction/snapshot-state.ts";
 export interface InspectedSnapshot {
   readonly about: SnapshotMeta;
   readonly bytes: number;
-  /** How many there are of each kind. */
+  /** The number of objects of each kind, such as jobs and nodes. */
   readonly counts: Readonly<Record<string, number>>;
 }
 

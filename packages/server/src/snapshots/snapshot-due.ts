@@ -1,4 +1,4 @@
-/** What was applied since the last snapshot, and what of that since it was last looked. */
+/** The log's growth since the last snapshot. `bytesOfPeriod` counts only the bytes since the last periodic check. */
 export interface SinceSnapshot {
   readonly entries: number;
   readonly bytes: number;
@@ -13,9 +13,9 @@ export interface SnapshotLimits {
 }
 
 /**
- * What is allowed behind a snapshot of so many bytes: as many as it has itself, where these are more than the limit,
- * and entries in proportion. To make the next one it is read and written whole, so what that costs stays in proportion
- * to what was written.
+ * The limits on log growth after a snapshot of size `snapshotBytes`. If the snapshot exceeds the byte limit, both the
+ * byte and entry limits scale up with its size. Each snapshot rewrites the whole state, so this keeps the cost of
+ * snapshots proportional to the volume of writes.
  */
 export function behind(snapshotBytes: number, limits: SnapshotLimits): SnapshotLimits {
   const factor = Math.max(1, snapshotBytes / limits.snapshotBytes);
@@ -26,17 +26,17 @@ export function behind(snapshotBytes: number, limits: SnapshotLimits): SnapshotL
   };
 }
 
-/** More of the bytes than this share in one period is a burst. */
+/** Writing more than this fraction of the byte limit between two checks counts as a burst. */
 const BURST_SHARE = 1 / 64;
-/** How much further than the bytes allowed a burst may go. */
+/** During a burst, the byte limit is multiplied by this factor. */
 const BURST_FACTOR = 2;
 
-/** Further behind than this many times what is allowed, the last ones took too long. */
+/** Log growth of this many times a limit means that snapshots are not keeping up, so the next one is urgent. */
 const BEHIND_FACTOR = 3;
 
 /**
- * Whether the next one is to be made at the cost of those that serve, as one is that somebody waits for: a process that
- * comes behind all others gets nothing on a machine without idle time, and then log and journal would grow without end.
+ * Whether the next snapshot must run at normal CPU priority, as a requested snapshot does. On a machine with no idle
+ * time a low-priority process starves, and the log and journal would then grow without bound.
  */
 export function isUrgent(
   { entries, bytes }: Pick<SinceSnapshot, "entries" | "bytes">,
@@ -46,8 +46,8 @@ export function isUrgent(
 }
 
 /**
- * Making one applies again all that came since the last. In a burst, when the machine has the most to do, it waits for
- * the burst's end, or for twice as many bytes.
+ * A snapshot replays every entry since the previous snapshot. So during a burst of writes, when the machine is busiest,
+ * the snapshot is postponed until the burst ends or twice the byte limit is reached.
  */
 export function isSnapshotDue(since: SinceSnapshot, limits: SnapshotLimits): boolean {
   const { entries, bytes, bytesOfPeriod, ageMs } = since;

@@ -9,14 +9,14 @@ import type { SnapshotKeeper } from "./snapshots.ts";
 
 export type Restored = Pick<SnapshotPieceTaken, "Index" | "Warnings">;
 
-/** Snapshots in an operator's hands, as files. */
+/** Saves and restores snapshot files for operators. */
 export interface SnapshotService {
-  /** The state as it is now, as a file in pieces. */
+  /** Takes a snapshot of the current state, and streams its file in chunks. */
   save(): AsyncIterable<Uint8Array>;
   /**
-   * Replaces the region's whole state by a file's, under an index larger than any before. Resolves with
-   * it; the servers and workers of the region then start again on it. Throws `invalid` and changes
-   * nothing when the file is damaged or another region's.
+   * Replaces the region's whole state with the snapshot in `file`, at an index above all earlier indexes, and resolves
+   * with that index. The region's servers and workers then restart from the new state. Throws `invalid` and changes
+   * nothing if the file is damaged or belongs to another region.
    */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
   /**
@@ -32,7 +32,7 @@ export interface DoorDeps {
   readonly local: LocalDisk | undefined;
   readonly replace: RegionConnection["replace"];
   readonly keys: RegionKeys | undefined;
-  /** This server has to start again. */
+  /** Called after a restore has replaced the log, so that this server restarts. */
   onReplaced(error: Error): void;
 }
 
@@ -62,7 +62,7 @@ export function createSnapshotService({
       if (replace === undefined)
         throw new SteppeError("refused", "cannot restore a snapshot: this server's log cannot be replaced");
       const state = await decode(file, region);
-      // No reason to refuse: the rest of the state is of use without the key, which can still be put back afterwards.
+      // A missing wrapping key is only a warning: the rest of the state is usable, and the key can be restored later.
       const Warnings = (await keys?.monitor.problemOf(state)) ?? "";
       if (isClosed)
         throw new SteppeError("no-quorum", "the snapshot was not restored: this server is stopping; try again");

@@ -4,7 +4,7 @@ import { eventually } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { SnapshotUploads } from "./snapshot-uploads.ts";
 
-/** Uploads into a list, over a clock whose timers the test fires. */
+/** Collects the uploaded files in `files`, and uses a clock whose timers the test fires by hand. */
 function world() {
   const files: string[] = [];
   const timers: (() => void)[] = [];

@@ -1,8 +1,8 @@
-// Snapshots that come piece by piece, each in a call of its own.
+// Receives a snapshot file for a restore in chunks, one chunk per call.
 //
-// 1. Pieces are taken in the order of the file; one that comes again, or is missing, ends the upload.
-// 2. A piece is answered when it was taken in, so that no more than one is in memory.
-// 3. An upload that stands still is given up: its sender is gone.
+// 1. Chunks must arrive in file order. A repeated or skipped chunk fails the upload.
+// 2. A call returns only after its chunk is consumed, so at most one chunk is buffered.
+// 3. An idle upload is abandoned, on the assumption that its sender is gone.
 import { type Clock, SteppeError, timer } from "@steppe/model";
 import type { SnapshotPiece } from "@steppe/proto";
 import type { Restored } from "./snapshot-service.ts";
@@ -12,7 +12,7 @@ const IDLE_MAX_MS = 60_000;
 export interface UploadDeps {
   readonly clock: Clock;
   id(): string;
-  /** Resolves with the index of the state when it was replaced. */
+  /** Replaces the region's state with the snapshot in `file`, and resolves with the new state's index. */
   restore(file: AsyncIterable<Uint8Array>): Promise<Restored>;
 }
 
@@ -24,7 +24,7 @@ export class SnapshotUploads {
     this.#deps = deps;
   }
 
-  /** Rejects as `restore` does, and with `refused` for a piece that does not go on where the last one ended. */
+  /** Accepts one chunk. Rejects with any error of `restore`, or with `refused` if the chunk has the wrong offset. */
   async take({ UploadID, Offset, Data, End }: SnapshotPiece): Promise<Restored & { UploadID: string }> {
     const [id, upload] = UploadID === "" ? this.#begin() : [UploadID, this.#open.get(UploadID)];
     if (upload === undefined)
@@ -60,7 +60,7 @@ class Upload {
   constructor({ clock, restore }: UploadDeps) {
     this.#clock = clock;
     this.restored = restore(this.#pieces());
-    // Told to whoever sends the next piece.
+    // Avoids an unhandled rejection. The sender gets an error in response to its next chunk.
     this.restored.catch(() => undefined);
   }
 
@@ -70,7 +70,7 @@ class Upload {
     this.#wake();
   }
 
-  /** Resolves when the last piece was taken in. */
+  /** Resolves once the restore has consumed the most recently pushed chunk. */
   taken(): Promise<void> {
     return new Promise((resolve) => {
       this.#taken = resolve;

@@ -1,4 +1,4 @@
-// Of what a snapshot is that somebody asks for, on a region in this process.
+// Tests which state a requested snapshot contains, on an in-process region.
 
 import { openLocalRegion } from "@steppe/agent/internal";
 import { silentLogger } from "@steppe/model";
@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Replica } from "../replica/replica.ts";
 import { keepSnapshots } from "./snapshots.ts";
 
-/** Each snapshot is held until the test lets it go; `next` resolves with the next that is made. */
+/** Each snapshot hangs until the test calls its `finish`. `next` resolves with the next snapshot that starts. */
 async function world() {
   const region = await openLocalRegion(silentLogger);
   onTestFinished(region.close);

@@ -10,21 +10,21 @@ import type { ServerSettings } from "../settings.ts";
 import { acceptsIncomplete, hasTableDigests, loadCompleteSnapshot, readHead } from "../upgrade/incomplete-snapshots.ts";
 import { behind, isSnapshotDue, isUrgent, type SnapshotLimits } from "./snapshot-due.ts";
 
-/** Entries kept behind a snapshot, so that replicas a little behind need not load it. */
+/** The log keeps this many entries before a snapshot's index, so that slightly lagging replicas need not load it. */
 const TAIL_ENTRIES = 1000;
-/** How long one that is asked for waits for what the log holds. */
+/** How long a requested snapshot waits for the replica to catch up with the log. */
 const CATCH_UP_MS = 10_000;
-/** How often it is looked whether one is due. */
+/** How often the server checks whether a snapshot is due. */
 const PERIOD_MS = 5000;
 
 export interface SnapshotDeps {
   readonly config: ServerSettings;
   readonly replica: Pick<Replica, "state" | "log" | "applier" | "freshness" | "proposer">;
-  /** Undefined where there is no disk to make them on; then they are made in one go. */
+  /** If undefined, there is no local disk, and snapshots are encoded in memory and saved directly to the log. */
   readonly local: LocalDisk | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Whether this server also brings them to the log, and cuts it. */
+  /** Whether this server is the leader, which also uploads its snapshots to the log and truncates the log. */
   leads(): boolean;
 }
 
@@ -32,8 +32,8 @@ export interface SnapshotKeeper {
   /** Makes snapshots when they are due, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
   /**
-   * Makes one of all that the log holds now, or of what this server holds when the log cannot be asked, for
-   * somebody who waits for it. Resolves with its index.
+   * Takes a snapshot on request, and resolves with its index. The snapshot covers every entry now in the log or, if the
+   * log is unreachable, this server's current state.
    */
   take(): Promise<number>;
 }
@@ -49,28 +49,28 @@ export function keepSnapshots(deps: SnapshotDeps): SnapshotKeeper {
 
 interface Snapshot {
   readonly index: number;
-  /** Of its file. */
+  /** The size of the snapshot's file. */
   readonly bytes: number;
 }
 
 interface Making {
-  /** That is there; index 0: none is. */
+  /** The newest existing snapshot, with index 0 if there is none. */
   newest(): Promise<Snapshot>;
   make(urgent: boolean, signal: AbortSignal): Promise<Snapshot>;
 }
 
-/** Decides when; one at a time. */
+/** Decides when to take snapshots, and runs at most one at a time. */
 class Keeper implements SnapshotKeeper {
   readonly #deps: SnapshotDeps;
   readonly #making: Making;
   #last: Snapshot = { index: 0, bytes: 0 };
-  /** Applied since. */
+  /** The bytes of log entries applied since the last snapshot. */
   #bytes = 0;
-  /** At the last look. */
+  /** The value of `#bytes` at the last periodic check. */
   #bytesBefore = 0;
   #atMs: number;
   #under: Promise<number> | undefined;
-  /** One that is being made is given up. */
+  /** Cancels the snapshot in progress when the keeper stops. */
   readonly #stop = new AbortController();
 
   constructor(deps: SnapshotDeps, making: Making) {
@@ -108,7 +108,7 @@ class Keeper implements SnapshotKeeper {
       logger.warn({ err }, "the log is unreachable; the snapshot contains this server's state, which may be stale");
     }
     const { index } = replica.state;
-    // The one under way may be of a state before this. The next to begin is not.
+    // A snapshot in progress may be of a state before `index`. Any snapshot that starts later is new enough.
     while (this.#under !== undefined) {
       const made = await this.#under.catch(() => 0);
       if (made >= index) return made;
@@ -129,7 +129,7 @@ class Keeper implements SnapshotKeeper {
     const startedMs = clock.monotonicMs();
     const covered = this.#bytes;
     this.#last = await this.#making.make(urgent, this.#stop.signal);
-    // Only now, so that a snapshot that has failed stays due.
+    // Reset the counters only after success, so that a failed snapshot stays due.
     this.#bytes -= covered;
     this.#bytesBefore = 0;
     this.#atMs = startedMs;
@@ -142,7 +142,7 @@ class Keeper implements SnapshotKeeper {
     return isUrgent({ entries: this.#entries(), bytes: this.#bytes }, this.#limits());
   }
 
-  /** Behind the last one. */
+  /** The number of entries applied since the last snapshot. */
   #entries(): number {
     return this.#deps.replica.state.index - this.#last.index;
   }
@@ -162,7 +162,7 @@ class Keeper implements SnapshotKeeper {
   }
 }
 
-/** Makes them on the server's disk, in a process of their own, each out of the one before. */
+/** Creates snapshots on the server's disk. A child process builds each snapshot from the previous one. */
 class SnapshotMaker {
   readonly #deps: SnapshotDeps;
   readonly #local: LocalDisk;
@@ -186,13 +186,16 @@ class SnapshotMaker {
     const { store, identity } = this.#local;
     const newest = store === undefined ? await this.#newestChecked() : store.about;
     this.#about = newest !== undefined && isOf(newest, identity) ? newest : undefined;
-    // Without a journal, the log may have been cut since by another server.
+    // Without a journal, entries come from the log, which another server may have truncated past the local snapshot.
     const index = this.#about?.index ?? 0;
     if (store === undefined && index + 1 < (await this.#deps.replica.log.firstIndex())) await this.#downloadFromLog();
     this.#looked = true;
   }
 
-  /** The replica did not start from this file, so one without table digests may be incomplete. */
+  /**
+   * The newest local snapshot, unless it lacks table digests. Such a snapshot may be incomplete, and was never checked,
+   * because the replica did not start from it.
+   */
   async #newestChecked(): Promise<SnapshotMeta | undefined> {
     const { snapshots } = this.#local;
     const about = await snapshots.newest();
@@ -203,13 +206,13 @@ class SnapshotMaker {
   async make(urgent: boolean, signal: AbortSignal): Promise<Snapshot> {
     const { region } = this.#deps.config;
     const { folder, snapshots, store, identity, compact, source } = this.#local;
-    // Its process reads the entries from the journal.
+    // The child process reads the entries from the journal, so they must be durable first.
     let about = await this.#onceDurable((state) => aboutOf(state, region, identity));
     await this.#look();
     const from = this.#about?.index;
     if (from !== about.index) {
       const goal = { index: about.index, digest: about.digest };
-      // Should it fail, it is looked again what is there.
+      // If the compaction fails, the next attempt must look for the newest snapshot again.
       this.#looked = false;
       try {
         await compact({ folder, region, log: identity, from, urgent, ...goal, source, signal });
@@ -226,14 +229,14 @@ class SnapshotMaker {
     return await this.newest();
   }
 
-  /** Looks at the state at a moment when all of it is in the journal. */
+  /** Calls `look` with the state at a moment when all applied entries are in the journal. */
   async #onceDurable<T>(look: (state: State) => T): Promise<T> {
     const { state, applier } = this.#deps.replica;
     while (applier.durableIndex < state.index) await applier.waitFor(state.index);
     return look(state);
   }
 
-  /** Pauses the server, but otherwise no snapshot would succeed again, and the journal would fill the disk. */
+  /** The fallback for damaged files. Blocks the server, but otherwise the journal would grow to fill the disk. */
   async #saveFromMemory(damage: string): Promise<SnapshotMeta> {
     const { config, logger } = this.#deps;
     logger.error({ damage }, "this server's snapshot or journal is damaged; saving a snapshot from memory");
@@ -251,7 +254,7 @@ class SnapshotMaker {
     const isAccepted = () => acceptsIncomplete(files, serverFolder(config.dataDir));
     const found = await loadCompleteSnapshot(replica.log, isAccepted, logger);
     if (found === undefined) return;
-    // An operator may be given this very file.
+    // Decode the snapshot to get accurate metadata, because an operator's snapshot request may return this file.
     const about = aboutOf(decodeSnapshot(found.data), config.region, identity);
     await snapshots.save(about, [found.data]);
     this.#about = about;
@@ -266,8 +269,8 @@ class SnapshotMaker {
 }
 
 /**
- * Saves a snapshot beside the log in one go, and cuts the log behind it: where a pause does not matter, as in the
- * simulator.
+ * Encodes a snapshot synchronously, saves it to the log, and truncates older entries. For settings in which blocking
+ * does not matter, such as the simulator.
  */
 export async function takeSnapshot({ state, log }: Pick<Replica, "state" | "log">): Promise<number> {
   const { index } = state;
