@@ -1,4 +1,4 @@
-// The leader's part in an upgrade: it raises the region's log version to the highest that all its readers know.
+// The leader's part in an upgrade: raises the region's log version to the highest that all readers of the log support.
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { LEFT } from "@steppe/regions";
@@ -20,7 +20,8 @@ export interface UpgradeDeps {
 export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: AbortSignal): Promise<void> {
   const { opened, membership, snapshots, clock, logger } = deps;
   const { view, proposer } = opened.replica;
-  // An earlier leader may have uploaded an incomplete one, and servers that hold such a one need this one to start.
+  // An earlier leader may have uploaded an incomplete snapshot. Replace it, so that servers whose own snapshot is
+  // incomplete can start.
   if (view.logVersion === 0 && view.rootKeys.byId.size + view.variables.byKey.size > 0) {
     snapshots.take().catch((err: unknown) => logger.warn({ err }, "cannot replace the log's snapshot"));
   }
@@ -48,11 +49,11 @@ export async function finishUpgrade(deps: UpgradeDeps, term: number, signal: Abo
   }
 }
 
-/** The highest log version that all readers know, and who keeps it below this build's; empty if nobody does. */
+/** The highest log version that all readers support. `waitsFor` names the readers that are older than this build. */
 function commonVersion({ membership, opened }: UpgradeDeps): { version: number; waitsFor: string } {
   const servers = membership.all().filter((it) => holdsBack(it, membership.self.Region));
   const hasOldWorker = opened.oldWorkers.running !== undefined;
-  // Which version an old worker reads is not recorded, so it prevents any raise.
+  // An old worker's log version is not recorded, so any old worker prevents a raise.
   const version = hasOldWorker ? 0 : Math.min(membership.logVersion(), ...servers.map(logVersionOf));
   if (servers.length > 0) return { version, waitsFor: servers.map(({ Name }) => Name).join(", ") };
   if (membership.logVersion() < LOG_VERSION)
@@ -60,7 +61,10 @@ function commonVersion({ membership, opened }: UpgradeDeps): { version: number; 
   return { version, waitsFor: hasOldWorker ? "workers" : "" };
 }
 
-/** A failed server of this region may come back. One of another region only loses its replica, so it counts while alive. */
+/**
+ * Whether an older server prevents raising the log version. A failed server of this region counts, since it may return.
+ * A server of another region would only lose its read replica, so it counts only while alive.
+ */
 export function holdsBack(member: Member, region: string): boolean {
   const version = logVersionOf(member);
   if (version >= LOG_VERSION) return false;

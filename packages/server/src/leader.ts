@@ -1,4 +1,4 @@
-// What the leader of a region does, should it be this server.
+// Wires up leader election, and the duties that this server runs while it is the region's leader.
 
 import {
   type AppliedEntry,
@@ -26,7 +26,7 @@ import type { ServerSettings } from "./settings.ts";
 import { createSnapshotService, type SnapshotService } from "./snapshots/snapshot-service.ts";
 import { keepSnapshots, type SnapshotKeeper } from "./snapshots/snapshots.ts";
 
-/** What the leader does with other regions, for as long as this server leads. */
+/** The leader's cross-region duties, which run for as long as this server leads. */
 export type FederationDuties = (term: number, signal: AbortSignal) => Promise<void>;
 
 export interface LeadershipDeps {
@@ -41,12 +41,12 @@ export interface LeadershipDeps {
 }
 
 export interface Leader {
-  /** Stands for election once it is started. */
+  /** Competes for the leader's lease once `start` is called. */
   readonly leadership: Leadership;
   readonly duties: ServerDuties;
-  /** Made by every server; the leader's go to the log. */
+  /** Creates this server's snapshots. Only the leader also uploads its snapshots to the log. */
   readonly snapshots: SnapshotKeeper;
-  /** For operators. */
+  /** Saves and restores snapshots at an operator's request. */
   readonly snapshotService: SnapshotService;
 }
 
@@ -72,7 +72,7 @@ export function createLeader(
       address: joinAddress(Address, GrpcPort),
       httpAddress: joinAddress(config.advertise.http.host, HttpPort),
       ttlMs: config.server.leaseTtlMs,
-      // An embedded log is open in one process at a time.
+      // Only one process at a time can open an embedded log, so no other server competes for the lease.
       isAlone: opened.settings.kind === "embedded",
     },
     {
@@ -112,7 +112,7 @@ interface DutyDeps {
   readonly keys: RegionKeys | undefined;
 }
 
-/** The duties of `packages/control`. */
+/** The leader duties of `packages/control`. `run` also runs the federation and keyring duties. */
 export interface ServerDuties {
   readonly duties: LeaderDuties;
   readonly timing: HeartbeatTiming;
@@ -154,7 +154,7 @@ function leaderDuties(deps: DutyDeps): ServerDuties {
   };
 }
 
-/** The proposer as the duties and workers see it. */
+/** Adapts the replica's proposer to the `Propose` function that duties and workers use. */
 export function proposeTo({ proposer }: Replica): Propose {
   return (kind, options) => proposer.propose(kind, options);
 }

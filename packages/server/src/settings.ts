@@ -8,26 +8,26 @@ export interface ServerSettings {
   readonly region: string;
   /** Default "dc1". */
   readonly datacenter: string;
-  /** Absolute. Empty only with `dev`: then the process makes a temporary one and removes it at the end. */
+  /** An absolute path. May be empty only with `dev`, which uses a temporary directory and deletes it on exit. */
   readonly dataDir: string;
-  /** What others are told. Port 0 stands for the port the operating system chose. */
+  /** The addresses announced to other agents. Port 0 stands for the port that the operating system chose. */
   readonly advertise: { readonly http: Endpoint; readonly rpc: Endpoint };
   readonly server: ServerConfig;
-  /** What the region's autopilot is set to, unless it was ever set before. */
+  /** The region's initial autopilot configuration. Ignored once the region has stored one. */
   readonly autopilot: AutopilotConfiguration | undefined;
   readonly acl: AclConfig;
   readonly keyring: KeyringConfig;
   readonly federation: FederationConfig;
-  /** Absent: the embedded log under `dataDir`, for one server process. */
+  /** If undefined, a single server uses the embedded log under `dataDir`. */
   readonly nats: NatsConfig | undefined;
-  /** What tasks log in to Vault with whose job names no identity for it. Undefined: they have none. */
+  /** The default identity with which tasks log in to Vault, if their job defines none. Undefined means no default. */
   readonly vaultIdentity: VaultIdentity | undefined;
-  /** A server only asks whether these are configured. */
+  /** A server checks only whether `consul` and `vault` are configured, and does not read their contents. */
   readonly consul: object | undefined;
   readonly vault: object | undefined;
 }
 
-/** Where others reach a listener. */
+/** The advertised address of a listener. */
 export interface Endpoint {
   /** A name or an IP address, IPv6 without brackets. */
   readonly host: string;
@@ -38,7 +38,7 @@ export type SchedulerType = "service" | "batch" | "system" | "sysbatch";
 
 export interface VaultIdentity {
   readonly audience: readonly string[];
-  /** 0: it does not expire. */
+  /** The identity token's lifetime; 0 if it never expires. */
   readonly ttlMs: number;
   /** Added to the `extra_claims` of every identity for Vault. */
   readonly extraClaims?: Readonly<Record<string, string>> | undefined;
@@ -46,52 +46,52 @@ export interface VaultIdentity {
 
 /** How a server deals with other regions. */
 export interface FederationConfig {
-  /** Regions that are copied whatever their size, "*" = all. Default: undefined, which means those with a small state. */
+  /** The regions to keep read replicas of, whatever their size; "*" means all. Default: regions with a small state. */
   readonly follow: readonly string[] | undefined;
-  /** Heap of the process that keeps the copies. Default 1 GiB. */
+  /** The heap limit of the read-replica process. Default 1 GiB. */
   readonly memoryBytes: number;
-  /** Whether it sends requests round a bad link through a third region, and relays those of others. Default false. */
+  /** Whether to route around a broken link through a third region, and to relay for other regions. Default false. */
   readonly relay: boolean;
 }
 
 export interface AclConfig {
-  /** Who shows no token, or one without the right, is refused. Default false: everybody may do everything. */
+  /** Whether requests need a token with the required permission. Default false: every request is allowed. */
   readonly enabled: boolean;
-  /** Where policies, roles and global tokens are written. Default: the own region. */
+  /** The region in which policies, roles and global tokens are written. Default: this server's region. */
   readonly authoritativeRegion: string;
-  /** Secret of a management token: what servers show to those of other regions. Default "". */
+  /** The secret of a management token, with which servers authenticate to other regions. Default "". */
   readonly replicationToken: string;
-  /** The only secret with which the region can first be bootstrapped. Default: any. */
+  /** If set, the region's first ACL bootstrap must use this token secret. */
   readonly bootstrapSecret?: string | undefined;
   /** Default 1 min. */
   readonly tokenMinTtlMs: number;
   /** Default 24 h. */
   readonly tokenMaxTtlMs: number;
-  /** Expired tokens this old are removed. Default 1 h. */
+  /** Tokens are deleted this long after they expire. Default 1 h. */
   readonly tokenGcMs: number;
 }
 
 export interface ConfiguredKey {
   readonly key: Uint8Array;
-  /** False: it opens what it encrypted, and another one takes its place. */
+  /** If false, the key only decrypts existing root keys, which are then rewrapped with another key. */
   readonly active: boolean;
 }
 
-/** Keys that the servers of a region keep: they sign identities and encrypt variables. */
+/** Settings for the region's root keys, which sign identities and encrypt variables. */
 export interface KeyringConfig {
-  /** The last active one wraps the root keys. Without one, servers make their own and keep it under `dataDir`. */
+  /** The last active key in the list wraps the root keys. Without one, servers generate a key under `dataDir`. */
   readonly wrappingKeys: readonly ConfiguredKey[];
-  /** A key is used for so long. Default 30 days. */
+  /** How long a root key is used before it is rotated. Default 30 days. */
   readonly rotationMs: number;
-  /** Keys this old that nothing needs are removed. Default 1 h. */
+  /** Unused root keys are deleted once they are this old. Default 1 h. */
   readonly gcMs: number;
-  /** Address at which others find `/.well-known/openid-configuration`, and the `iss` of identities. Default "": none. */
+  /** The base URL of `/.well-known/openid-configuration`, and the `iss` claim of identities. Default "": none. */
   readonly issuer: string;
 }
 
-/** Tokens by which servers let new nodes in. */
+/** Settings for introduction tokens, which authorize new nodes to join. */
 export interface IntroductionConfig {
-  /** A node without one is let in, let in with a warning, or refused. Default `none`. */
+  /** Whether a node without a token is admitted, admitted with a warning, or refused. Default `none`. */
   readonly enforcement: "none" | "warn" | "strict";
   /** Default 5 min. */
   readonly defaultTtlMs: number;
@@ -101,59 +101,59 @@ export interface IntroductionConfig {
 
 export interface ServerConfig {
   readonly enabled: boolean;
-  /** gRPC addresses `host:port` of servers of any region; those of this region find each other through NATS as well. */
+  /** gRPC addresses (`host:port`) of servers to join, in any region. A region's own servers also meet through NATS. */
   readonly join: readonly string[];
   /** How much later than its TTL a heartbeat may come. Default 10 s. */
   readonly heartbeatGraceMs: number;
   /** Default 10 s. */
   readonly minHeartbeatTtlMs: number;
-  /** The TTL grows with the number of nodes so that no more come in. Default 50. */
+  /** The heartbeat TTL grows with the number of nodes to keep the region below this rate. Default 50. */
   readonly maxHeartbeatsPerSecond: number;
   /** The TTL of every node after a change of leader. Default 300 s. */
   readonly failoverHeartbeatTtlMs: number;
-  /** How long leader duties rest after the leader dies, at most. Default 3 s. */
+  /** The duration of the leader's lease, which bounds how long its duties pause after it dies. Default 3 s. */
   readonly leaseTtlMs: number;
-  /** A worker that has not answered for so long loses its evaluation. Default 60 s. */
+  /** An evaluation is redelivered if its worker has not finished it within this time. Default 60 s. */
   readonly evalNackTimeoutMs: number;
-  /** After so many failed deliveries an evaluation is marked failed. Default 3. */
+  /** An evaluation is marked as failed after this many unsuccessful deliveries. Default 3. */
   readonly evalDeliveryLimit: number;
-  /** Workers inside the server process. 0: none; then worker processes must run. Default 1. */
+  /** The number of workers inside the server process. With 0, separate worker processes are required. Default 1. */
   readonly numSchedulers: number;
-  /** Default: all four. */
+  /** The scheduler types that this server's workers process. Default: all four. */
   readonly enabledSchedulers: readonly SchedulerType[];
   /** Default 50. */
   readonly jobDefaultPriority: number;
   /** Default 100. */
   readonly jobMaxPriority: number;
-  /** Allocations one job may ask for. Default 50,000. */
+  /** The maximum number of allocations that one job may request. Default 50,000. */
   readonly jobMaxCount: number;
-  /** Bytes of a job's source that are kept, at most 700,000, which is the default. 0: none is kept. */
+  /** The size limit for storing a job's source file; 0 stores none. The default and maximum is 700,000. */
   readonly jobMaxSourceBytes: number;
   readonly gc: ServerGcConfig;
   readonly introduction: IntroductionConfig;
-  /** A snapshot is made after so many entries. Default 20,000. */
+  /** A snapshot is taken after this many log entries. Default 20,000. */
   readonly snapshotEntries: number;
-  /** Or after so many bytes of entries. Default 64 MiB. */
+  /** A snapshot is also taken after this many bytes of log entries. Default 64 MiB. */
   readonly snapshotBytes: number;
-  /** Or once the last one is so old and anything was written since. Default 1 h. */
+  /** A snapshot is also taken once the last snapshot is this old, if the log has grown since. Default 1 h. */
   readonly snapshotAgeMs: number;
-  /** Without NATS it has no effect, since the log itself is on this server's disk. */
+  /** Has no effect without NATS, because the embedded log is itself on this server's disk. */
   readonly durability: Durability;
-  /** Servers of the region that must take part before its log is made, or made again, by itself. Undefined: not configured. */
+  /** How many servers must take part before the region's log is created or rebuilt automatically, if configured. */
   readonly bootstrapExpect: number | undefined;
-  /** How long a server answers requests of its own before it starts, so that it is fast from the first one on. Default 0: not. */
+  /** How long a starting server sends itself warm-up requests, so that the first real ones are fast. Default 0: off. */
   readonly warmUpMs: number;
 }
 
-/** How old what has ended must be before it is taken away. */
+/** How often garbage collection runs, and how old each kind of finished object must be before it is deleted. */
 export interface ServerGcConfig {
   /** Default 5 min. */
   readonly intervalMs: number;
   /** Default 4 h. */
   readonly jobMs: number;
-  /** Of evaluations, and of allocations. Default 1 h. */
+  /** The minimum age of evaluations and allocations. Default 1 h. */
   readonly evaluationMs: number;
-  /** The same of batch jobs that are still there. Default 24 h. */
+  /** The minimum age of the evaluations and allocations of batch jobs that still exist. Default 24 h. */
   readonly batchEvaluationMs: number;
   /** Default 1 h. */
   readonly deploymentMs: number;
@@ -164,12 +164,12 @@ export interface ServerGcConfig {
 export interface NatsConfig {
   /** `nats://host:port`, `tls://host:port` or `host:port`; at least one. */
   readonly servers: readonly string[];
-  /** Copies of the log and of the snapshots: 1, 3 or 5. Default 1. */
+  /** The number of replicas of the log and its snapshots: 1, 3 or 5. Default 1. */
   readonly replicas: number;
   /** URLs of the nodes' monitoring ports, which show whether they sync each entry. */
   readonly monitoring: readonly string[];
   readonly auth: NatsAuth;
-  /** Undefined: as the URL says. */
+  /** If undefined, the scheme of the server URL decides whether TLS is used. */
   readonly tls: NatsTlsConfig | undefined;
 }
 
@@ -179,7 +179,7 @@ export type NatsAuth =
   | { readonly kind: "token"; readonly token: string }
   | { readonly kind: "credentials"; readonly file: string };
 
-/** Paths of PEM files; undefined: none. Certificate and key come together. */
+/** Optional paths of PEM files. The certificate and the key must be set together. */
 export interface NatsTlsConfig {
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
@@ -187,8 +187,8 @@ export interface NatsTlsConfig {
 }
 
 /**
- * What is synced before a write is acknowledged. `log`: the log's replicas on a majority of the servers' own NATS nodes.
- * `journal`: the journal of the server that acknowledges it. `majority`: both.
+ * What is synced before a write is acknowledged. `log`: the log's replicas on a majority of the servers' own NATS
+ * nodes. `journal`: the journal of the server that acknowledges it. `majority`: both.
  */
 export type Durability = "majority" | "journal" | "log";
 

@@ -1,5 +1,6 @@
-// Many commands make a job or a version from a stored one, and the rules may have changed since that was registered.
-// They are checked here, on their way to the log, so that `apply` depends neither on tokens nor on configuration.
+// Many commands create a job or job version from a stored job, and the admission rules may have changed since that job
+// was registered. Such commands are checked here, before the log, so that `apply` needs neither tokens nor
+// configuration.
 import type { Propose } from "@steppe/control";
 import { type Logger, limitProblems, own, SteppeError, specChanged } from "@steppe/model";
 import { type Command, type Job, Outcome, type ScaleJob } from "@steppe/proto";
@@ -19,7 +20,7 @@ export interface AdmissionDeps {
 /** A version that no job reaches. */
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
-/** The writer of the services: it refuses what a registration by the same caller would refuse. */
+/** Wraps the API's writer to refuse a command if the same caller could not register the job that it would create. */
 export function admittingWriter(writer: Writer, deps: AdmissionDeps): Writer {
   const { view } = deps;
   return {
@@ -27,10 +28,10 @@ export function admittingWriter(writer: Writer, deps: AdmissionDeps): Writer {
     async write(options, call, kind) {
       const job = jobMadeBy(kind, view);
       if (job === undefined) return await writer.write(options, call, withoutTarget(kind));
-      // As in Nomad, an autoscaler or a dispatcher needs no right on the volumes that the job mounts already.
+      // As in Nomad, scaling or dispatching a job needs no permission on the volumes that the job already mounts.
       const granted = kind.$case === "RevertJob" ? undefined : view.jobs.get(job.Namespace, job.ID)?.job;
       if (call.access !== undefined) requireJobRights(call.access, job, granted);
-      // Marking a version runs nothing yet; the rollback meets the rules of its own time.
+      // Marking a version as stable runs nothing yet. A later rollback is checked against the rules in force then.
       const problem = kind.$case === "SetJobStability" ? undefined : problemOf(job, deps);
       if (problem === undefined) return await writer.write(options, call, kind);
       if (!("DeploymentID" in kind.value)) throw new SteppeError("refused", problem);
@@ -40,7 +41,10 @@ export function admittingWriter(writer: Writer, deps: AdmissionDeps): Writer {
   };
 }
 
-/** The proposer of the leader's duties: a deployment fails without its rollback, and a periodic launch waits. */
+/**
+ * Wraps the leader's proposer. If a job breaks the admission rules, its deployment fails without a rollback, and its
+ * periodic launch is refused until the job is allowed again.
+ */
 export function admittingProposer(propose: Propose, deps: AdmissionDeps, logger: Logger): Propose {
   const warned = new WeakSet<Job>();
   return (kind, options) => {
@@ -65,8 +69,8 @@ function problemOf(job: Job, { view, config: { server } }: AdmissionDeps): strin
 }
 
 /**
- * A revert to an unknown version still goes to the log, which has the outcome of a repeated request. It must not
- * succeed unchecked if that version is registered meanwhile.
+ * Makes a revert to an unknown version fail in `apply`, so that it cannot succeed unchecked if that version is
+ * registered meanwhile. The command must still go to the log, which returns the first outcome if this is a retry.
  */
 function withoutTarget(kind: Kind): Kind {
   return kind.$case === "RevertJob" ? { ...kind, value: { ...kind.value, EnforcePriorVersion: NO_VERSION } } : kind;
@@ -80,7 +84,7 @@ function jobMadeBy(kind: Kind, view: StateView): Job | undefined {
   switch (kind.$case) {
     case "RevertJob":
       return version(kind.value);
-    // Chooses what a later rollback, which has no caller, restores.
+    // Stability selects the version that an automatic rollback restores, and that rollback has no caller to check.
     case "SetJobStability": {
       if (kind.value.Stable) return version(kind.value);
       const [newest, next] =
@@ -108,14 +112,14 @@ function jobMadeBy(kind: Kind, view: StateView): Job | undefined {
   }
 }
 
-/** Scaling down is always allowed: it is how a job that breaks a rule is wound down. */
+/** The job with its new count, if the command scales it up. Scaling down is unchecked, so any job can be wound down. */
 function scaledUp(job: Job | undefined, { Group, Count = 0 }: ScaleJob): Job | undefined {
   const group = job?.TaskGroups.find(({ Name }) => Name === Group);
   if (job === undefined || group === undefined || Count <= (group.Count ?? 1)) return undefined;
   return { ...job, TaskGroups: job.TaskGroups.map((it) => (it === group ? { ...it, Count } : it)) };
 }
 
-/** The version that is restored when these groups of the deployment fail; by default, all of them. */
+/** The job version that is restored if the task groups in `failed` (by default, all groups) fail. */
 function rollbackTarget(view: StateView, deploymentId: string, failed?: readonly string[]): Job | undefined {
   const entry = view.deployments.get(deploymentId);
   if (!entry?.active) return undefined;

@@ -2,14 +2,14 @@ import { matchesGlob, quote, quoteList } from "@steppe/model";
 import type { Job, Namespace, NamespaceCapabilities } from "@steppe/proto";
 import { missingPlace, type StateView } from "@steppe/state";
 
-/** The pool of jobs that name none. */
+/** The namespace's node pool for jobs that do not specify one. */
 export function defaultPool(view: StateView, namespace: string): string {
   return view.namespaces.get(namespace)?.NodePoolConfiguration?.Default ?? "";
 }
 
 /**
- * Why the job may not be where it says, in the API's words: its namespace or pool does not exist, or the namespace's
- * rules forbid what it uses. `job` is canonical.
+ * Returns the API error message if the job's namespace or node pool does not exist, or if the namespace forbids the
+ * job's drivers, network modes or pool. `job` must have its defaults filled in.
  */
 export function placeProblem(view: StateView, job: Job): string | undefined {
   const namespace = view.namespaces.get(job.Namespace);

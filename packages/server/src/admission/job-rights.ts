@@ -4,8 +4,8 @@ import type { Job } from "@steppe/proto";
 type Right = readonly [scope: string, name: string, ...anyOf: string[]];
 
 /**
- * Throws `permission-denied` unless the caller may use the job's volumes and plugins. Rights that `granted` needs too
- * are not asked for: they were checked when that job was submitted.
+ * Throws `permission-denied` unless the caller may use the job's volumes and plugins. Skips permissions that the job
+ * `granted` also needs, because they were checked when that job was submitted.
  */
 export function requireJobRights(access: CallerAccess, job: Job, granted?: Job): void {
   const checked = new Set(granted && [...rightsOf(granted)].map((it) => JSON.stringify(it)));
@@ -26,7 +26,7 @@ function* rightsOf({ Namespace, TaskGroups }: Job): Generator<Right> {
     for (const { VolumeMounts, CSIPluginConfig } of Tasks) {
       if (CSIPluginConfig !== undefined) yield ["namespace", Namespace, "csi-register-plugin"];
       for (const { Volume = "", PropagationMode } of VolumeMounts) {
-        // Such a mount changes the host's mounts even if the volume is read-only.
+        // A bidirectional mount can change the host's mounts even if the volume is read-only.
         const volume = PropagationMode === "bidirectional" ? own(Volumes, Volume) : undefined;
         if (volume !== undefined) yield ["host_volume", volume.Source, "mount-readwrite"];
       }

@@ -1,4 +1,4 @@
-// The leader's loop around `decide.ts`.
+// The leader's autopilot loop: observes the NATS cluster, and carries out the steps that `decide.ts` chooses.
 import { type LogReplica, serverOfNode } from "@steppe/log";
 import { type Clock, type Logger, pause } from "@steppe/model";
 import { FAILED } from "@steppe/regions";
@@ -10,7 +10,7 @@ import { DEAD_MS, decideAutopilot } from "./decide.ts";
 import type { Presence } from "./presence.ts";
 
 const ROUND_MS = 500;
-/** Two of Raft's heartbeats. */
+/** A NATS node counts as silent after two Raft heartbeat intervals. */
 const SILENT_MS = 2000;
 
 export interface AutopilotDeps {
@@ -27,7 +27,7 @@ export interface AutopilotDeps {
 export async function runAutopilot(deps: AutopilotDeps, signal: AbortSignal): Promise<void> {
   const { config, replica, logPeers, clock, logger } = deps;
   const autopilot = logPeers && new Autopilot(deps, logPeers);
-  // As in Nomad, the configuration file gives only the first settings.
+  // As in Nomad, the configuration file provides only the initial autopilot settings.
   const isUnset = () => config.autopilot !== undefined && replica.view.autopilotConfiguration.ModifyIndex === 0;
   while (!signal.aborted && (isUnset() || autopilot !== undefined)) {
     try {
@@ -61,7 +61,7 @@ class Autopilot {
     const members = groups[0]?.members ?? [];
     const live = this.#peers.live();
     const nowMs = clock.monotonicMs();
-    // The first round of a term continues the waits from before it.
+    // The first round of a term takes its start times from `presence`, so that an election does not restart the timers.
     const isFirst = this.#stable.members === "";
     presence.observe(live);
     const absentSinceMs = (server: string) => (isFirst ? presence.absentSinceMs(server) : nowMs);
@@ -91,7 +91,7 @@ class Autopilot {
       logger.info({ stream: step.stream, replicas: step.count }, "autopilot changed the number of replicas");
     }
 
-    // Dead servers that NATS does not have, or had only by a peer ID.
+    // Clean up failed servers that the NATS cluster does not list, or listed only by a peer ID.
     const known = new Set([...running, ...members.map(({ name }) => serverOfNode(name))]);
     const failed = membership.ownRegion().filter(({ Name, Status }) => Status === FAILED && !known.has(Name));
     const isCleaning = settings.CleanupDeadServers && down.length === 0;
@@ -102,7 +102,10 @@ class Autopilot {
   }
 }
 
-/** An agent that stands still does not announce itself, while its nats-server runs on. */
+/**
+ * Whether Raft has lost contact with the NATS node. Missing announcements do not prove that: an agent can stall while
+ * its nats-server keeps running.
+ */
 function isSilent({ leader, offline, silentMs }: LogReplica): boolean {
   return !leader && (offline || silentMs === 0 || silentMs > SILENT_MS);
 }

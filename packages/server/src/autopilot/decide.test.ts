@@ -10,7 +10,7 @@ const group = (name: string, names: string[], size = names.length) => ({
   members: names.map((it) => ({ name: it, leader: false, current: true, offline: false, lag: 0, silentMs: 1 })),
 });
 
-/** `members` and `holders` of the log: one letter a server. */
+/** One letter per server: `members` are in the NATS cluster, and `holders` have a log replica. */
 function view(members: string, holders: string, down: Record<string, number>, more: Partial<AutopilotView> = {}) {
   const groups = [group("metadata", [...members]), group("log", [...holders], Math.max(3, holders.length))];
   const downMs = new Map(Object.entries(down));

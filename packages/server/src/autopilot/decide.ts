@@ -1,32 +1,32 @@
 /**
- * Autopilot: keeps NATS's members and the number of replicas in step with the servers that there are. Pure. It makes one
- * change at a time, as Raft requires.
+ * Autopilot keeps the NATS cluster's members and replica counts in step with the region's servers. The decisions are
+ * pure, and make one change at a time, as Raft requires.
  *
- * 1. A node that is gone is removed, and NATS moves its replicas to a spare. Gone means that its server has left, or runs
- *    under another node name; or, with `CleanupDeadServers`, that it is dead.
- * 2. Dead servers never shrink the region below `bootstrap_expect`, and servers that leave not below three: with fewer, the
- *    region would tolerate no more failures than it does with them missing, and could not take them back as they are.
- * 3. A region of five or more keeps five replicas.
+ * 1. A NATS node is removed if its server has left, runs under another node name, or (with `CleanupDeadServers`) is
+ *    dead. NATS then moves the node's replicas to a spare.
+ * 2. Dead servers never shrink the region below `bootstrap_expect`, and departed servers never below three. A smaller
+ *    region would tolerate no more failures than one with those servers missing, and they could not simply rejoin.
+ * 3. A region of five or more servers keeps five replicas.
  */
 import { type RaftGroup, serverOfNode } from "@steppe/log";
 import { MILLISECOND } from "@steppe/model";
 import type { AutopilotConfiguration } from "@steppe/proto";
 import { REPLICAS_MAX } from "./health.ts";
 
-/** Longer than a restart takes. A server whose replica a spare can take over is not waited for. */
+/** A server is dead after this long, which exceeds a restart. There is no wait if a spare can take over its replica. */
 export const DEAD_MS = 20_000;
 
 export interface AutopilotView {
   readonly config: AutopilotConfiguration;
-  /** `bootstrap_expect`. */
+  /** The configured number of servers, `bootstrap_expect`. */
   readonly expected: number;
-  /** As from `LogPeers.groups`. */
+  /** The result of `LogPeers.groups`: NATS's metadata group first, then the streams' groups. */
   readonly groups: readonly RaftGroup[];
-  /** Members of the metadata group that do not run, and for how long that has been so. */
+  /** How long each member of the metadata group has been down, by node name. Running members are absent. */
   readonly downMs: ReadonlyMap<string, number>;
   /** Servers that have left on purpose, or were forced to. */
   readonly departed: ReadonlySet<string>;
-  /** For how long the members have been the same, and all running. */
+  /** How long the set of members, and which of them are running, has been unchanged. */
   readonly stableMs: number;
 }
 
@@ -43,7 +43,8 @@ export function decideAutopilot(view: AutopilotView): AutopilotStep | undefined 
 
   const count = replicasFor(members.length, view.expected);
   const isStable = view.downMs.size === 0 && view.stableMs * MILLISECOND >= view.config.ServerStabilizationTime;
-  // A region of two is what `remove-peer` leaves until the replacement joins.
+  // Never shrink a stream below three replicas: after `remove-peer`, a region has two servers only until the next
+  // joins.
   const stream = streams.find(({ size }) => (size > members.length && count >= 3) || (size < count && isStable));
   return stream && { kind: "set-replicas", stream: stream.name, count };
 }
@@ -59,7 +60,7 @@ function isRemovable(node: string, running: readonly string[], view: AutopilotVi
   return canHandOver || (downMs.get(node) ?? 0) >= DEAD_MS;
 }
 
-/** Four replicas tolerate no more than three, so there are four only where `bootstrap_expect` asks for them. */
+/** Four replicas tolerate no more failures than three, so four are used only if `bootstrap_expect` is 4. */
 function replicasFor(members: number, expected: number): number {
   return members >= REPLICAS_MAX ? REPLICAS_MAX : Math.min(members, Math.max(3, expected));
 }

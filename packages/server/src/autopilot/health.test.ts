@@ -3,7 +3,7 @@ import { defaultAutopilotConfiguration } from "@steppe/state";
 import { expect, test } from "vitest";
 import { regionHealth } from "./health.ts";
 
-/** One letter a server or replica; a capital is an unhealthy one. */
+/** One letter per server or replica. A capital letter means unhealthy. */
 function tolerance(servers: string, ...groups: [size: number, members: string][]): number {
   const isWell = (letter: string) => letter === letter.toLowerCase();
   const Servers = [...servers].map((it) =>

@@ -1,9 +1,10 @@
-// How many servers a region can lose. Pure. The answer is a promise: any that many machines can be lost, and the others
-// restarted, now. So a server counts only if it has just shown that it works, and every Raft group must keep its majority.
+// Computes how many servers a region can lose. Pure. The result is a guarantee: any set of that many machines can be
+// lost right now, and the others restarted. So a server counts only if it has just passed its health check, and every
+// Raft group must keep its majority.
 import type { AutopilotConfiguration, LogReplica, LogResponse, ServerHealth } from "@steppe/proto";
 
 export const REPLICAS_MAX = 5;
-/** How often NATS hears of a replica that has nothing to do; nanoseconds. */
+/** How often NATS hears from an idle replica, in nanoseconds. */
 const HEARD_EVERY = 10e9;
 
 export interface RegionHealth {
@@ -17,14 +18,15 @@ export function regionHealth(
   { Servers: servers, Replicas, Groups }: Omit<LogResponse, "Index">,
   config: AutopilotConfiguration,
 ): RegionHealth {
-  // Of an external NATS, only the log's replicas can be seen.
+  // An external NATS exposes only the log's replicas, not its other Raft groups.
   const groups = Groups.length > 0 ? Groups : [{ Size: Replicas.length, Members: Replicas }];
   const healthy = servers.filter(({ Problem }) => Problem === "").length;
   const counts = groups.map(({ Size, Members }) => ({
     size: Math.max(Size, Members.length),
     good: Members.filter((it) => isHealthyReplica(it, servers, config)).length,
   }));
-  // A write needs a majority of each group, and any one server. A single replica is on no machine that Steppe knows of.
+  // A write needs a majority of each group, and any one server. A group with a single replica is skipped, because
+  // Steppe does not know which machine holds it.
   const spares = counts.filter(({ size }) => size > 1).map(({ size, good }) => good - majorityOf(size));
   return {
     isWhole: healthy === servers.length && counts.every(({ size, good }) => good === size),
@@ -32,7 +34,7 @@ export function regionHealth(
   };
 }
 
-/** As autopilot's configuration says how far one may be behind, where it says so. */
+/** Whether the replica is online, current, on a healthy server, and within autopilot's limits on lag and contact. */
 export function isHealthyReplica(
   { Name, Offline, Current, Lag, Active }: LogReplica,
   servers: readonly ServerHealth[],

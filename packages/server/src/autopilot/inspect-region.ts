@@ -1,4 +1,4 @@
-// Observes what `health.ts` judges: asks each server of the region how it is, and NATS for its groups.
+// Collects the inputs of `health.ts`: the health of each server in the region, and NATS's Raft groups.
 import { type RaftGroup, type LogReplica as Replica, serverOfNode } from "@steppe/log";
 import { type Clock, joinAddress, MILLISECOND } from "@steppe/model";
 import { type LogReplica, type LogResponse, type Member, ServerHealth } from "@steppe/proto";
@@ -12,7 +12,7 @@ import { catchUp } from "../replica/read.ts";
 import type { ServerSettings } from "../settings.ts";
 import { observeLogSync } from "./log-sync.ts";
 
-/** A server that needs longer to apply what the log holds is lagging. */
+/** A server that takes longer than this to catch up with the log is reported as unhealthy. */
 const CATCH_UP_MS = 1500;
 
 export interface InspectorDeps {
@@ -32,7 +32,7 @@ export class RegionInspector {
     this.#deps = deps;
   }
 
-  /** Tests this server. Never rejects. */
+  /** Runs this server's health check. Never rejects. */
   async ownHealth(): Promise<ServerHealth> {
     const { config, replica, lostEntries, membership, keys, logPeers, clock } = this.#deps;
     const [LogSync, losses = [], ofNode, ofReplica] = await Promise.all([
@@ -52,7 +52,7 @@ export class RegionInspector {
     });
   }
 
-  /** Rejects while the log has no leader. Without `checksHealth`, no server is asked. */
+  /** Rejects while the log has no leader. Requests the health of each server only if `checksHealth` is true. */
   async inspect(checksHealth: boolean, signal: AbortSignal): Promise<Omit<LogResponse, "Index">> {
     const { replica, membership, logPeers } = this.#deps;
     const members = membership.ownRegion();
@@ -69,7 +69,7 @@ export class RegionInspector {
       Size: size,
       Members: messagesOf(all, members),
     }));
-    // A member of NATS counts whatever the member list says: it may have left, or be unable to start.
+    // Also list NATS members that were not checked above: their servers may have left, or be unable to start.
     const others = (checksHealth ? (Groups[0]?.Members ?? []) : [])
       .filter(({ Name }) => !tested.some((it) => it.Name === Name))
       .map(({ Name, Active }) => ServerHealth.create({ Name, Problem: "does not serve", LastContact: Active }));
@@ -88,7 +88,7 @@ export class RegionInspector {
   }
 }
 
-/** Stands for the groups while NATS does not answer for them: no member is known to be healthy. */
+/** A placeholder for the Raft groups when NATS does not report them: a group with no healthy member. */
 const LEADERLESS: RaftGroup = { name: "metadata", size: 2, members: [] };
 
 function messagesOf(replicas: readonly Replica[], members: readonly Member[]): LogReplica[] {

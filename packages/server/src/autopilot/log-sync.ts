@@ -2,22 +2,22 @@
 import type { Logger } from "@steppe/model";
 import { type ServerSettings, syncsOwnNats } from "../settings.ts";
 
-/** `interval`: a power loss can take the newest entries. `unknown`: an outside NATS was not observed. */
+/** `interval`: a power loss can lose the newest entries. `unknown`: an external NATS's setting could not be read. */
 type LogSync = "always" | "interval" | "unknown";
 
 const TIMEOUT_MS = 1000;
 
-/** Never rejects. */
+/** Determines the log's sync mode from the configuration, or from an external NATS. Never rejects. */
 export async function observeLogSync(config: ServerSettings, runsOwnNats: boolean): Promise<LogSync> {
   const { nats, server } = config;
   if (nats === undefined) return "always";
   if (runsOwnNats) return syncsOwnNats(server) ? "always" : "interval";
-  // NATS shows the setting only to its system account and on its monitoring port.
+  // NATS exposes its sync setting only to its system account and on its monitoring port.
   const nodes = await Promise.all(nats.monitoring.map((url) => syncOfNode(url).catch(() => "unknown" as const)));
   return weakestSync(nodes.length < nats.replicas ? [...nodes, "unknown"] : nodes);
 }
 
-/** Never rejects. */
+/** Logs NATS's sync mode, as a warning if a power loss could lose writes. Never rejects. */
 export async function logWhetherSynced(config: ServerSettings, runsOwnNats: boolean, logger: Logger): Promise<void> {
   if (config.nats === undefined) return;
   const logSync = await observeLogSync(config, runsOwnNats);
@@ -30,7 +30,7 @@ export async function logWhetherSynced(config: ServerSettings, runsOwnNats: bool
   logger[logSync === "interval" ? "warn" : "info"]({ logSync }, texts[logSync]);
 }
 
-/** Any node may be part of the majority that confirms an entry. A server that did not say counts as `unknown`. */
+/** The weakest of the sync modes, since any node may help confirm an entry. An unreported mode counts as `unknown`. */
 export function weakestSync(all: readonly string[]): LogSync {
   if (all.includes("interval")) return "interval";
   return all.length > 0 && all.every((it) => it === "always") ? "always" : "unknown";

@@ -1,14 +1,14 @@
-// What every server notes about the others, so that autopilot's waits do not start again with each election.
+// Every server tracks when the other servers were last running, so that elections do not restart autopilot's timers.
 import { serverOfNode } from "@steppe/log";
 import type { Clock } from "@steppe/model";
 
-/** Longer than an election takes. After such a gap this server, or the region, was down, and nothing is known. */
+/** Longer than an election. A longer gap between observations means an outage, so the history is discarded. */
 const GAP_MAX_MS = 10_000;
 
 /** All times are on the monotonic clock. */
 export class Presence {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** By server. */
+  /** When each server was last seen running, by server name. */
   readonly #seenMs = new Map<string, number>();
   #observedMs = Number.NEGATIVE_INFINITY;
   #watchedSinceMs = 0;
@@ -18,7 +18,7 @@ export class Presence {
     this.#clock = clock;
   }
 
-  /** `live`: the NATS nodes that run. Call it regularly while the log works. */
+  /** Records `live`, the names of the running NATS nodes. Must be called regularly while the log is available. */
   observe(live: ReadonlySet<string>): void {
     const nowMs = this.#clock.monotonicMs();
     const nodes = [...live].sort().join();
@@ -32,12 +32,12 @@ export class Presence {
     for (const node of live) this.#seenMs.set(serverOfNode(node), nowMs);
   }
 
-  /** Since when the server is known not to have run. */
+  /** When the server was last seen running, or when the observations began if it was never seen. */
   absentSinceMs(server: string): number {
     return this.#seenMs.get(server) ?? this.#watchedSinceMs;
   }
 
-  /** Since when the same nodes have run. */
+  /** When the set of running NATS nodes last changed. */
   get stableSinceMs(): number {
     return this.#running.sinceMs;
   }

@@ -1,5 +1,5 @@
-// What the leader does for the region's keys: makes the first one, then the next when one is old; has variables encrypted
-// by the newest; removes those that nothing needs any more.
+// The leader's maintenance of the region's root keys: creates the first key, rotates an old key, re-encrypts variables
+// with the active key, and deletes unused keys.
 import type { Propose } from "@steppe/control";
 import { type Clock, isTerminalAllocation, type Logger, pause, type Random } from "@steppe/model";
 import { ChangeKeys, type ResealedVariable, type RootKey } from "@steppe/proto";
@@ -22,9 +22,9 @@ export interface KeyringDutyDeps {
 
 const FIRST_EVERY_MS = 250;
 const EVERY_MS = 1_000;
-/** Looking through variables and allocations costs more: it is done after a change of keys, and otherwise so often. */
+/** A sweep scans all variables and allocations, so it runs only after the keys change, and otherwise this often. */
 const SWEEP_EVERY_MS = 10_000;
-/** Of encrypted variables in one command, which has to fit beside others in an entry of the log. */
+/** Limits the ciphertext in one re-encryption command, which must fit into a log entry along with other commands. */
 const RESEAL_BYTES_MAX = 200_000;
 
 export async function keepKeys(deps: KeyringDutyDeps, signal: AbortSignal): Promise<void> {
@@ -55,8 +55,9 @@ async function write({ propose }: KeyringDutyDeps, change: Partial<ChangeKeys>, 
 }
 
 /**
- * The preferred key once the other servers have it, for all variables would be lost with its only holder; until then
- * the one in use. Undefined when there is neither, or the one in use is lost: only an operator may give that up.
+ * Returns the preferred wrapping key once the other servers have it, and until then the key in use: losing a key's only
+ * holder would lose all variables. Returns undefined if neither is available, or if the key in use is lost, which only
+ * an operator may abandon.
  */
 async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Promise<WrappingKey | undefined> {
   const others = peers.names();
@@ -64,7 +65,7 @@ async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Pr
   const inUse = active && wrapping.held(active.WrappedBy);
   if (others === undefined || (active !== undefined && inUse === undefined)) return undefined;
   const next = await wrapping.preferred(inUse?.name);
-  // With no key that outlasts a restart, waiting for dead or unconfigured servers is the greater risk.
+  // If no key in use would survive a restart, waiting for dead or unconfigured servers is the greater risk.
   const isShared =
     inUse !== undefined && wrapping.isStored(inUse.name)
       ? others.all.every((server) => wrapping.isStoredBy(server, next.name))
@@ -72,7 +73,7 @@ async function chooseWrappingKey({ view, wrapping, peers }: KeyringDutyDeps): Pr
   return isShared ? next : inUse;
 }
 
-/** New root keys, and existing ones under the current wrapping key. */
+/** Yields the changes that create or rotate root keys, and rewrap existing keys with the `current` wrapping key. */
 async function* renewals(deps: KeyringDutyDeps, current: WrappingKey): AsyncGenerator<Partial<ChangeKeys>> {
   const { view, wrapping, clock, random, logger } = deps;
   const { active } = view.rootKeys;
@@ -96,7 +97,7 @@ function isUsable({ wrapping }: KeyringDutyDeps, { WrappedBy }: RootKey): boolea
   return wrapping.held(WrappedBy) !== undefined;
 }
 
-/** Variables leave the keys that are being retired, and unused keys go. */
+/** Yields the changes that re-encrypt the variables of retiring keys, and that delete unused keys. */
 async function* sweep(deps: KeyringDutyDeps): AsyncGenerator<Partial<ChangeKeys>> {
   const { view } = deps;
   const rekeying = () => [...view.rootKeys.byId.values()].filter(({ State }) => State === "rekeying");
@@ -107,7 +108,10 @@ async function* sweep(deps: KeyringDutyDeps): AsyncGenerator<Partial<ChangeKeys>
   if (Remove.length > 0) yield { Remove };
 }
 
-/** The next key is shown for half of the active one's life before it is used: who checks identities keeps lists of keys. */
+/**
+ * The next rotation step: "new" to create the next key, or the key to activate. A key is published half a rotation
+ * period before its first use, because services that verify identities cache the list of public keys.
+ */
 function rotation({ config, view }: KeyringDutyDeps, active: RootKey, now: number): RootKey | "new" | undefined {
   const next = [...view.rootKeys.byId.values()].find(({ State }) => State === "prepublished");
   if (next !== undefined) return next.PublishTime <= now ? { ...next, State: "active", PublishTime: 0 } : undefined;
@@ -118,7 +122,7 @@ function publishTimeOf({ config }: KeyringDutyDeps, active: RootKey): number {
   return active.CreateTime + config.rotationMs * 1e6;
 }
 
-/** Variables of times before there were keys, and those whose key is to be left. */
+/** Encrypts with the active key all variables that predate the keyring, or that use a `retired` key. */
 async function* resealing(
   { view, keyring }: KeyringDutyDeps,
   retired: ReadonlySet<string>,
@@ -143,7 +147,7 @@ function isGarbage({ config, view, clock }: KeyringDutyDeps, key: RootKey): bool
   return key.State === "inactive" && key.CreateTime <= clock.wallNs() - config.gcMs * 1e6 && !isInUse(view, key);
 }
 
-/** Whether it encrypts a variable, or may have signed an identity of a live allocation. */
+/** Whether the key encrypts a variable, or may have signed the identity of a live allocation. */
 export function isInUse(view: StateView, key: RootKey): boolean {
   if (key.State === "prepublished") return false;
   if (encryptsVariables(view, key)) return true;

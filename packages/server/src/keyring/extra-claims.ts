@@ -10,7 +10,7 @@ export interface Workload {
   readonly identity: WorkloadIdentity;
 }
 
-/** `forVault` comes from the server's configuration. Undefined if there are no entries. */
+/** Returns undefined if no claims apply. `forVault` holds the server's configured claims for Vault identities. */
 export function extraClaims(view: StateView, workload: Workload, forVault: Claims = {}): Claims | undefined {
   const { allocation, identity } = workload;
   const { RequiredExtraClaims = {}, OptionalExtraClaims = {} } = view.namespaces.get(allocation.Namespace) ?? {};

@@ -10,7 +10,7 @@ import type { Keyring } from "./keyring.ts";
 
 export interface IdentityDeps {
   readonly region: string;
-  /** `iss`; empty: none. */
+  /** The `iss` claim; omitted from tokens if empty. */
   readonly issuer: string;
   /** Extra claims of identities for Vault. */
   readonly vaultClaims?: Readonly<Record<string, string>> | undefined;
@@ -22,11 +22,11 @@ export interface IdentityDeps {
 
 export interface SignedIdentity {
   readonly JWT: string;
-  /** Nanoseconds; 0: it does not expire. */
+  /** The token's lifetime in nanoseconds; 0 if it never expires. */
   readonly TTL: number;
 }
 
-/** What an identity says, as far as access is decided by it. */
+/** The claims of an identity token that access control uses. */
 export interface IdentityClaims {
   readonly allocId: string;
   readonly task: string;
@@ -35,14 +35,14 @@ export interface IdentityClaims {
 }
 
 const ALGORITHM = "RS256";
-/** What the subject of an identity begins with that introduces a node; as with Nomad. */
+/** The subject prefix of node introduction tokens, as in Nomad. */
 const INTRODUCTION = "node-introduction";
-/** Every task has it, for the region's own API. */
+/** The default identity, which every task has for calling its region's API. */
 const DEFAULT = WorkloadIdentity.create({ Name: "default", Audience: ["nomadproject.io"] });
 
-/** What introduces a node says of it. */
+/** The node that an introduction token allows to join. */
 export interface Introduction {
-  /** Empty: any node of the pool. */
+  /** The node's name; empty to allow any node in the pool. */
   readonly name: string;
   readonly pool: string;
 }
@@ -54,7 +54,7 @@ export class Identities {
     this.#deps = deps;
   }
 
-  /** Rejects with `no-quorum` while the region has no keys. */
+  /** Signs a workload identity token for a task. Rejects with `no-quorum` while the region has no keys. */
   async sign(allocation: AllocationView, taskName: string, identityName: string): Promise<SignedIdentity> {
     const { Job: job, TaskGroup, Namespace } = allocation;
     const task = job.TaskGroups.find(({ Name }) => Name === TaskGroup)?.Tasks.find(({ Name }) => Name === taskName);
@@ -66,7 +66,7 @@ export class Identities {
       nomad_job_id: jobId,
       nomad_allocation_id: allocation.ID,
       nomad_task: taskName,
-      // Vault's roles may be bound to these.
+      // Vault roles can be bound to the following claims.
       extra_claims: extraClaims(this.#deps.view, { allocation, task, identity }, this.#deps.vaultClaims),
       ...(task.Vault?.Role && { vault_role: task.Vault.Role }),
       ...(task.Vault?.Namespace && { vault_namespace: task.Vault.Namespace }),
@@ -75,14 +75,14 @@ export class Identities {
     return { JWT: await this.#signed(claims, subject, identity.Audience, identity.TTL), TTL: identity.TTL };
   }
 
-  /** Rejects with `no-quorum` while the region has no keys. */
+  /** Signs a node introduction token. Rejects with `no-quorum` while the region has no keys. */
   async introduce({ name, pool }: Introduction, ttl: number): Promise<string> {
     const claims = { nomad_node_pool: pool, nomad_node_name: name };
     const subject = [INTRODUCTION, this.#deps.region, pool, name, DEFAULT.Name];
     return await this.#signed(claims, subject, DEFAULT.Audience, ttl);
   }
 
-  /** Rejects with `permission-denied` unless this region signed it for such a node, and it holds now. */
+  /** Rejects with `permission-denied` unless the token is valid, and this region signed it for this node and pool. */
   async checkIntroduction(token: string, { name, pool }: Introduction): Promise<void> {
     if (token === "") throw denied("the node has no introduction token");
     const { sub = "", nomad_node_pool: ofPool, nomad_node_name: ofName } = await this.#verified(token);
@@ -107,7 +107,7 @@ export class Identities {
     return await token.sign(key.signing);
   }
 
-  /** Rejects with `permission-denied` unless this region signed it for a task, and it holds now. */
+  /** Returns the claims of a valid task token that this region signed. Otherwise rejects with `permission-denied`. */
   async check(token: string): Promise<IdentityClaims> {
     const { nomad_allocation_id: allocId = "", nomad_task: task = "", exp } = await this.#verified(token);
     return { allocId: String(allocId), task: String(task), expires: (exp ?? Number.POSITIVE_INFINITY) * 1e9 };

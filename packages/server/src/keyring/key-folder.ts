@@ -2,17 +2,17 @@ import { replaceFile } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { serverFolder } from "../replica/operator-files.ts";
 
-/** Where a server keeps the keys that wrap root keys; by name. */
+/** A server's storage for wrapping keys (the keys that encrypt root keys), by key name. */
 export interface KeyFolder {
   read(): Promise<ReadonlyMap<string, Uint8Array>>;
-  /** Durably. */
+  /** Resolves once the key is stored durably. */
   keep(name: string, key: Uint8Array): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
 const SUFFIX = ".key";
 
-/** Files that only this process's user reads, each with a key in base64. */
+/** Stores each key in base64, in a file that only this process's user can read. */
 export function keyFolder(files: Files, dataDir: string): KeyFolder {
   const folder = `${serverFolder(dataDir)}/keyring`;
   return {

@@ -15,7 +15,7 @@ const state = () => region.replica.state;
 
 beforeAll(async () => {
   region = await openHttpRegion({ keyring: true });
-  // As a version without a keyring wrote it.
+  // A plaintext variable, as a release without a keyring would have written it.
   const old = { Namespace: "default", Path: "old", Items: { user: "ann", word: "in the clear" } };
   await region.replica.proposer.propose({ $case: "WriteVariable", value: WriteVariable.create({ Variable: old }) }, {});
   await eventually(() => expect(state().rootKeys.active).toBeDefined());
@@ -79,7 +79,7 @@ test("keys, are in snapshots and shown to nobody but for their public part", asy
   expect(await region.call("GET", "/.well-known/openid-configuration")).toMatchObject({ status: 404 });
 });
 
-/** Two servers that hear each other once they run. */
+/** The wrapping keys of two servers on one bus. They exchange keys once `run` is called. */
 function twoServers() {
   const clock = createClock();
   const bus = createLocalBus(clock, silentLogger);

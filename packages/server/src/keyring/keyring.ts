@@ -1,5 +1,5 @@
-// The region's keys as one server uses them: variables are encrypted by the active one, identities signed. Others keep
-// opening and checking what was made by them.
+// One server's use of the region's root keys. The active key encrypts variables and signs identities. Older keys still
+// decrypt and verify the data that they produced.
 import { createPrivateKey, generateKeyPair, type KeyObject, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { type Clock, type Random, SteppeError } from "@steppe/model";
@@ -19,9 +19,9 @@ export interface OpenKey {
 
 /** The region's other servers. */
 export interface KeyringPeers {
-  /** False while one of them is of a version without a keyring. */
+  /** False while a server or worker runs a release that has no keyring. */
   supportKeys(): boolean;
-  /** Undefined until they have had time to be heard. */
+  /** The names of the other servers; undefined until they have had time to announce themselves. */
   names(): { readonly all: readonly string[]; readonly alive: readonly string[] } | undefined;
 }
 
@@ -37,16 +37,16 @@ const ENCRYPTION_BYTES = 32;
 const WAIT_MS = 15_000;
 const POLL_MS = 25;
 
-/** How the services of variables use it. */
+/** The part of the keyring that the variable API uses to encrypt and decrypt. */
 export type VariableCipher = Pick<Keyring, "sealed" | "opened">;
 
-/** Without keys, variables are kept as they are. */
+/** The cipher of a server without a keyring: variables stay in plaintext. */
 export const IN_CLEAR: VariableCipher = {
   sealed: async (variable) => variable,
   opened: async (variable) => variable,
 };
 
-/** What a server has of the keyring. */
+/** A server's keyring components. */
 export interface RegionKeys {
   readonly identities: Identities;
   readonly keyring: Keyring;
@@ -63,7 +63,7 @@ export class Keyring {
     this.#deps = deps;
   }
 
-  /** Waits for a new region's first key. Undefined while an old server prevents there being one. */
+  /** The active root key; waits for a new region's first key. Undefined while an old release prevents creating one. */
   async active(signal?: AbortSignal): Promise<OpenKey | undefined> {
     const { view, peers } = this.#deps;
     const isDecided = (): boolean => view.rootKeys.active !== undefined || !peers.supportKeys();
@@ -72,7 +72,7 @@ export class Keyring {
     return active && (await this.open(active.KeyID));
   }
 
-  /** Rejects with `refused` when the key is gone, or no server at hand can unwrap it. */
+  /** Unwraps a root key. Rejects with `refused` if the key was removed, or no reachable server has its wrapping key. */
   async open(id: string): Promise<OpenKey> {
     const key = this.#deps.view.rootKeys.get(id);
     if (key === undefined) throw new SteppeError("refused", `the root key ${id} was removed`);
@@ -81,14 +81,17 @@ export class Keyring {
     return opened;
   }
 
-  /** Rejects with `refused`, and the remedy, when no server at hand has it. */
+  /** Rejects with `refused`, explaining the remedy, if no reachable server has the root key's wrapping key. */
   async wrappingKeyOf({ WrappedBy, State }: RootKey): Promise<WrappingKey> {
     const found = await this.#deps.wrapping.find(WrappedBy);
     if (found === undefined) throw new SteppeError("refused", explainMissing([WrappedBy], State === "active"));
     return found;
   }
 
-  /** A wrapping key that all live servers have, to replace the lost one of this key. Rejects when that is not lost. */
+  /**
+   * Returns a replacement for the root key's lost wrapping key, once all live servers have the replacement. Rejects if
+   * the wrapping key is not lost.
+   */
   async replacementFor({ WrappedBy }: RootKey): Promise<WrappingKey> {
     const { wrapping, peers } = this.#deps;
     if ((await wrapping.find(WrappedBy)) !== undefined) {
@@ -114,14 +117,14 @@ export class Keyring {
     }
   }
 
-  /** Text that comes back from elsewhere, and that nobody there can read or change. Rejects with `refused` without keys. */
+  /** Encrypts text that a third party will return, and must not read or alter. Rejects if there is no root key. */
   async sealText(text: string, about: string): Promise<string> {
     const key = await this.active();
     if (key === undefined) throw new SteppeError("refused", "the region's keyring is not initialized yet");
     return `${key.id}.${Buffer.from(seal(key.encryption, Buffer.from(text), about)).toString("base64url")}`;
   }
 
-  /** Rejects with `invalid` for what `sealText` did not make. */
+  /** Decrypts the output of `sealText`. Rejects with `invalid` if the text fails authentication. */
   async openText(sealed: string, about: string): Promise<string> {
     const [id = "", data = ""] = sealed.split(".");
     const { encryption } = await this.open(id);
@@ -132,7 +135,7 @@ export class Keyring {
     }
   }
 
-  /** A variable as the log keeps it. */
+  /** Returns the variable with its items encrypted, as it is stored in the log. */
   async sealed(variable: Variable, signal?: AbortSignal): Promise<Variable> {
     const count = Object.keys(variable.Items).length;
     if (count === 0) return variable;
@@ -142,7 +145,7 @@ export class Keyring {
     return { ...variable, Items: blanks(count), Sealed: { KeyID: key.id, Data } };
   }
 
-  /** A variable as its readers see it. */
+  /** Returns the variable with its items decrypted. */
   async opened(variable: Variable): Promise<Variable> {
     if (variable.Sealed === undefined) return variable;
     const { encryption } = await this.open(variable.Sealed.KeyID);
@@ -157,9 +160,9 @@ function placeOf({ Namespace, Path }: Variable): string {
 
 const generate = promisify(generateKeyPair);
 
-/** A key that is not in the log yet. `PublishTime`: 0 = it is to be active at once. */
+/** Generates a root key, without writing it to the log. With a `PublishTime` of 0 the key is active immediately. */
 export async function newRootKey(by: WrappingKey, clock: Clock, random: Random, PublishTime = 0): Promise<RootKey> {
-  // RS256: of all algorithms the one that others take for OpenID Connect.
+  // An RSA key, because RS256 is the algorithm that OpenID Connect consumers generally accept.
   const { publicKey, privateKey } = await generate("rsa", { modulusLength: 2048 });
   const KeyID = random.id();
   const secret = Buffer.concat([randomBytes(ENCRYPTION_BYTES), privateKey.export({ format: "der", type: "pkcs8" })]);
@@ -177,7 +180,7 @@ export async function newRootKey(by: WrappingKey, clock: Clock, random: Random, 
   };
 }
 
-/** The same key, encrypted by another one. */
+/** Returns the same root key, encrypted with the wrapping key `to` instead of `from`. */
 export function rewrapped(key: RootKey, from: WrappingKey, to: WrappingKey): RootKey {
   return { ...key, Wrapped: seal(to.key, unseal(from.key, key.Wrapped, key.KeyID), key.KeyID), WrappedBy: to.name };
 }

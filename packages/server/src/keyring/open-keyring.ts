@@ -23,11 +23,11 @@ export interface OpenKeyringDeps {
   readonly logger: Logger;
 }
 
-/** Of a server on the embedded log. */
+/** The peers of a server with an embedded log, which is always alone in its region. */
 export const NO_PEERS: KeyringPeers = { supportKeys: () => true, names: () => ({ all: [], alive: [] }) };
 
 export function keyringPeers(membership: Membership, { oldWorkers, replica }: OpenedReplica): KeyringPeers {
-  // A worker of log version 1 stops at the first key.
+  // A worker of log version 1 stops at the first root key in the log, so old workers delay only that first key.
   const hasKeys = (): boolean => replica.view.rootKeys.active !== undefined;
   return {
     supportKeys: () =>

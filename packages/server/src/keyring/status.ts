@@ -1,4 +1,4 @@
-// Which variables a server cannot read or write, and why: for health, the log, restores and operators.
+// Reports which variables a server cannot read or write, and why. Used by health checks, logging, restores and the API.
 import { type Clock, type Logger, pause } from "@steppe/model";
 import type { KeyringStatus, RootKey, UnreadableVariable } from "@steppe/proto";
 import type { StateView } from "@steppe/state";
@@ -21,7 +21,7 @@ export class KeyringMonitor {
     this.#deps = deps;
   }
 
-  /** Cheap enough for health checks: while all is well, only a change of keys has the variables looked through. */
+  /** Cheap enough for health checks: while there is no problem, variables are rescanned only when the keys change. */
   status(): KeyringStatus {
     const { view, wrapping } = this.#deps;
     const variables = this.#last?.status.Problem ? view.indexes.changedAt("variables") : 0;
@@ -30,13 +30,13 @@ export class KeyringMonitor {
     return this.#last.status;
   }
 
-  /** What would be wrong if this were the region's state; empty when nothing would. */
+  /** Describes the keyring problem that the region would have with `state`, as after a restore; empty if none. */
   async problemOf(state: StateView): Promise<string> {
     await this.#fetchKeys(state);
     return statusOf(state, this.#deps.wrapping).Problem;
   }
 
-  /** Logs each change, until the signal aborts. */
+  /** Logs each change of the keyring's status, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { view, clock, logger } = this.#deps;
     let logged = "";
@@ -48,7 +48,7 @@ export class KeyringMonitor {
       else logger.error({}, Problem);
     };
     while (!signal.aborted) {
-      // Not awaited: a shutdown must not wait for a key that nobody has.
+      // Not awaited: a shutdown must not wait for a key that no server has.
       void this.#fetchKeys(view).then(log);
       await pause(clock, CHECK_EVERY_MS, signal);
     }
@@ -90,7 +90,7 @@ function describeProblem(isWritable: boolean, unreadable: number, missing: reado
 
 const REPLACE = "overwrite or delete the variables that `steppe operator keyring status` lists";
 
-/** Cause and remedy. `isActive`: the active root key needs one of them. */
+/** The error text and remedy for missing wrapping keys. `isActive` means that the active root key is affected. */
 export function explainMissing(names: readonly string[], isActive: boolean): string {
   const giveUp = isActive ? "create a new keyring with `steppe operator keyring reset`" : REPLACE;
   return (

@@ -1,11 +1,11 @@
-// The keys that root keys are encrypted by. They are in no log and no snapshot: each server has them in its data
-// folder, or in its configuration.
+// Wrapping keys encrypt the root keys. They are never in the log or a snapshot: each server has them in its data
+// directory or its configuration.
 //
-// 1. Each server says over the region's bus which ones it has, and asks for those that it lacks, until one answers. So
-//    the end of a server, and of its disk, takes no key with it.
-// 2. What travels is encrypted for the one that asks, so that reading NATS's traffic is not enough.
-// 3. A key is named by its hash, so a wrong answer is told from the right one.
-// 4. A configured key is never written to disk. A server that gets it from another keeps it in memory only.
+// 1. Each server announces its keys on the region's bus, and requests missing keys until a server responds. So losing a
+//    server and its disk loses no key.
+// 2. A key in transit is encrypted for the requester, so eavesdropping on NATS does not reveal it.
+// 3. A key's name is its hash, so the requester can verify a response.
+// 4. A configured key is never written to disk. A server that receives it from another server keeps it in memory only.
 import {
   createHash,
   createPrivateKey,
@@ -27,7 +27,7 @@ export interface WrappingKey {
   readonly key: Uint8Array;
 }
 
-/** Where a server has a key; see `WrappingKeyLetter.Source`. */
+/** The places where a server can hold a key; see `WrappingKeyLetter.Source`. */
 const ON_DISK = "";
 const IN_CONFIG = "config";
 const IN_MEMORY = "memory";
@@ -41,7 +41,7 @@ export interface WrappingKeyDeps {
   readonly self: string;
   readonly folder: KeyFolder;
   readonly configured: readonly ConfiguredKey[];
-  /** There can be no other server to ask. */
+  /** True if the region cannot have other servers to request keys from. */
   readonly isAlone: boolean;
   readonly bus: RegionBus;
   readonly clock: Clock;
@@ -52,20 +52,20 @@ const HELD = "keyring.held";
 const WANTED = "keyring.wanted";
 const GIVEN = "keyring.given";
 const TELL_EVERY_MS = 1_000;
-/** How long a key is waited for that other servers have. */
+/** How long to wait for another server to send a requested key. */
 const WAIT_MS = 5_000;
 const KEY_BYTES = 32;
 
 export class WrappingKeys {
   readonly #deps: WrappingKeyDeps;
   readonly #known = new Map<string, HeldKey>();
-  /** Keys that are asked for. Each promise resolves when the key has come, or was waited for long enough. */
+  /** Requested keys, by name. Each promise resolves when the key arrives or the wait times out. */
   readonly #wanted = new Map<string, PromiseWithResolvers<void>>();
-  /** By key, the other servers that have it, and where. */
+  /** Maps a key's name to the servers that announced it, and each server to where it holds the key. */
   readonly #holders = new Map<string, Map<string, string>>();
   /** Key files that were reported as damaged. */
   readonly #damaged = new Set<string>();
-  /** Of this process, for what it is given. */
+  /** This process's key pair. Other servers encrypt the wrapping keys that they send for its public key. */
   readonly #own = generateKeyPairSync("x25519");
   readonly #to = this.#own.publicKey.export({ format: "der", type: "spki" });
 
@@ -74,7 +74,7 @@ export class WrappingKeys {
     for (const { key } of deps.configured) this.#known.set(nameOf(key), { name: nameOf(key), key, source: IN_CONFIG });
   }
 
-  /** Reads the key files. Call it before anything else; it is repeated while a key is missing. */
+  /** Reads the key files. Must be called before any other method, and is repeated while a key is missing. */
   async load(): Promise<void> {
     const { folder, logger } = this.#deps;
     for (const [file, key] of await folder.read()) {
@@ -90,12 +90,12 @@ export class WrappingKeys {
     }
   }
 
-  /** Undefined when this server lacks it now. */
+  /** Returns the key if this server already has it. Unlike `find`, sends no request. */
   held(name: string): WrappingKey | undefined {
     return this.#known.get(name);
   }
 
-  /** The one that root keys should be wrapped by. `last`: names the one in use. */
+  /** The key that should wrap the root keys, generated if there is none. `last` is the name of the key in use. */
   async preferred(last = ""): Promise<WrappingKey> {
     const configured = this.#deps.configured.findLast(({ active }) => active);
     if (configured !== undefined) return { name: nameOf(configured.key), key: configured.key };
@@ -120,7 +120,10 @@ export class WrappingKeys {
     this.#wanted.delete(key.name);
   }
 
-  /** Asks the other servers if need be; undefined when none has it. Only the first request for a key is waited for. */
+  /**
+   * Returns the key, requesting it from the other servers if necessary; undefined if no server has it. Once the first
+   * request has timed out, later calls do not wait.
+   */
   async find(name: string): Promise<WrappingKey | undefined> {
     if (!this.#known.has(name) && !this.#wanted.has(name)) await this.#request(name);
     await this.#wanted.get(name)?.promise;
@@ -138,28 +141,28 @@ export class WrappingKeys {
     cancel();
   }
 
-  /** An operator may have put a key file back. */
+  /** Rereads the key files, in case an operator has restored a missing file. */
   async #reload(): Promise<void> {
     await this.load().catch((err: unknown) => this.#deps.logger.warn({ err }, "cannot read the key files"));
   }
 
-  /** Whether all these servers have it, as far as they were heard. */
+  /** Whether all of `servers` have announced that they hold the named key. */
   areHolders(servers: readonly string[], name: string): boolean {
     return servers.every((server) => this.#holders.get(name)?.has(server));
   }
 
-  /** Whether that server would still have it after a restart. */
+  /** Whether the server would still have the named key after a restart. */
   isStoredBy(server: string, name: string): boolean {
     const source = server === this.#deps.self ? this.#known.get(name)?.source : this.#holders.get(name)?.get(server);
     return source !== undefined && source !== IN_MEMORY;
   }
 
-  /** Whether any server would. */
+  /** Whether any server would still have the named key after a restart. */
   isStored(name: string): boolean {
     return [this.#deps.self, ...(this.#holders.get(name)?.keys() ?? [])].some((it) => this.isStoredBy(it, name));
   }
 
-  /** Gives others what they lack, and takes what is lacking here, until the signal aborts. */
+  /** Exchanges missing keys with the other servers, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { bus, clock, logger } = this.#deps;
     const on = (subject: string, take: (letter: WrappingKeyLetter) => Promise<void>) => {
@@ -169,7 +172,7 @@ export class WrappingKeys {
     };
     on(HELD, (letter) => this.#hear(letter));
     on(WANTED, (letter) => this.#answer(letter));
-    // One at a time: several servers answer, and each answer would write the same file.
+    // Handle responses one at a time: several servers respond, and each response would write the same file.
     const inOrder = createMutex();
     on(GIVEN, (letter) => inOrder(() => this.#take(letter)));
     while (!signal.aborted) {

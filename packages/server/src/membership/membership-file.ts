@@ -1,4 +1,4 @@
-// What a server remembers of the federation across restarts.
+// The file in which a server keeps the known regions and the departed servers across restarts.
 import { replaceFile } from "@steppe/log";
 import type { Files } from "@steppe/model";
 import { Member } from "@steppe/proto";
@@ -7,11 +7,11 @@ import { serverFolder } from "../replica/operator-files.ts";
 export const MEMBERSHIP_FORMAT = 1;
 
 export interface StoredMembership {
-  /** When this file was first written, in Unix milliseconds. It dates an embedded log, which has no identity itself. */
+  /** When this file was first written, in Unix milliseconds. Serves as the creation time of an embedded log. */
   readonly createdMs: number;
-  /** As in the member tag `regions`. */
+  /** The known regions, encoded as in the member tag `regions`. */
   readonly regions: string;
-  /** Servers that have left for good. Optional in the file, so that releases without it read and write the same format. */
+  /** Servers that have left permanently. Optional in the file, so that older releases can share the same format. */
   readonly departures: readonly Member[];
 }
 

@@ -1,4 +1,4 @@
-// Which servers there are, in this region and in others, and how they are asked.
+// Tracks the servers of this region and of other regions, and sends requests to them.
 
 import { crc32 } from "node:zlib";
 import { type OtherServers, type RegionBus, reportOf } from "@steppe/log";
@@ -31,7 +31,7 @@ import { Namesakes } from "./namesakes.ts";
 export interface MembershipDeps {
   readonly config: ServerSettings;
   readonly channels: Channels;
-  /** Ports that this process got. */
+  /** The ports on which this process actually listens. */
   readonly ports: { readonly http: number; readonly rpc: number };
   readonly clock: Clock;
   readonly random: Random;
@@ -39,23 +39,23 @@ export interface MembershipDeps {
 }
 
 const SUBJECT = "members";
-/** How often a server shows itself to the others of its region. Liveness is judged after five silent periods. */
+/** How often a server announces itself to its region. A server counts as failed after five silent periods. */
 const PERIOD_MS = 1000;
-/** After three of them, those of the region that are there are known. */
+/** After listening for three announcement periods, a server knows all running servers of its region. */
 const KNOWN_AFTER_MS = 3000;
-/** Longer than anybody waits for what another server holds of the log. */
+/** The timeout of requests to other servers. Longer than any caller waits for another server's log position. */
 const ASK_TIMEOUT_MS = 2500;
-/** As long as a server that has left is listed. */
+/** How long a departure is remembered: as long as a server that has left stays in the member list. */
 const DEPARTURE_KEPT_MS = 72 * 3_600_000;
 
 export class Membership implements OtherServers {
   readonly directory: Directory;
-  /** With servers of other regions. */
+  /** Exchanges member lists with the servers of other regions. */
   readonly gossip: MemberGossip;
   readonly forward: Forward;
   readonly relay: Relay;
   readonly #deps: MembershipDeps;
-  /** Since when this server hears the others of its region. */
+  /** When this server began listening for announcements in its region. */
   #heardSinceMs = Number.POSITIVE_INFINITY;
   /** Writes the known regions and the departures to this server's disk, if they changed. */
   #store: (() => Promise<void>) | undefined;
@@ -63,9 +63,9 @@ export class Membership implements OtherServers {
   #storing: Promise<void> = Promise.resolve();
   #reportedRivals: ReadonlySet<string> = new Set();
   readonly #namesakes: Namesakes;
-  /** Tells the servers of this region what this one knows of them. */
+  /** Publishes this server's record, and the records of failed and departed servers, to its region. */
   #announce: () => void = () => undefined;
-  /** Whether this region's leader gets no response from that one, as when its servers have lost their log. */
+  /** Whether this region's leader gets no response from `region`, as when that region's servers have lost their log. */
   #isVotedUnreachable: (region: string) => boolean = () => false;
 
   constructor(deps: MembershipDeps) {
@@ -84,7 +84,7 @@ export class Membership implements OtherServers {
     this.relay = createRelay(forwarding, config.federation.relay);
   }
 
-  /** Publishes which log this server follows, and loads the regions that it knew. Must end before it serves. */
+  /** Publishes which log this server follows, and loads the stored regions. Must finish before requests are served. */
   async open({ replica, local, settings }: OpenedReplica): Promise<void> {
     const { config, clock } = this.#deps;
     this.#isVotedUnreachable = (region) => replica.view.regions.get(region)?.Unreachable ?? false;
@@ -97,7 +97,7 @@ export class Membership implements OtherServers {
       embedded,
       epoch: local?.identity.epoch ?? 0,
       createdMs: embedded ? createdMs : Date.parse(created) || 0,
-      // The name tells apart copies of one data directory.
+      // The server's name distinguishes embedded logs that were copied from the same data directory.
       id: crc32(embedded ? this.self.Name : created).toString(16),
     });
     this.directory.mergeRegions(stored?.regions, clock.monotonicMs());
@@ -114,12 +114,12 @@ export class Membership implements OtherServers {
     return this.directory.self();
   }
 
-  /** Of all regions, as judged here. */
+  /** The servers of all regions, with their status as this server sees it. */
   all(): readonly Member[] {
     return this.directory.members(this.#deps.clock.monotonicMs());
   }
 
-  /** This one first; with those that have left. */
+  /** The servers of this region, including those that have left. This server comes first. */
   ownRegion(): Member[] {
     return this.all().filter(({ Region }) => Region === this.self.Region);
   }
@@ -129,12 +129,12 @@ export class Membership implements OtherServers {
     return this.#recent(this.directory.departures());
   }
 
-  /** Tells all servers that another one is gone for good. Resolves when that is stored here. */
+  /** Announces that another server has left permanently. Resolves once the departure is stored locally. */
   async forceLeave(name: string, prune: boolean): Promise<void> {
     if (name !== this.self.Name) await this.#depart(name, prune);
   }
 
-  /** Tells the region that this server is about to stop for good. */
+  /** Announces to the region that this server is leaving permanently. */
   leave(): Promise<void> {
     return this.#depart(this.self.Name, false);
   }
@@ -160,22 +160,22 @@ export class Membership implements OtherServers {
     return this.#namesakes.has(name);
   }
 
-  /** Has another server of the region test itself. */
+  /** Requests a health check from another server of the region. */
   async health(member: Member, signal: AbortSignal): Promise<ServerHealth> {
     const { Name, Address, GrpcPort, Region, Tags } = member;
     const call = { signal, timeoutMs: ASK_TIMEOUT_MS };
     if (Tags.health !== undefined)
       return await askHealth(joinAddress(Address, GrpcPort), Region, this.#deps.channels, call);
-    // Servers of earlier releases have no such test, and only their heartbeat speaks for them.
+    // Servers of earlier releases have no health check, so their heartbeat alone makes them count as healthy.
     return ServerHealth.create({ Name });
   }
 
-  /** All known regions, in order: also those that are stopped or cannot be reached. */
+  /** All known regions, sorted by name, including stopped and unreachable regions. */
   regions(): string[] {
     return knownRegions([this.self]);
   }
 
-  /** By round-trip time. Those behind a relay come last: traffic to their instances may need the same bad link. */
+  /** Sorts regions by round-trip time. Relayed regions come last: their services may be behind the broken link. */
   nearestFirst(regions: readonly string[]): string[] {
     const ordered = this.gossip.nearestFirst(regions);
     const relayed = ordered.filter((region) => this.relay.isRelayed(region));
@@ -188,17 +188,14 @@ export class Membership implements OtherServers {
     return servers.filter((server) => server.alive).map((server) => server.address);
   }
 
-  /**
-   * The newest version of the log's entries that every server of the region reads, the dead ones too: they may come
-   * back.
-   */
+  /** The highest log version that all servers of the region can read. Failed servers count: they may return. */
   logVersion(): number {
     return Math.min(LOG_VERSION, ...this.#possibleReaders().map(logVersionOf));
   }
 
   /**
-   * The other servers that may read this region's log. An older version does not say which log it follows, so on NATS
-   * it is included even while it is not heard there.
+   * The other servers that may read this region's log. A server of an older release does not publish which log it
+   * follows, so in a region on NATS it is included even if it has not been seen on this NATS.
    */
   #possibleReaders(): Member[] {
     const { config, clock } = this.#deps;
@@ -214,7 +211,7 @@ export class Membership implements OtherServers {
     await this.gossip.join(this.#deps.config.server.join);
   }
 
-  /** Shows this server to the others, of its region over `bus`, and hears of them, until the signal aborts. */
+  /** Exchanges membership with this region's servers over `bus`, and with others by gossip, until the signal aborts. */
   async run(bus: RegionBus, signal: AbortSignal): Promise<void> {
     await Promise.all([this.#keepPresence(bus, signal), this.gossip.run(signal)]);
     await this.#storing;
@@ -225,7 +222,7 @@ export class Membership implements OtherServers {
     return { names: this.#others().map((it) => it.Name), mayBeMore };
   }
 
-  /** By gRPC, which works where the region's NATS does not. */
+  /** Requests another server's log position. Uses gRPC, which works even while the region's NATS is down. */
   async held(other: string, signal: AbortSignal): ReturnType<OtherServers["held"]> {
     const member = this.#others().find((it) => it.Name === other);
     if (member === undefined) throw new Error(`unknown server ${other}`);
@@ -234,7 +231,7 @@ export class Membership implements OtherServers {
     return reportOf(await askHeld(address, asking, this.#deps.channels, { signal, timeoutMs: ASK_TIMEOUT_MS }));
   }
 
-  /** The dead as well: one that stood still, or was cut off, may be about to come back. */
+  /** The region's other servers, including failed ones: a suspended or partitioned server may be about to return. */
   #others(): Member[] {
     return this.ownRegion().filter((it) => it.Name !== this.self.Name && it.Status !== LEFT);
   }
@@ -245,13 +242,13 @@ export class Membership implements OtherServers {
     const take = (payload: Uint8Array) => {
       const { Members } = MemberList.decode(payload);
       if (Members[0] !== undefined) this.#namesakes.hear(Members[0]);
-      // Of what is said about this server, it only has to contradict that it is gone.
+      // A record about this server matters only if it claims that the server is gone, which must then be refuted.
       const news = Members.filter(({ Name, Status }) => Name !== this.self.Name || Status !== ALIVE);
       if (news.length > 0) this.directory.mergePeers(news, clock.monotonicMs());
     };
     bus.subscribe(SUBJECT, take, signal);
     this.#announce = () => {
-      // Servers that are gone cannot speak for themselves, and one that has started since would never hear of them.
+      // Announce failed servers too. Otherwise a server that started after their failure would never learn of them.
       const gone = this.ownRegion().filter((it) => it.Status !== ALIVE && departureOf(it) === undefined);
       const Members = [this.self, ...gone.filter(({ Name }) => Name !== this.self.Name), ...this.departures()];
       try {
@@ -264,7 +261,7 @@ export class Membership implements OtherServers {
       this.relay.offer(this.regions().filter((region) => !this.#isVotedUnreachable(region)));
       this.#announce();
       this.#reportRivals();
-      // Retries a write that failed.
+      // Retries the write of the membership file, in case the last write failed.
       this.#save();
       await pause(clock, PERIOD_MS, signal);
     }
@@ -286,7 +283,7 @@ export class Membership implements OtherServers {
   }
 }
 
-/** This server as others see it. */
+/** Builds the member record that this server announces to other servers. */
 export function ownMember(
   config: ServerSettings,
   id: string,

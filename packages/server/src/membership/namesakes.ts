@@ -3,14 +3,14 @@ import type { Clock, Logger } from "@steppe/model";
 import type { Member } from "@steppe/proto";
 import { ALIVE } from "@steppe/regions";
 
-/** Servers announce themselves once a second. */
+/** How long a duplicate name is reported after its last sighting. Servers announce themselves once a second. */
 const HEARD_MS = 5000;
 
 export class Namesakes {
   readonly #self: Member;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** By name, the newest incarnation that was heard, and when an older one was last heard after it. */
+  /** By server name: the newest incarnation seen, and when a second process with that name was last heard from. */
   readonly #heard: Map<string, { readonly newest: Member; readonly olderMs: number }> = new Map();
 
   constructor(self: Member, { clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
@@ -19,13 +19,13 @@ export class Namesakes {
     this.#logger = logger;
   }
 
-  /** Takes a server's own announcement. */
+  /** Records an announcement that a server has sent about itself. */
   hear(member: Member): void {
     const { Name, ID, Incarnation, Status } = member;
     if (Status !== ALIVE) return;
     const { newest = member, olderMs = Number.NEGATIVE_INFINITY } = this.#heard.get(Name) ?? {};
     const other = Name === this.#self.Name ? this.#self : newest;
-    // A restart changes the ID too, but the earlier process is never heard again.
+    // Not a duplicate: the same process, or a newer one. After a mere restart, the older process never announces again.
     if (ID === other.ID || (other === newest && Incarnation > newest.Incarnation)) {
       this.#heard.set(Name, { newest: member, olderMs });
       return;

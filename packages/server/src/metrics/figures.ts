@@ -1,38 +1,38 @@
-// Counters and timers of one process. What is told of each is its last whole interval, as Nomad's API tells it, and
-// what it came to since the process began, which Prometheus wants. Bounded: a name has a few sets of labels.
+// The counters and timers of one process. Each reports its last complete interval, as Nomad's API does, and its totals
+// since the process started, for Prometheus. Memory is bounded: each name has only a few label sets.
 
 import { type Clock, own } from "@steppe/model";
 
 type Labels = Readonly<Record<string, string>>;
 
-/** As long as Nomad's. */
+/** The aggregation interval, the same as Nomad's. */
 const INTERVAL_MS = 10_000;
-/** Sets of labels beyond these are counted together, under none: labels must not come from requests. */
+/** Beyond this many series, new label sets are merged into an unlabeled series. Labels must not come from requests. */
 const SERIES_MAX = 2_000;
-/** Quantiles are told to within a fifth: the borders of buckets are a factor of 2^(1/4) apart. */
+/** Histogram buckets per doubling. Bucket bounds differ by a factor of 2^(1/4), so quantiles are accurate to 20%. */
 const STEPS = 4;
 const BUCKETS = 40 * STEPS;
-/** Milliseconds; the border of the first bucket. */
+/** The upper bound of the first histogram bucket, in milliseconds. */
 const SMALLEST = 0.001;
 const QUANTILES = [0.5, 0.9, 0.99] as const;
 
-/** A name with its labels, looked up once: for places that report often. */
+/** A handle to one counter or timer with fixed labels, which spares hot paths the lookup by name. */
 export interface Figure {
-  /** As `count` or `sample` of its meter. */
+  /** Equivalent to `Meter.count` for a counter, and to `Meter.sample` for a timer. */
   add(value: number): void;
 }
 
-/** What parts of a process report to. */
+/** The interface through which components record metrics. */
 export interface Meter {
   counter(name: string, labels?: Labels): Figure;
   timer(name: string, labels?: Labels): Figure;
-  /** Something happened, once or several times. */
+  /** Increments a counter by `times`, which defaults to 1. */
   count(name: string, labels?: Labels, times?: number): void;
-  /** Something took so many milliseconds. */
+  /** Records a duration in a timer. */
   sample(name: string, ms: number, labels?: Labels): void;
 }
 
-/** For parts that nobody measures. */
+/** A meter that discards everything, for components that run without metrics. */
 export const NO_METER: Meter = {
   counter: () => NO_FIGURE,
   timer: () => NO_FIGURE,
@@ -59,7 +59,7 @@ export class Figures implements Meter {
     return this.#figure(this.#samples, name, labels);
   }
 
-  /** It is told of only once there is something to tell. */
+  /** Creates the series lazily, so that a metric is not reported before it has a value. */
   #figure(all: Map<string, Series>, name: string, labels: Labels): Figure {
     let series: Series | undefined;
     return {
@@ -92,7 +92,7 @@ export class Figures implements Meter {
   }
 }
 
-/** Runs `work` and reports how long it took, also when it fails. Holds nobody up who waits for it. */
+/** Runs `work` and records its duration, even if it fails. Returns the original promise, so callers are not delayed. */
 export function timed<T>(timer: Figure, clock: Clock, work: () => Promise<T>): Promise<T> {
   const beganMs = clock.monotonicMs();
   const done = work();
@@ -131,7 +131,7 @@ class Series {
   readonly #labels: Labels;
   readonly #buckets: Uint32Array = new Uint32Array(BUCKETS);
   #total = { count: 0, sum: 0 };
-  /** Number of the interval since the process began. */
+  /** The sequence number of the current interval, counted from the start of the process. */
   #at = 0;
   #now = new Interval();
   #last = new Interval();
@@ -157,7 +157,7 @@ class Series {
 
   told(more: Labels, nowMs: number): Sampled {
     this.#turn(nowMs);
-    // Before the first interval is over, what there is.
+    // Report the current, partial interval if the last complete interval has no values.
     const it = this.#at === Math.floor(nowMs / INTERVAL_MS) && this.#last.count === 0 ? this.#now : this.#last;
     const { count, sum, squares } = it;
     const mean = count === 0 ? 0 : sum / count;
@@ -210,8 +210,8 @@ export interface Sampled {
   readonly Mean: number;
   readonly Stddev: number;
   readonly Rate: number;
-  /** Since the process began. Not part of the JSON. */
+  /** Totals since the process started. Omitted from the JSON response. */
   readonly total?: { readonly count: number; readonly sum: number };
-  /** Part of all values to the value that so many are below. Not part of the JSON. */
+  /** Pairs of a quantile, such as 0.99, and its value. Omitted from the JSON response. */
   readonly quantiles?: readonly (readonly [number, number])[];
 }

@@ -1,4 +1,4 @@
-// The places of a server that are measured, each as a wrapper, so that what is measured knows nothing of it.
+// Wrappers that add metrics to a server's components, so that the components themselves contain no metrics code.
 import type { Bus, Propose, WorkerDeps } from "@steppe/control";
 import type { Applier, Proposer } from "@steppe/log";
 import type { Clock } from "@steppe/model";
@@ -6,7 +6,7 @@ import type { Command } from "@steppe/proto";
 import type { apply, Changes } from "@steppe/state";
 import { type Meter, timed } from "./figures.ts";
 
-/** How long entries take to apply, and how many commands of each kind they have. */
+/** Measures how long each entry takes to apply, and counts its commands by kind. */
 export function meteredApply(given: typeof apply, meter: Meter, clock: Clock): typeof apply {
   const applies = meter.timer("nomad.nomad.fsm.apply");
   const commands = byLabel((kind: string) => meter.counter("steppe.commands", { kind }));
@@ -19,7 +19,7 @@ export function meteredApply(given: typeof apply, meter: Meter, clock: Clock): t
   };
 }
 
-/** What goes to the log, and how long it is until it is applied here. */
+/** Counts proposals, and measures the time until each proposal or barrier is applied on this replica. */
 export function meteredProposer(given: Proposer, meter: Meter, clock: Clock): Proposer {
   const proposals = meter.counter("nomad.raft.apply");
   const commits = meter.timer("nomad.raft.commitTime");
@@ -34,7 +34,7 @@ export function meteredProposer(given: Proposer, meter: Meter, clock: Clock): Pr
   };
 }
 
-/** Plans that were applied on this replica, whoever made them. */
+/** Counts the log bytes and plans that this replica applies, whichever worker submitted the plans. */
 export function meterPlans(applier: Applier<Changes>, meter: Meter): void {
   const written = meter.counter("steppe.log.bytes");
   applier.onApplied(({ entry, outcomes, bytes }) => {
@@ -73,7 +73,7 @@ export function meteredPlans(given: Propose, meter: Meter, clock: Clock): Propos
   return (kind, options) => timed(plans, clock, () => given(kind, options));
 }
 
-/** What workers ask the broker; a request for an evaluation is held until there is one. */
+/** Times a worker's requests to the broker. The time of a dequeue includes the wait for an evaluation. */
 export function meteredBus(given: Pick<Bus, "request" | "publish">, meter: Meter, clock: Clock): typeof given {
   const acknowledged = meter.timer("nomad.nomad.worker.send_ack");
   const dequeued = meter.timer("nomad.nomad.worker.dequeue_eval");
@@ -86,7 +86,7 @@ export function meteredBus(given: Pick<Bus, "request" | "publish">, meter: Meter
   };
 }
 
-/** How long requests took, by route, method and class of status. */
+/** Returns a function that records HTTP request durations by route, method and status class. */
 export function requestTimes(meter: Meter): (route: string, method: string, status: number, ms: number) => void {
   const ofRoutes = byLabel((route: string) =>
     byLabel((method: string) =>
@@ -96,7 +96,7 @@ export function requestTimes(meter: Meter): (route: string, method: string, stat
   return (route, method, status, ms) => ofRoutes(route)(method)(Math.floor(status / 100)).add(ms);
 }
 
-/** Makes one for each label that comes; those come from the code and not from requests. */
+/** Memoizes `make` by label. The cache stays small because labels come from the code, not from requests. */
 function byLabel<K, T>(make: (label: K) => T): (label: K) => T {
   const made = new Map<K, T>();
   return (label) => {

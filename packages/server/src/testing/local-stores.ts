@@ -6,7 +6,7 @@ import { type LocalStore, openLocalStore } from "../replica/local-store.ts";
 
 export const FIRST: LogIdentity = { epoch: 0, id: "", base: 0 };
 
-/** The region's first log, cut behind a snapshot long after the server was last there. */
+/** A stub of the region's first log, with a snapshot at `index`, and truncated to the ten entries up to that index. */
 export function cutLog(index: number): RegionLog {
   const state = new State();
   state.continueAt(index);

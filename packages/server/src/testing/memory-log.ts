@@ -1,7 +1,7 @@
 import type { LogRecord, ReplicatedLog, SnapshotData } from "@steppe/log";
 import { LogGapError } from "@steppe/log";
 
-/** A log in this process's memory: every append is acknowledged at once and comes up in the next turn. */
+/** An in-memory log. Every append is acknowledged immediately, and delivered to readers asynchronously. */
 export class MemoryLog implements ReplicatedLog {
   readonly payloadMax: number = 1024 * 1024;
   #records: LogRecord[] = [];

@@ -31,7 +31,7 @@ const SNAPSHOTS = [
   return Buffer.concat([...encodeSnapshot(ledger.state)]);
 });
 
-/** As a release of that log version wrote it. */
+/** The snapshot at `index`, as a release of the given log version would have written it. */
 function snapshotAt(index: number, version: 1 | 4): Uint8Array {
   return rewriteSnapshot(SNAPSHOTS[index - 1] as Uint8Array, ({ $case, value }) => {
     if ($case === "Header") value.TableDigests = {};
@@ -49,7 +49,7 @@ async function logWith(snapshot: Uint8Array, cut: number): Promise<RegionLog> {
   return Object.assign(log, { identity: IDENTITY }) as unknown as RegionLog;
 }
 
-/** Of a server of log version 1, whose journal has the entries after `from`, up to `to`. */
+/** The store of a server of log version 1, with snapshots at `indexes` and a journal of entries `from + 1` to `to`. */
 async function storeWith(indexes: readonly number[], from: number, to: number) {
   const folder = mkdtempSync(join(tmpdir(), "steppe-store-"));
   const options = { files: createFiles(), folder, region: "eu", logger: silentLogger };

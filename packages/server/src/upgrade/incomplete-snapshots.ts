@@ -2,16 +2,18 @@
 // and its snapshots lack them. They have no table digests, so the loss has to be inferred. A snapshot is incomplete if:
 //
 // 1. A variable has placeholders but no ciphertext, or has ciphertext although there are no root keys.
-// 2. It lacks a root key that the journal, the log or the log's snapshot shows to have existed. A restore does not check this.
+// 2. It lacks a root key that the journal, the log or the log's snapshot shows to have existed. A restore does not
+//    check this.
 //
-// The server then uses the first complete source of these: its previous snapshot plus the journal, the log's snapshot, or the
-// log from its first entry. An upgraded leader replaces the log's snapshot, so that servers without such a source can start.
+// The server then uses the first complete source of these: its previous snapshot plus the journal, the log's snapshot,
+// or the log from its first entry. An upgraded leader replaces the log's snapshot, so that servers without such a
+// source can start.
 import type { LogRecord, ReplicatedLog } from "@steppe/log";
 import { type Files, type Logger, SteppeError } from "@steppe/model";
 import { Entry, type SnapshotHeader, type Variable } from "@steppe/proto";
 import { SnapshotRecords } from "@steppe/state";
 
-/** An operator creates this file in a server's folder when no complete copy is left. */
+/** An operator creates this file in the server's directory to start without the missing data, if no server has it. */
 const ACCEPT_FILE = "accept-incomplete-snapshot";
 
 export async function acceptsIncomplete(files: Files, serverFolder: string): Promise<boolean> {
@@ -35,7 +37,7 @@ export interface SnapshotHead {
   readonly variables: readonly Variable[];
 }
 
-/** Undefined from format 2 on, which servers that drop data can neither read nor write. */
+/** Reads the head of a format 1 snapshot. Undefined for later formats, which servers that drop data cannot write. */
 export async function readOldHead(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): Promise<SnapshotHead | undefined> {
@@ -59,15 +61,15 @@ export async function readHead(
   return undefined;
 }
 
-/** Versions that write them have checked the snapshot that they started from. */
+/** A snapshot with table digests needs no check: the release that wrote it checked the snapshot it started from. */
 export function hasTableDigests({ TableDigests }: SnapshotHeader): boolean {
   return Object.keys(TableDigests).length > 0;
 }
 
-/** Hands over the entries that a log or journal still holds, in order. */
+/** Passes all entries that a log or journal still holds to `take`, in order. */
 export type ReadEntries = (take: (records: readonly LogRecord[]) => void) => Promise<void>;
 
-/** What a snapshot of format 1 lacks, going by its variables and by the entries around it. */
+/** Describes the data that a format 1 snapshot lacks, if any, judging by its variables and the surrounding entries. */
 export async function missingFrom({ header, variables }: SnapshotHead, read: ReadEntries): Promise<string | undefined> {
   if (hasTableDigests(header)) return undefined;
   return missingFromVariables(variables, header.Keys.length) ?? (await missingKeys(header, read));
@@ -93,7 +95,7 @@ async function missingKeys({ Index, Keys }: SnapshotHeader, read: ReadEntries): 
         const sealed = Kind?.$case === "WriteVariable" ? Kind.value.Variable?.Sealed : undefined;
         if (sealed !== undefined && !hasKeys) expected.add(sealed.KeyID);
         const change = Kind?.$case === "Barrier" ? Kind.value.Keys : undefined;
-        // A repeated request changed nothing.
+        // Skip repeated request IDs, which the state machine did not apply again.
         if (change === undefined || requests.has(RequestID)) continue;
         requests.add(RequestID);
         hasKeys ||= change.Put.length > 0;
@@ -107,9 +109,9 @@ async function missingKeys({ Index, Keys }: SnapshotHeader, read: ReadEntries): 
   return id && `root key ${id}`;
 }
 
-/** What `own` lacks, going by another snapshot of the same log. */
+/** Names a root key that the snapshot `own` lacks, if any, by comparing it with another snapshot of the same log. */
 export function missingBeside(own: SnapshotHeader, other: SnapshotHeader): string | undefined {
-  // A key of an older snapshot may have been removed since, but never the last one.
+  // A key in an older snapshot may have been removed since. Only having no keys at all proves a loss.
   if (other.Index < own.Index && own.Keys.length > 0) return undefined;
   const key = other.Keys.find((it) => it.CreateIndex <= own.Index && !own.Keys.some(({ KeyID }) => KeyID === it.KeyID));
   return key && `root key ${key.KeyID}`;

@@ -3,13 +3,13 @@ import type { Clock } from "@steppe/model";
 import { BrokerDequeueRequest } from "@steppe/proto";
 import { LOG_VERSION } from "@steppe/state";
 
-/** The name of an old worker, from the leader to the other servers. */
+/** The bus subject on which the leader publishes an old worker's name to the other servers. */
 const SUBJECT = "old-worker";
-/** An idle worker asks for work each second, and finds a new leader within half of one. */
+/** A new leader hears from all workers within this time: they poll every second, and find a new leader within 0.5 s. */
 const KNOWN_AFTER_MS = 2000;
 const GONE_AFTER_MS = 5000;
 
-/** Workers of an older log version. They are not members: only the leader hears of them, when they ask for work. */
+/** Detects workers of an older log version. Workers are not members, so only their dequeue requests reveal them. */
 export class OldWorkers {
   readonly #bus: Bus;
   readonly #clock: Clock;
@@ -19,21 +19,24 @@ export class OldWorkers {
   constructor(bus: Bus, clock: Clock) {
     this.#bus = bus;
     this.#clock = clock;
-    // Ends when the bus is closed.
+    // This subscription needs no abort: it ends when the bus is closed.
     bus.subscribe(SUBJECT, (name) => this.#heard(Buffer.from(name).toString()), new AbortController().signal);
   }
 
-  /** The name of one that is running. */
+  /** The name of an old worker that was active recently; undefined if there is none. */
   get running(): string | undefined {
     return this.#clock.monotonicMs() - this.#last.heardMs < GONE_AFTER_MS ? this.#last.name : undefined;
   }
 
-  /** For the leader: it has led long enough to have heard every worker. */
+  /** On the leader: whether the broker has run long enough to have had a request from every worker. */
   get allHeard(): boolean {
     return this.#clock.monotonicMs() - this.#listensSinceMs >= KNOWN_AFTER_MS;
   }
 
-  /** The bus for the leader's broker. A subscription of its own would hide from workers that nobody leads. */
+  /**
+   * The bus for the leader's broker, wrapped to inspect dequeue requests. A separate subscription would count as a
+   * responder, so workers would no longer notice at once that there is no leader.
+   */
   readonly brokerBus: Bus = {
     publish: (...args) => this.#bus.publish(...args),
     request: (...args) => this.#bus.request(...args),

@@ -11,12 +11,12 @@ import { inSlices } from "../replica/slices.ts";
 
 export interface WorkerSettings {
   readonly count: number;
-  /** Scheduler types to take. */
+  /** The scheduler types whose evaluations the workers process. */
   readonly types: readonly string[];
 }
 
 export interface WorkersDeps {
-  /** Unique in the region. */
+  /** The prefix of the workers' names, which must be unique in the region. */
   readonly name: string;
   readonly replica: Replica;
   readonly bus: RegionBus;
@@ -24,28 +24,28 @@ export interface WorkersDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly meter?: Meter;
-  /** Clients whose requests wait for answers of this process. */
+  /** The number of API requests that await a response from this process. Scheduling gives them priority. */
   readonly waiting?: { readonly requests: number };
 }
 
 export interface Workers {
   readonly all: readonly Worker[];
   readonly settings: WorkerSettings;
-  /** Name and start of each, in Unix nanoseconds. */
+  /** Each worker, with its name and its start time in Unix nanoseconds. */
   readonly running: readonly { readonly name: string; readonly startedNs: number; readonly worker: Worker }[];
-  /** The old ones finish what is in hand, then new ones start. Resolves when they have. */
+  /** Lets the old workers finish their evaluations, then creates workers with the new settings. */
   configure(settings: WorkerSettings): Promise<void>;
-  /** Finishes what is in hand. */
+  /** Resolves once the workers have finished their current evaluations. */
   stop(): Promise<void>;
 }
 
-/** Room in a log record beside the plan: the entry's time, the request ID, the seed. */
+/** Bytes of a log record reserved for everything but the plan: the entry's time, the request ID and the ID seed. */
 const ENTRY_HEADROOM = 1024;
 const RETRY_MS = 500;
 
 /**
- * Starts workers on one replica once it has caught up with the log: before that, other workers are
- * better asked. A process gains nothing by more than one, since a pass is synchronous.
+ * Starts workers on one replica once it has caught up with the log, so that evaluations go to other workers until then.
+ * More than one worker per process gains nothing, because scheduling is synchronous.
  */
 export function startWorkers(settings: WorkerSettings, deps: WorkersDeps): Workers {
   return new Pool(settings, deps);
@@ -57,9 +57,9 @@ class Pool implements Workers {
   #running: Workers["running"] = [];
   #stopping = new AbortController();
   #started: Promise<void> = Promise.resolve();
-  /** One change at a time. */
+  /** Serializes `configure` and `stop`. */
   readonly #inOrder = createMutex();
-  /** No worker has the name of one before it: what is told of the old one is not taken for the new. */
+  /** Numbers the workers. Names are never reused, so messages about an old worker are not applied to a new one. */
   #made = 0;
 
   constructor(settings: WorkerSettings, deps: WorkersDeps) {
