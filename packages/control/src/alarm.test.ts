@@ -12,7 +12,7 @@ async function isOver(wait: Promise<void>): Promise<boolean> {
   return over;
 }
 
-test("alarm: nothing happens, wakes when the time is up", async () => {
+test("an alarm that is not rung wakes at its timeout", async () => {
   const clock = createStepClock();
   const wait = new Alarm().wait(clock, 100, new AbortController().signal);
   await clock.advance(99);
@@ -21,7 +21,7 @@ test("alarm: nothing happens, wakes when the time is up", async () => {
   expect(await isOver(wait)).toBe(true);
 });
 
-test("alarm: rung before and during a wait, wakes at once and once each", async () => {
+test("each ring, before or during a wait, ends exactly one wait immediately", async () => {
   const clock = createStepClock();
   const alarm = new Alarm();
   const { signal } = new AbortController();
@@ -33,14 +33,14 @@ test("alarm: rung before and during a wait, wakes at once and once each", async 
   expect(await isOver(wait)).toBe(true);
 });
 
-test("alarm: the duty ends, wakes at once", async () => {
+test("an alarm wakes immediately when its signal aborts", async () => {
   const duty = new AbortController();
   const wait = new Alarm().wait(createStepClock(), 100, duty.signal);
   duty.abort();
   expect(await isOver(wait)).toBe(true);
 });
 
-test("alarm: no time or one far off, looks again within a minute and never spins", async () => {
+test("an alarm sleeps even for a negative time, and never for more than a minute", async () => {
   const clock = createStepClock();
   const { signal } = new AbortController();
   expect(await isOver(new Alarm().wait(clock, -5, signal))).toBe(false);

@@ -92,7 +92,7 @@ test.each(["handOver", "restartLeader"] as const)(
   },
 );
 
-test("an outage of the servers uses none of a node's time", async () => {
+test("a server outage does not use up a node's grace period", async () => {
   const { terms, wait, outage, status } = await regionOf(1);
   await terms(1);
   await outage(600);

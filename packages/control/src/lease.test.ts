@@ -36,7 +36,7 @@ describe("leadership (3 servers)", () => {
   }
   const terms = (servers: readonly Server[]) => servers.map(({ leadership }) => leadership.term);
 
-  test("at start, one of them leads and goes on leading", async () => {
+  test("exactly one server becomes the leader, and keeps its term", async () => {
     const { region, all, leader } = await threeServers();
     await region.clock.advance(60_000);
     expect(leader.story).toEqual(["+1"]);
@@ -44,7 +44,7 @@ describe("leadership (3 servers)", () => {
     expect(leader.member.view.lease).toMatchObject({ Term: 1, Holder: leader.member.name });
   });
 
-  test("the leader is cut off, stops before another begins", async () => {
+  test("a partitioned leader stops before another server starts leading", async () => {
     const { region, leader, others } = await threeServers();
     leader.member.cut = true;
     await region.clock.advance(1_900);
@@ -55,7 +55,7 @@ describe("leadership (3 servers)", () => {
     expect(others.flatMap(({ story }) => story)).toEqual(["+2"]);
   });
 
-  test("a leader that was cut off returns, follows", async () => {
+  test("a partitioned leader returns as a follower", async () => {
     const { region, leader } = await threeServers();
     leader.member.cut = true;
     await region.clock.advance(10_000);
@@ -66,7 +66,7 @@ describe("leadership (3 servers)", () => {
     expect(leader.member.view.lease?.Term).toBe(2);
   });
 
-  test("the leader stops, gives the lease back and another leads at once", async () => {
+  test("a stopping leader releases the lease, and another server leads immediately", async () => {
     const { region, leader, others } = await threeServers();
     await leader.leadership.stop();
     expect(leader.story).toEqual(["+1", "-1"]);
@@ -74,7 +74,7 @@ describe("leadership (3 servers)", () => {
     expect(others.flatMap(({ story }) => story)).toEqual(["+2"]);
   });
 
-  test("duties fail, the lease goes to another", async () => {
+  test("another server can take over from a leader whose duties fail", async () => {
     const region = new TestRegion();
     const failing = serve(region.member("failing"), () => new Error("no disk"));
     await region.clock.advance(100);
@@ -86,7 +86,7 @@ describe("leadership (3 servers)", () => {
     expect(healthy.leadership.term).toBeDefined();
   });
 
-  test("a claim that the log takes only after an outage, is given back and nobody waits it out", async () => {
+  test("a claim that is applied only after its timeout is released without waiting for expiry", async () => {
     const { region, leader, others } = await threeServers();
     leader.member.cut = true;
     // The other servers' claims reach the log, but their replicas apply them only after the claims have timed out.
@@ -101,7 +101,7 @@ describe("leadership (3 servers)", () => {
     expect(others.flatMap(({ story }) => story)).toEqual(["+3"]);
   });
 
-  test("the log stands still for a moment, the leader tries again and keeps its term", async () => {
+  test("the leader retries its renewal and keeps its term through a brief log outage", async () => {
     const { region, leader } = await threeServers();
     leader.member.cut = true;
     await region.clock.advance(1_500);
@@ -115,7 +115,7 @@ describe("leadership, clocks", () => {
   test.each([
     ["an hour ahead", 3_600_000],
     ["an hour behind", -3_600_000],
-  ])("one server's wall clock is %s, terms follow one another all the same (2 servers)", async (_, skewMs) => {
+  ])("leadership is handed over normally when one wall clock is %s (2 servers)", async (_, skewMs) => {
     const region = new TestRegion();
     const skewed = serve(region.member("skewed", region.clock.twin(skewMs)));
     await region.clock.advance(100);
@@ -127,7 +127,7 @@ describe("leadership, clocks", () => {
     expect([skewed.story, other.story]).toEqual([["+1", "-1"], ["+2"]]);
   });
 
-  test("the leader's clock runs slow, it still ends first (2 servers)", async () => {
+  test("a leader with a slow clock still stops before the next leader starts (2 servers)", async () => {
     const region = new TestRegion();
     const slow = serve(region.member("slow", region.clock.twin(0, 0.95)));
     await region.clock.advance(200);
@@ -142,7 +142,7 @@ describe("leadership, clocks", () => {
   });
 });
 
-test("leadership: the leader's process stood still, when it wakes it sees the next term and stops (2 servers)", async () => {
+test("a suspended leader is fenced off, and stops when it sees the next term (2 servers)", async () => {
   const region = new TestRegion();
   // Simulates a suspended process by freezing its monotonic clock and its replica.
   let stoodMs = 0;
@@ -165,14 +165,14 @@ test("leadership: the leader's process stood still, when it wakes it sees the ne
   expect(stopped.story).toEqual(["+1", "-1"]);
 });
 
-test("leadership: no other can claim the lease, leads without a wait (1 server)", async () => {
+test("a server that is alone leads without waiting (1 server)", async () => {
   const { member, story } = serve(new TestRegion().member("a"), undefined, true);
   await settle();
   expect(story).toEqual(["+1"]);
   expect(member.view.lease).toMatchObject({ Term: 1, Holder: "a" });
 });
 
-test("leadership: a region that was down for long, leads after a short look at start (1 server)", async () => {
+test("a server leads after a shortened wait if the region was down for a long time (1 server)", async () => {
   const region = new TestRegion();
   const before = serve(region.member("a"));
   await region.clock.advance(100);
@@ -183,7 +183,7 @@ test("leadership: a region that was down for long, leads after a short look at s
   expect(after.story).toEqual(["+2"]);
 });
 
-test("leadership: a replica's state differs, its check stops it at the leader's next claim (2 servers)", async () => {
+test("a diverged replica stops at the leader's next lease renewal (2 servers)", async () => {
   const region = new TestRegion();
   const leader = serve(region.member("a"));
   await region.clock.advance(100);

@@ -75,7 +75,7 @@ async function startRegion(payloadMax = 1024 * 1024) {
   return { state, propose, onApplied, leadership, until };
 }
 
-test("control: a job is registered, is placed by the real parts and stopped again (1 process)", async () => {
+test("the real components place a registered job, and stop it again (1 process)", async () => {
   const { state, propose, leadership, until } = await startRegion();
   const job: Job = mockJob({ ID: "web" });
   for (let n = 0; n < 3; n++) await propose({ $case: "RegisterNode", value: { Node: mockNode({}, n) } });
@@ -97,7 +97,7 @@ test("control: a job is registered, is placed by the real parts and stopped agai
   expect(state.jobs.get("default", "web")?.job.Status).toBe("dead");
 });
 
-test("control: many small jobs at once fill the nodes, none of their plans is refused and only what has no room waits (1 process)", async () => {
+test("concurrent small jobs fill the nodes without conflicts, and only the excess blocks (1 process)", async () => {
   const { state, propose, onApplied, until } = await startRegion();
   const refused: string[] = [];
   onApplied(({ outcomes }) => {
@@ -123,7 +123,7 @@ test("control: many small jobs at once fill the nodes, none of their plans is re
   expect(statuses().filter((it) => it === "blocked")).toHaveLength(3);
 });
 
-test("control: a plan is larger than a command may be, takes effect in parts (1 process)", async () => {
+test("a plan that exceeds the command size limit is applied in parts (1 process)", async () => {
   const { state, propose, onApplied, until } = await startRegion(8 * 1024);
   const plans: number[] = [];
   onApplied(({ entry, outcomes }) => {

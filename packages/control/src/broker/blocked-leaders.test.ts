@@ -22,7 +22,7 @@ async function region(servers: number) {
   return { cluster, servers: all, clock: cluster.region.clock, blocked, stop };
 }
 
-test("room appears while nobody leads, the next leader finds what waits for it (2 servers)", async () => {
+test("the next leader unblocks an evaluation for capacity added during the election (2 servers)", async () => {
   const { cluster, servers, clock, blocked } = await region(2);
   await cluster.nodes(1);
   await cluster.job("web", 10);
@@ -36,7 +36,7 @@ test("room appears while nobody leads, the next leader finds what waits for it (
   expect([cluster.live("web"), blocked()]).toEqual([10, 0]);
 });
 
-test("registered again and again without room, waits in one evaluation, under any leader (2 servers)", async () => {
+test("a job that is updated without capacity keeps one blocked evaluation across leaders (2 servers)", async () => {
   const { cluster, servers, clock, blocked } = await region(2);
   for (let count = 1; count <= 4; count++) {
     await cluster.job("web", count);
@@ -50,7 +50,7 @@ test("registered again and again without room, waits in one evaluation, under an
   expect([cluster.live("web"), blocked()]).toEqual([4, 0]);
 });
 
-test("stopped while it waits, is dead and waits no more", async () => {
+test("stopping a blocked job makes it dead and ends its blocked evaluation", async () => {
   const { cluster, clock, blocked, stop } = await region(1);
   await cluster.register(mockJob({ ID: "web" }));
   await clock.advance(2_000);

@@ -11,15 +11,15 @@ const ids = (evaluations: readonly Evaluation[]) => evaluations.map(({ ID }) => 
 
 describe("blocked evaluations", () => {
   test.each([
-    ["a class it can use", { ClassEligibility: { small: true } }, true],
-    ["a class it cannot use", { ClassEligibility: { small: false } }, false],
-    ["a class it does not know", { ClassEligibility: { large: false } }, true],
+    ["an eligible class unblocks the evaluation", { ClassEligibility: { small: true } }, true],
+    ["an ineligible class leaves the evaluation blocked", { ClassEligibility: { small: false } }, false],
+    ["an unknown class unblocks the evaluation", { ClassEligibility: { large: false } }, true],
     [
-      "any class, when its constraints reach beyond classes",
+      "any class unblocks an evaluation whose constraints escape classes",
       { ClassEligibility: { small: false }, EscapedComputedClass: true },
       true,
     ],
-    ["any class, when its job wants every node", { ClassEligibility: { small: false }, Type: "system" }, true],
+    ["any class unblocks a system job", { ClassEligibility: { small: false }, Type: "system" }, true],
   ])("capacity freed in %s", (_, fields, woken) => {
     const tracker = new BlockedEvaluations();
     tracker.block(blocked("a", fields));
@@ -27,7 +27,7 @@ describe("blocked evaluations", () => {
     expect(tracker.size).toBe(woken ? 0 : 1);
   });
 
-  test("capacity freed after its snapshot and before it came, is not missed", () => {
+  test("capacity freed between an evaluation's snapshot and its blocking is detected", () => {
     const tracker = new BlockedEvaluations();
     tracker.freed(["small"], 15);
     expect(tracker.block(blocked("a", { SnapshotIndex: 14 }))).toBe("missed");
@@ -35,7 +35,7 @@ describe("blocked evaluations", () => {
     expect(tracker.block(blocked("c", { SnapshotIndex: 14, ClassEligibility: { small: false } }))).toBe("blocked");
   });
 
-  test("more classes than are remembered: the forgotten ones are taken to have freed everything, and no later time", () => {
+  test("forgotten node classes count as having gained capacity, up to their last index", () => {
     const tracker = new BlockedEvaluations();
     const classes = Array.from({ length: 20_000 }, (_, n) => `class-${n}`);
     const ClassEligibility = Object.fromEntries([...classes, "last"].map((name) => [name, false]));
@@ -45,13 +45,13 @@ describe("blocked evaluations", () => {
     expect(tracker.block(blocked("b", { SnapshotIndex: 15, ClassEligibility }))).toBe("blocked");
   });
 
-  test("a time when nobody watched, is taken to have freed everything", () => {
+  test("an evaluation scheduled before tracking began is assumed to have missed capacity", () => {
     const tracker = new BlockedEvaluations(30);
     expect(tracker.block(blocked("a", { SnapshotIndex: 29, ClassEligibility: { small: false } }))).toBe("missed");
     expect(tracker.block(blocked("b", { SnapshotIndex: 30 }))).toBe("blocked");
   });
 
-  test("a newer one of the same job, takes the place of the older", () => {
+  test("a job's newer blocked evaluation replaces the older one", () => {
     const tracker = new BlockedEvaluations();
     const older = blocked("older", { JobID: "web" });
     tracker.block(older);
@@ -60,14 +60,14 @@ describe("blocked evaluations", () => {
     expect(ids(tracker.freed(["any"], 20))).toEqual(["newer"]);
   });
 
-  test("the same one again, is there once", () => {
+  test("an evaluation that is blocked twice is tracked once", () => {
     const tracker = new BlockedEvaluations();
     tracker.block(blocked("a"));
     expect(tracker.block(blocked("a", { SnapshotIndex: 19 }))).toBe("blocked");
     expect(tracker.size).toBe(1);
   });
 
-  test("one that lost too many races, is tried again by time", () => {
+  test("only evaluations blocked by plan conflicts are retried on a timer", () => {
     const tracker = new BlockedEvaluations();
     tracker.block(blocked("a"));
     tracker.block(blocked("b", { TriggeredBy: "max-plan-attempts" }));

@@ -48,14 +48,14 @@ function pause(cluster: TestCluster, PauseEvalBroker: boolean) {
 }
 
 describe("broker", () => {
-  test("nothing to do, holds the request and answers empty", async () => {
+  test("holds a dequeue request while the queue is empty, then sends an empty response", async () => {
     const { hand, clock } = await led();
     const answered = hand.dequeue(400);
     await clock.advance(450);
     expect((await answered).Evaluation).toBeUndefined();
   });
 
-  test("an evaluation comes up, a held request is answered at once", async () => {
+  test("responds to a held request as soon as an evaluation arrives", async () => {
     const { cluster, hand } = await led();
     const answered = hand.dequeue(5_000);
     await settle();
@@ -63,7 +63,7 @@ describe("broker", () => {
     expect(await answered).toMatchObject({ Evaluation: { ID: id }, Term: 1 });
   });
 
-  test("several at once are asked for, gives all that is ready, each under a token of its own", async () => {
+  test("delivers all ready evaluations in one batch, each with its own token", async () => {
     const { cluster, hand } = await led();
     const ids = [await cluster.job("a", 1), await cluster.job("b", 1), await cluster.job("c", 1)];
     const { Evaluation, Token, More } = await hand.dequeue(0, "hand", 16);
@@ -72,7 +72,7 @@ describe("broker", () => {
     expect(new Set([Token, ...More.map((it) => it.Token)]).size).toBe(3);
   });
 
-  test("two workers wait, the other gets what does not fit into the first one's batch", async () => {
+  test("gives a second worker the evaluations that do not fit into the first worker's batch", async () => {
     const { cluster, hand } = await led();
     const answers = [hand.dequeue(5_000, "one", 3), hand.dequeue(5_000, "other", 3)];
     await settle();
@@ -83,7 +83,7 @@ describe("broker", () => {
     expect(given).toEqual([3, 1]);
   });
 
-  test("evaluations overlap, those of the next 50 ms are handed out together", async () => {
+  test("gathers evaluations for 50 ms while several are outstanding", async () => {
     const { cluster, hand, clock } = await led();
     for (const id of ["a", "b"]) await cluster.job(id, 1);
     await hand.dequeue(0, "hand", 16);
@@ -95,7 +95,7 @@ describe("broker", () => {
     expect([Evaluation?.JobID, ...More.map(({ JobID }) => JobID)]).toEqual(["c", "d"]);
   });
 
-  test("each evaluation comes after the end of the last, none waits", async () => {
+  test("does not delay evaluations that arrive one at a time", async () => {
     const { cluster, hand } = await led();
     for (const job of ["a", "b", "c"]) {
       const answered = hand.dequeue(5_000, "hand", 16);
@@ -117,7 +117,7 @@ describe("broker", () => {
     expect((await hand.dequeue(0, "hand", 16)).More.map(({ JobID }) => JobID)).toEqual(["b"]);
   });
 
-  test("a worker stops, its held request is answered empty and the next evaluation goes to another", async () => {
+  test("ends a stopping worker's request, and delivers the next evaluation to another worker", async () => {
     const { cluster, hand } = await led();
     const [leaving, staying] = [hand.dequeue(5_000, "leaving"), hand.dequeue(5_000, "staying")];
     await settle();
@@ -127,14 +127,14 @@ describe("broker", () => {
     expect((await staying).Evaluation?.ID).toBe(id);
   });
 
-  test("a worker asks to be held for ever, is held five seconds", async () => {
+  test("holds a dequeue request for at most five seconds", async () => {
     const { hand, clock } = await led();
     const answered = hand.dequeue(4_000_000_000);
     await clock.advance(5_100);
     expect((await answered).Evaluation).toBeUndefined();
   });
 
-  test("paused by operators, hands out nothing until it goes on", async () => {
+  test("delivers nothing while paused, and continues when resumed", async () => {
     const { cluster, hand } = await led();
     await pause(cluster, true);
     const id = await cluster.job("web", 1);
@@ -145,7 +145,7 @@ describe("broker", () => {
     expect((await answered).Evaluation?.ID).toBe(id);
   });
 
-  test("made before this leader's term, is handed out", async () => {
+  test("delivers an evaluation that was created before the leader's term", async () => {
     const cluster = new TestCluster();
     const id = await cluster.job("web", 1);
     cluster.server("a");
@@ -153,7 +153,7 @@ describe("broker", () => {
     expect((await new HandWorker(cluster).dequeue()).Evaluation?.ID).toBe(id);
   });
 
-  test("the index to wait for, covers the last change of the job's allocations", async () => {
+  test("a delivery's wait index covers the last change to the job's allocations", async () => {
     const { cluster, hand } = await led();
     await cluster.nodes(1);
     await cluster.job("web", 2);
@@ -170,7 +170,7 @@ describe("broker", () => {
     expect((await hand.dequeue()).WaitIndex).toBeGreaterThanOrEqual(planned);
   });
 
-  test("acknowledged but not ended in the log, is delivered again", async () => {
+  test("redelivers an acknowledged evaluation that has not ended in the log", async () => {
     const { cluster, hand, clock } = await led();
     const id = await cluster.job("web", 1);
     const delivery = await hand.dequeue();
@@ -181,7 +181,7 @@ describe("broker", () => {
     expect((await hand.dequeue()).Evaluation?.ID).toBe(id);
   });
 
-  test("acknowledged before the leader saw its end, is accepted when it has", async () => {
+  test("accepts an early acknowledgement once the leader applies the evaluation's end", async () => {
     const { cluster, server, hand } = await led();
     await cluster.job("web", 1);
     const delivery = await hand.dequeue();
@@ -194,7 +194,7 @@ describe("broker", () => {
     expect(await accepted).toBe(true);
   });
 
-  test("three deliveries in vain, fails it and makes a follow-up for later", async () => {
+  test("fails an evaluation after three nacks, and creates a delayed follow-up", async () => {
     const { cluster, hand, clock } = await led();
     const id = await cluster.job("web", 1);
     for (let n = 0; n < 3; n++) {
@@ -212,7 +212,7 @@ describe("broker", () => {
     expect((await hand.dequeue()).Evaluation?.ID).toBe(followUp?.ID);
   });
 
-  test("three deliveries in vain of a job that is gone, makes no follow-up", async () => {
+  test("creates no follow-up for a failed evaluation of a purged job", async () => {
     const { cluster, hand, clock } = await led();
     await cluster.job("web", 1);
     await cluster.write({
@@ -231,7 +231,7 @@ describe("broker", () => {
     ).toEqual(["complete", "failed"]);
   });
 
-  test("several evaluations of a job wait, the older are written as canceled", async () => {
+  test("cancels all but the newest of a job's waiting evaluations", async () => {
     const { cluster, hand } = await led();
     await cluster.job("web", 1);
     const delivery = await hand.dequeue();
@@ -244,7 +244,7 @@ describe("broker", () => {
     expect((await hand.dequeue()).Evaluation?.ID).toBe(cluster.evaluationsOf("web")[3]?.ID);
   });
 
-  test("leadership ends, held requests are answered and nobody serves any more", async () => {
+  test("ends held requests and stops serving when leadership ends", async () => {
     const { server, hand } = await led();
     const answered = hand.dequeue(5_000);
     await settle();

@@ -4,7 +4,7 @@ import { DelayedEvaluations, notBeforeNs } from "./delayed.ts";
 
 const waiting = (ID: string, WaitUntil: number) => Evaluation.create({ ID, WaitUntil });
 
-test("delayed evaluations: several times, come out in order and when due", () => {
+test("delayed evaluations are released in order when they are due", () => {
   const delayed = new DelayedEvaluations();
   for (const [id, at] of [
     ["c", 30],
@@ -20,7 +20,7 @@ test("delayed evaluations: several times, come out in order and when due", () =>
   expect([delayed.size, delayed.nextDueNs()]).toEqual([1, 30]);
 });
 
-test("delayed evaluations: the older form, waits from when it was made", () => {
+test("the legacy Wait field counts from the evaluation's creation", () => {
   expect(notBeforeNs(Evaluation.create({ Wait: 5, CreateTime: 100 }))).toBe(105);
   expect(notBeforeNs(Evaluation.create({}))).toBe(0);
 });

@@ -111,7 +111,7 @@ class Watched {
   }
 }
 
-test("evaluation queue, any history: one out a job, best first, nothing forgotten", () => {
+test("after any operations, the queue delivers one evaluation per job, in priority order, and loses none", () => {
   fc.assert(
     fc.property(acts, (history) => {
       const watched = new Watched();

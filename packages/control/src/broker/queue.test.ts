@@ -26,7 +26,7 @@ function drain(queue: EvaluationQueue, types = ALL): string[] {
 }
 
 describe("evaluation queue, order", () => {
-  test("different priorities, the highest comes first whatever its type", () => {
+  test("the highest priority is delivered first, regardless of type", () => {
     const queue = filled(
       evaluation("low", { Priority: 10, CreateIndex: 1 }),
       evaluation("high", { Priority: 90, CreateIndex: 3, Type: "batch" }),
@@ -35,7 +35,7 @@ describe("evaluation queue, order", () => {
     expect(drain(queue)).toEqual(["high", "middle", "low"]);
   });
 
-  test("equal priorities in several types, the oldest comes first", () => {
+  test("among equal priorities the oldest is delivered first, regardless of type", () => {
     const queue = filled(
       evaluation("third", { CreateIndex: 3 }),
       evaluation("first", { CreateIndex: 1, Type: "batch" }),
@@ -44,34 +44,34 @@ describe("evaluation queue, order", () => {
     expect(drain(queue)).toEqual(["first", "second", "third"]);
   });
 
-  test("a worker of some types, is given no others", () => {
+  test("a worker gets only the types that it requests", () => {
     const queue = filled(evaluation("a"), evaluation("b", { Type: "batch" }));
     expect(drain(queue, ["batch"])).toEqual(["b"]);
     expect(drain(queue, ["system"])).toEqual([]);
   });
 });
 
-describe("evaluation queue, one a job", () => {
+describe("evaluation queue, one evaluation per job", () => {
   const older = evaluation("older", { JobID: "web", CreateIndex: 2 });
   const newer = evaluation("newer", { JobID: "web", CreateIndex: 3 });
   const first = evaluation("first", { JobID: "web", CreateIndex: 1 });
 
-  test("the same id twice, is handed out once", () => {
+  test("an evaluation that is enqueued twice is delivered once", () => {
     expect(drain(filled(first, first))).toEqual(["first"]);
   });
 
-  test("one job's evaluations, only one is out at a time", () => {
+  test("only one evaluation of a job is outstanding at a time", () => {
     const queue = filled(first, older);
     expect(drain(queue)).toEqual(["first"]);
     queue.ack("first", "token-0");
     expect(drain(queue)).toEqual(["older"]);
   });
 
-  test("the same job ID in two namespaces, are two jobs", () => {
+  test("the same job ID in two namespaces counts as two jobs", () => {
     expect(drain(filled(first, evaluation("other", { JobID: "web", Namespace: "blue" })))).toHaveLength(2);
   });
 
-  test("several waiting on ack, the newest is next and the others are superseded", () => {
+  test("after an ack, the newest waiting evaluation is next and supersedes the others", () => {
     const queue = filled(first, older, newer);
     drain(queue);
     queue.ack("first", "token-0");
@@ -80,14 +80,14 @@ describe("evaluation queue, one a job", () => {
     expect(drain(queue)).toEqual(["newer"]);
   });
 
-  test("a waiting one of higher priority, is next though it is older", () => {
+  test("a waiting evaluation of higher priority goes before a newer one", () => {
     const queue = filled(first, { ...older, Priority: 80 }, newer);
     drain(queue);
     queue.ack("first", "token-0");
     expect(drain(queue)).toEqual(["older"]);
   });
 
-  test("waiting ones of another scheduler type, are not superseded", () => {
+  test("waiting evaluations of another scheduler type are not superseded", () => {
     const queue = filled(first, { ...older, Type: "batch" }, newer);
     drain(queue);
     queue.ack("first", "token-0");
@@ -97,7 +97,7 @@ describe("evaluation queue, one a job", () => {
     expect(drain(queue)).toEqual(["older"]);
   });
 
-  test("one that ended while waiting, is not handed out", () => {
+  test("an evaluation that ends while waiting is not delivered", () => {
     const queue = filled(first, older);
     queue.settle("older");
     drain(queue);
@@ -105,7 +105,7 @@ describe("evaluation queue, one a job", () => {
     expect(drain(queue)).toEqual([]);
   });
 
-  test("one that ended while out, lets the next one in", () => {
+  test("an evaluation that ends while outstanding releases the job's next evaluation", () => {
     const queue = filled(first, older);
     drain(queue);
     queue.settle("first");
@@ -113,7 +113,7 @@ describe("evaluation queue, one a job", () => {
     expect(queue.ack("first", "token-0")).toBe(false);
   });
 
-  test("one that comes again while out, is taken in on ack", () => {
+  test("an evaluation enqueued again while outstanding is requeued on ack", () => {
     const queue = filled(first);
     drain(queue);
     queue.enqueue(first);
@@ -121,7 +121,7 @@ describe("evaluation queue, one a job", () => {
     expect(drain(queue)).toEqual(["first"]);
   });
 
-  test("one that comes again while out, counts for nothing on nack", () => {
+  test("an evaluation enqueued again while outstanding is redelivered only once after a nack", () => {
     const queue = filled(first);
     drain(queue);
     queue.enqueue(first);
@@ -134,7 +134,7 @@ describe("evaluation queue, one a job", () => {
 });
 
 describe("evaluation queue, deliveries", () => {
-  test("another token, neither acks nor nacks", () => {
+  test("an ack or nack with the wrong token is refused", () => {
     const queue = filled(evaluation("a"));
     drain(queue);
     expect([queue.ack("a", "forged"), queue.nack("a", "forged", 0), queue.ack("b", "token-0")]).toEqual([
@@ -149,11 +149,11 @@ describe("evaluation queue, deliveries", () => {
     [1, 1_000],
     [2, 20_000],
     [3, 40_000],
-  ])("delivery %i nacked, rests %i ms", (deliveries, expected) => {
+  ])("a nack of delivery %i causes a backoff of %i ms", (deliveries, expected) => {
     expect(restMs(deliveries)).toBe(expected);
   });
 
-  test("a nacked one, is out again only after its rest", () => {
+  test("a nacked evaluation is redelivered only after its backoff", () => {
     const queue = filled(evaluation("a"));
     drain(queue);
     queue.nack("a", "token-0", 500);
@@ -164,14 +164,14 @@ describe("evaluation queue, deliveries", () => {
     expect(drain(queue)).toEqual(["a"]);
   });
 
-  test("a resting one, holds back the others of its job", () => {
+  test("an evaluation in backoff holds back the job's other evaluations", () => {
     const queue = filled(evaluation("a", { JobID: "web" }), evaluation("b", { JobID: "web", CreateIndex: 9 }));
     drain(queue);
     queue.nack("a", "token-0", 0);
     expect(drain(queue)).toEqual([]);
   });
 
-  test("a third delivery nacked, has failed and keeps its job until the log says so", () => {
+  test("a third nack fails the evaluation, which holds back its job until it is settled", () => {
     const queue = filled(evaluation("a", { JobID: "web" }), evaluation("b", { JobID: "web", CreateIndex: 9 }));
     let nowMs = 0;
     for (let n = 0; n < 3; n++) {
@@ -187,7 +187,7 @@ describe("evaluation queue, deliveries", () => {
     expect(drain(queue)).toEqual(["b"]);
   });
 
-  test("no word from the worker, is taken back after the silence", () => {
+  test("a delivery is reclaimed when its worker stops sending keep-alives", () => {
     const queue = filled(evaluation("a"));
     drain(queue);
     queue.touch("worker", 3_000);
@@ -198,7 +198,7 @@ describe("evaluation queue, deliveries", () => {
     expect(queue.holds("a", "token-0")).toBe(false);
   });
 
-  test("not confirmed by a worker that confirms, is ready again without rest and counts for nothing", () => {
+  test("an unconfirmed delivery is repeated without backoff, and does not count towards the limit", () => {
     const queue = filled(evaluation("a"));
     for (let n = 0; n < 3; n++) {
       expect(queue.dequeue(ALL, "worker", `token-${n}`, n * QUEUE_LIMITS.confirmMs, true)?.ID).toBe("a");
@@ -213,7 +213,7 @@ describe("evaluation queue, deliveries", () => {
     expect(queue.dequeue(ALL, "worker", "again", 12_000)?.ID).toBe("a");
   });
 
-  test("never confirmed, is failing in the end: the worker may die of it", () => {
+  test("an evaluation that is never confirmed eventually fails", () => {
     const queue = filled(evaluation("a"));
     let out = 0;
     for (let nowMs = 0; nowMs < 300_000; nowMs += 1_000) {
@@ -224,7 +224,7 @@ describe("evaluation queue, deliveries", () => {
     expect(out).toBe(3 + QUEUE_LIMITS.deliveries);
   });
 
-  test("confirmed, is taken back after the silence like any other", () => {
+  test("a confirmed delivery is reclaimed after the normal keep-alive timeout", () => {
     const queue = filled(evaluation("a"));
     queue.dequeue(ALL, "worker", "token", 0, true);
     queue.touch("worker", 100);
@@ -234,7 +234,7 @@ describe("evaluation queue, deliveries", () => {
     expect(queue.holds("a", "token")).toBe(false);
   });
 
-  test("a worker that only ever touches, is taken back after the nack timeout", () => {
+  test("a delivery is reclaimed at the nack timeout despite keep-alives", () => {
     const queue = filled(evaluation("a"));
     drain(queue);
     for (let nowMs = 0; nowMs < QUEUE_LIMITS.nackTimeoutMs; nowMs += 1_000) {
@@ -246,7 +246,7 @@ describe("evaluation queue, deliveries", () => {
     expect(queue.holds("a", "token-0")).toBe(false);
   });
 
-  test("stats, count each place by type", () => {
+  test("stats count evaluations by state and by type", () => {
     const queue = filled(
       evaluation("a", { JobID: "web" }),
       evaluation("b", { JobID: "web" }),

@@ -52,17 +52,22 @@ const UNHEALTHY = "Failed due to unhealthy allocations";
 const DEADLINE = "Failed due to progress deadline";
 const canaries = { DesiredCanaries: 1, AutoPromote: true };
 
-describe("deployment watcher, one of three turned healthy, decides", () => {
+describe("the deployment watcher's decision after one of three allocations becomes healthy", () => {
   const three = [{ healthy: true }, {}, {}];
   const advance = { kind: "advance", replace: [] };
   const rows: [string, DeploymentView, AllocationState[], object][] = [
-    ["all are placed, nothing to do before all are healthy", deployment({}, three), [], { kind: "wait" }],
-    ["all are healthy, to end it", deployment({}, Array(3).fill({ healthy: true })), [], advance],
-    ["one is not placed yet", deployment({ DesiredTotal: 4 }, three), [], advance],
-    ["one of before still runs", deployment({}, three), [allocation({ healthy: true }, 9)], advance],
-    ["one of before was told to stop", deployment({}, three), [allocation({ told: true }, 9)], { kind: "wait" }],
-    ["canaries are not promoted", deployment({ DesiredCanaries: 3 }, three), [], advance],
-    ["one was told to stop", deployment({}, [...three.slice(1), { told: true, healthy: true }]), [], { kind: "wait" }],
+    ["waits if all are placed but not all are healthy", deployment({}, three), [], { kind: "wait" }],
+    ["advances if all are healthy", deployment({}, Array(3).fill({ healthy: true })), [], advance],
+    ["advances if one is not placed yet", deployment({ DesiredTotal: 4 }, three), [], advance],
+    ["advances if an old allocation still runs", deployment({}, three), [allocation({ healthy: true }, 9)], advance],
+    ["waits if the old one is stopping", deployment({}, three), [allocation({ told: true }, 9)], { kind: "wait" }],
+    ["advances if canaries are not promoted", deployment({ DesiredCanaries: 3 }, three), [], advance],
+    [
+      "waits if the healthy allocation is stopping",
+      deployment({}, [...three.slice(1), { told: true, healthy: true }]),
+      [],
+      { kind: "wait" },
+    ],
   ];
   test.each(rows)("%s", (_, entry, before, decision) => {
     expect(decide(entry, 9, before)).toEqual(decision);
@@ -71,62 +76,83 @@ describe("deployment watcher, one of three turned healthy, decides", () => {
 
 describe("deployment watcher decides", () => {
   const rows: [string, DeploymentView, object, number?][] = [
-    ["paused beyond its deadline", deployment({ RequireProgressBy: NOW }, [{}], "paused"), { kind: "wait" }],
-    ["nothing new", deployment({}, [{ healthy: true }, {}]), { kind: "wait" }],
-    ["one turned healthy", deployment({}, [{ healthy: true }]), { kind: "advance", replace: [] }, 9],
+    ["to wait if paused past the deadline", deployment({ RequireProgressBy: NOW }, [{}], "paused"), { kind: "wait" }],
+    ["to wait if no health has changed", deployment({}, [{ healthy: true }, {}]), { kind: "wait" }],
     [
-      "one turned healthy that is no longer wanted",
+      "to advance on a newly healthy allocation",
+      deployment({}, [{ healthy: true }]),
+      { kind: "advance", replace: [] },
+      9,
+    ],
+    [
+      "to wait if the newly healthy allocation is stopping",
       deployment({}, [{ healthy: true, told: true }]),
       { kind: "wait" },
       9,
     ],
-    ["one is unhealthy", deployment({}, [{ healthy: false }]), { kind: "advance", replace: ["a0"] }],
-    ["one is unhealthy and was let go", deployment({}, [{ healthy: false, allowed: true }]), { kind: "wait" }],
-    ["one failed before anybody knew", deployment({}, [{ failed: true }]), { kind: "advance", replace: ["a0"] }],
-    ["one failed after it was healthy", deployment({}, [{ failed: true, healthy: true }]), { kind: "wait" }],
-    ["unhealthy, no attempts left", deployment({}, [{ healthy: false, attempts: 2 }]), failed(UNHEALTHY)],
-    ["unhealthy, no progress deadline", deployment({ ProgressDeadline: 0 }, [{ healthy: false }]), failed(UNHEALTHY)],
+    ["to replace an unhealthy allocation", deployment({}, [{ healthy: false }]), { kind: "advance", replace: ["a0"] }],
+    ["to wait if a replacement is requested", deployment({}, [{ healthy: false, allowed: true }]), { kind: "wait" }],
     [
-      "the same with AutoRevert",
+      "to replace an allocation that failed before any health report",
+      deployment({}, [{ failed: true }]),
+      { kind: "advance", replace: ["a0"] },
+    ],
+    ["to wait if a healthy allocation fails", deployment({}, [{ failed: true, healthy: true }]), { kind: "wait" }],
+    ["to fail with no reschedule attempts left", deployment({}, [{ healthy: false, attempts: 2 }]), failed(UNHEALTHY)],
+    [
+      "to fail on an unhealthy allocation without a progress deadline",
+      deployment({ ProgressDeadline: 0 }, [{ healthy: false }]),
+      failed(UNHEALTHY),
+    ],
+    [
+      "to roll back a failure with AutoRevert",
       deployment({ ProgressDeadline: 0, AutoRevert: true }, [{ healthy: false }]),
       failed(UNHEALTHY, true),
     ],
-    ["the deadline passed", deployment({ RequireProgressBy: NOW }, [{ healthy: true }]), failed(DEADLINE)],
+    ["to fail at the deadline", deployment({ RequireProgressBy: NOW }, [{ healthy: true }]), failed(DEADLINE)],
     [
-      "the deadline passed, all are healthy",
+      "to wait past the deadline if all allocations are healthy",
       deployment({ RequireProgressBy: NOW, DesiredTotal: 1 }, [{ healthy: true }]),
       { kind: "wait" },
     ],
     [
-      "the deadline passed, canaries wait for a person",
+      "to wait past the deadline for a manual promotion",
       deployment({ RequireProgressBy: NOW, DesiredCanaries: 1 }, [{ healthy: true, canary: true }]),
       { kind: "wait" },
     ],
     [
-      "the deadline passed, a canary is not healthy",
+      "to fail at the deadline if a canary is not healthy",
       deployment({ RequireProgressBy: NOW, DesiredCanaries: 1, AutoRevert: true }, [{ canary: true }]),
       failed(DEADLINE, true),
     ],
-    ["all canaries healthy", deployment(canaries, [{ healthy: true, canary: true }]), { kind: "promote" }],
+    ["to promote healthy canaries", deployment(canaries, [{ healthy: true, canary: true }]), { kind: "promote" }],
     [
-      "a canary is not healthy yet",
+      "to wait until all canaries are healthy",
       deployment({ ...canaries, DesiredCanaries: 2 }, [{ healthy: true, canary: true }, { canary: true }]),
       { kind: "wait" },
     ],
-    ["paused", deployment(canaries, [{ healthy: true, canary: true }], "paused"), { kind: "wait" }],
-    ["ended", deployment({ RequireProgressBy: NOW }, [{ healthy: false }], "failed"), { kind: "wait" }],
+    [
+      "not to promote while paused",
+      deployment(canaries, [{ healthy: true, canary: true }], "paused"),
+      { kind: "wait" },
+    ],
+    [
+      "to ignore an ended deployment",
+      deployment({ RequireProgressBy: NOW }, [{ healthy: false }], "failed"),
+      { kind: "wait" },
+    ],
   ];
   test.each(rows)("%s", (_, entry, decision, seen = 10) => {
     expect(decide(entry, seen)).toEqual(decision);
   });
 
-  test("the deadline, the earliest of the groups that lag", () => {
+  test("a deployment has a deadline only while it is active and a group lacks healthy allocations", () => {
     expect(dueAtNs(deployment({}, [{}]))).toBe(NOW + 60e9);
     expect(dueAtNs(deployment({ DesiredTotal: 1 }, [{ healthy: true }]))).toBe(Number.POSITIVE_INFINITY);
     expect(dueAtNs(deployment({}, [{}], "failed"))).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test("what evaluations have seen, by their status", () => {
+  test("the index that an evaluation has seen depends on its status", () => {
     const of = (fields: Partial<Evaluation>) => seenIndexOf([Evaluation.create(fields)]);
     expect(of({ Status: "complete", CreateIndex: 7, SnapshotIndex: 8 })).toBe(8);
     expect(of({ Status: "pending", CreateIndex: 7 })).toBe(7);

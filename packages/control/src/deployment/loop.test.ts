@@ -69,8 +69,8 @@ async function world(health: (allocation: AllocationView) => boolean | undefined
   };
 }
 
-describe("deployments, watched", () => {
-  test("a new version, rolls out step by step as allocations turn healthy", async () => {
+describe("deployment watcher", () => {
+  test("a new version rolls out step by step as allocations become healthy", async () => {
     const it = await world(() => true);
     const job = webJob(4, { MaxParallel: 1 });
     await it.cluster.register(job);
@@ -84,7 +84,7 @@ describe("deployments, watched", () => {
     expect(it.versions()).toEqual([1, 1, 1, 1]);
   });
 
-  test("an update that fails, is rolled back to the stable version", async () => {
+  test("a failed update is rolled back to the stable version", async () => {
     const it = await world(({ Job }) => Job.Meta.changed === undefined);
     const job = webJob(3, { MaxParallel: 1, AutoRevert: true, ProgressDeadline: 0 });
     await it.cluster.register(job);
@@ -101,7 +101,7 @@ describe("deployments, watched", () => {
     expect(it.job()).toMatchObject({ Version: 2, Stable: true });
   });
 
-  test("AutoPromote, promotes when all canaries are healthy and not before", async () => {
+  test("AutoPromote promotes only once all canaries are healthy", async () => {
     let ready = false;
     const it = await world(({ Job }) => (Job.Version === 0 || ready ? true : undefined));
     const job = webJob(3, { MaxParallel: 2, Canary: 1, AutoPromote: true });
@@ -116,7 +116,7 @@ describe("deployments, watched", () => {
     expect(it.deployment()).toMatchObject({ Status: "successful", TaskGroups: { web: { Promoted: true } } });
   });
 
-  test("AutoPromote of a system job, promotes when the canaries on so many per cent of its nodes are healthy", async () => {
+  test("AutoPromote promotes a system job once the canaries on a percentage of its nodes are healthy", async () => {
     let ready = false;
     const it = await world(({ Job }) => (Job.Version === 0 || ready ? true : undefined));
     const job = systemJob({ MaxParallel: 2, Canary: 50, AutoPromote: true });
@@ -136,7 +136,7 @@ describe("deployments, watched", () => {
     expect(it.deployment()).toMatchObject({ Status: "successful", TaskGroups: { web: { Promoted: true } } });
   });
 
-  test("nothing turns healthy, fails when the progress deadline has passed", async () => {
+  test("a deployment without healthy allocations fails at its progress deadline", async () => {
     const it = await world(({ Job }) => (Job.Version === 0 ? true : undefined));
     const job = webJob(2, { ProgressDeadline: 5 * 60e9, HealthyDeadline: 60e9 });
     await it.cluster.register(job);
@@ -151,7 +151,7 @@ describe("deployments, watched", () => {
     });
   });
 
-  test("leaders change all the time, the rollout completes once (3 servers)", async () => {
+  test("a rollout completes exactly once despite constant leader changes (3 servers)", async () => {
     const it = await world(() => true, 3);
     const job = webJob(6, { MaxParallel: 1 });
     await it.cluster.register(job);
@@ -171,7 +171,7 @@ describe("deployments, watched", () => {
     expect(it.cluster.client.view.deployments.byId.size).toBe(2);
   });
 
-  test("a leader whose term has passed, cannot fail a deployment", async () => {
+  test("a command with the wrong term cannot fail a deployment", async () => {
     const it = await world(() => undefined);
     await it.cluster.register(webJob(2, {}));
     await it.pass(2 * SECOND);

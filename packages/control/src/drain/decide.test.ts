@@ -61,32 +61,32 @@ const migrated = (shape: Shape, deadline = 0) => decideDrains(viewOf(shape, dead
 
 describe("drain pace: min(candidates, healthy - (count - max_parallel))", () => {
   test.each([
-    ["all healthy, one at a time", 4, 1, "hh", "hh", ["0"]],
-    ["all healthy, two at a time", 4, 2, "hhh", "h", ["0", "1"]],
-    ["more at a time than there are", 4, 9, "hh", "hh", ["0", "1"]],
-    ["one is on its way", 4, 1, "mh", "hh", []],
-    ["its replacement is not judged yet", 4, 1, "h", "hh?", []],
-    ["its replacement is healthy", 4, 1, "h", "hhh", ["0"]],
-    ["more healthy than the count", 2, 1, "hh", "h", ["0", "1"]],
-    ["none at a time", 2, 0, "h", "h", []],
-    ["an unhealthy one keeps nothing up", 4, 1, "hu", "h?", ["1"]],
-    ["one that nobody judged yet is waited for", 4, 1, "?", "hhh", []],
+    ["max_parallel 1 migrates one healthy allocation", 4, 1, "hh", "hh", ["0"]],
+    ["max_parallel 2 migrates two healthy allocations", 4, 2, "hhh", "h", ["0", "1"]],
+    ["a large max_parallel migrates all allocations", 4, 9, "hh", "hh", ["0", "1"]],
+    ["a migration in progress holds back the next", 4, 1, "mh", "hh", []],
+    ["a replacement of unknown health holds back the next migration", 4, 1, "h", "hh?", []],
+    ["a healthy replacement allows the next migration", 4, 1, "h", "hhh", ["0"]],
+    ["healthy allocations above the count allow more migrations", 2, 1, "hh", "h", ["0", "1"]],
+    ["max_parallel 0 migrates nothing", 2, 0, "h", "h", []],
+    ["an unhealthy allocation migrates immediately", 4, 1, "hu", "h?", ["1"]],
+    ["an allocation of unknown health does not migrate yet", 4, 1, "?", "hhh", []],
   ])("%s", (_, count, maxParallel, here, elsewhere, expected) => {
     expect(migrated({ count, maxParallel, here, elsewhere })).toEqual(expected);
   });
 
-  test("the count includes what is taken over from other regions", () => {
+  test("the count includes allocations that cover for other regions", () => {
     expect(migrated({ count: 2, extra: 2, maxParallel: 1, here: "hhh", elsewhere: "h" })).toEqual(["0"]);
   });
 
-  test("the deadline has come, or does within five seconds of another's: everything", () => {
+  test("all allocations migrate at the deadline, but not just before it", () => {
     const shape = { count: 4, maxParallel: 1, here: "hh?", elsewhere: "hh" };
     expect(migrated(shape, NOW)).toEqual(["0", "1", "2"]);
     expect(migrated(shape, NOW + 1e9)).toEqual(["0"]);
   });
 });
 
-test("a node that falls silent: disconnected while something on it may survive that", () => {
+test("a silent node is disconnected if it runs an allocation with lost_after, and otherwise down", () => {
   const job = mockJob();
   const on = (ClientStatus: string, LostAfter: number | undefined, terminal = false) => {
     const groups = job.TaskGroups.map((it) => ({ ...it, Disconnect: DisconnectStrategy.create({ LostAfter }) }));

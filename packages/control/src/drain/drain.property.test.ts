@@ -98,7 +98,7 @@ class Region {
   }
 }
 
-test("drains in any order with anything, never fewer than count - max_parallel healthy; in the end all moved", () => {
+test("in any interleaving, drains keep count - max_parallel allocations healthy and finally move all", () => {
   const step = fc.record({ kind: fc.constantFrom("drain", "drainer", "scheduler", "agent"), which: fc.nat(20) });
   const given = fc.record({
     seed: fc.nat(),

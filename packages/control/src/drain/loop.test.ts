@@ -61,7 +61,7 @@ function sized(job: Job, count: number, maxParallel = 1): Job {
 }
 
 describe("drain", () => {
-  test("no deadline: moved in pace, then complete; the node stays ineligible (4 nodes)", async () => {
+  test("a drain without a deadline moves all allocations and leaves the node ineligible (4 nodes)", async () => {
     const { cluster, drain, on, node, settle } = await led(4);
     await cluster.register(sized(mockJob({ ID: "web" }), 8));
     await settle();
@@ -81,7 +81,7 @@ describe("drain", () => {
     expect(cluster.evaluationsOf("web").map(({ TriggeredBy }) => TriggeredBy)).toContain("node-drain");
   });
 
-  test("replacements do not become healthy: no more than max_parallel are moved (2 nodes)", async () => {
+  test("at most max_parallel allocations move while replacements are not healthy (2 nodes)", async () => {
     const { cluster, agents, drain, on, settle } = await led(1);
     await cluster.register(sized(mockJob({ ID: "web" }), 4, 2));
     await settle();
@@ -93,7 +93,7 @@ describe("drain", () => {
     expect([on(0).length, on(1).length]).toEqual([2, 2]);
   });
 
-  test("a batch job: runs on until the deadline, and is stopped for good then (2 nodes)", async () => {
+  test("batch allocations run until the deadline, and are then stopped without replacement (2 nodes)", async () => {
     const { cluster, drain, on, node, settle, clock } = await led(1);
     await cluster.register(sized(mockBatchJob({ ID: "work" }), 3));
     await settle();
@@ -106,7 +106,7 @@ describe("drain", () => {
     expect([on(0).length, on(1).length, node(0)?.Drain]).toEqual([0, 0, false]);
   });
 
-  test("a negative deadline: everything goes at once (2 nodes)", async () => {
+  test("a negative deadline removes all allocations at once (2 nodes)", async () => {
     const { cluster, drain, on, node, settle, clock } = await led(1);
     await cluster.register(sized(mockJob({ ID: "web" }), 4));
     await cluster.register(sized(mockBatchJob({ ID: "work" }), 1));
@@ -117,7 +117,7 @@ describe("drain", () => {
     expect([on(0).length, node(0)?.Drain]).toEqual([0, false]);
   });
 
-  test("system jobs: last, when the node has nothing else (2 nodes)", async () => {
+  test("system jobs leave the node last (2 nodes)", async () => {
     const { cluster, agents, drain, on, node, settle } = await led(1);
     await cluster.register(mockSystemJob({ ID: "logs" }));
     await cluster.register(sized(mockJob({ ID: "web" }), 2));
@@ -140,7 +140,7 @@ describe("drain", () => {
     expect([on(0).length, on(1, "web").length, node(0)?.Drain]).toEqual([0, 2, false]);
   });
 
-  test("system jobs are to be ignored: they stay when the drain is complete (2 nodes)", async () => {
+  test("ignored system jobs stay after the drain completes (2 nodes)", async () => {
     const { cluster, drain, on, node, settle } = await led(2);
     await cluster.register(mockSystemJob({ ID: "logs" }));
     await cluster.register(sized(mockJob({ ID: "web" }), 2));
@@ -150,7 +150,7 @@ describe("drain", () => {
     expect([on(0, "web").length, on(0, "logs").length, node(0)?.LastDrain?.Status]).toEqual([0, 1, "complete"]);
   });
 
-  test("canceled: what has not left stays, and the node may be made eligible with it (2 nodes)", async () => {
+  test("canceling a drain keeps the remaining allocations, and can make the node eligible (2 nodes)", async () => {
     const { cluster, agents, drain, on, node, settle } = await led(1);
     await cluster.register(sized(mockJob({ ID: "web" }), 4));
     await settle();
@@ -173,7 +173,7 @@ describe("drain", () => {
     expect(node(0)?.Events.at(-1)?.Message).toBe("Node drain disabled");
   });
 
-  test("the leader changes in the middle, the next one carries on (2 servers, 2 nodes)", async () => {
+  test("a new leader continues a drain (2 servers, 2 nodes)", async () => {
     const { cluster, first, drain, on, node, settle } = await led(1);
     await cluster.register(sized(mockJob({ ID: "web" }), 6));
     await settle();

@@ -74,13 +74,13 @@ describe("find garbage", () => {
     expect([...findGarbage(state, cutoffs)].flatMap((it) => it.DeploymentIDs)).toEqual([first]);
   });
 
-  test("a running service job, has none", () => {
+  test("a running service job has no garbage", () => {
     const { run, report, garbage } = world();
     report(run(mockJob({ ID: "web" })).ids, "running");
     expect(garbage()).toEqual(noGarbage());
   });
 
-  test("a stopped job whose allocations have ended, is garbage once old enough, with all it has", () => {
+  test("an old stopped job is collected with its ended allocations and evaluations", () => {
     const { ledger, run, report, closeEvaluations, stop, garbage, collect } = world();
     const { ids } = run(mockJob({ ID: "web" }));
     report(ids, "running");
@@ -97,7 +97,7 @@ describe("find garbage", () => {
     expect([state.jobs.byKey.size, state.allocations.byId.size, state.evaluations.byId.size]).toEqual([0, 0, 0]);
   });
 
-  test("a batch job that is done, keeps what says so until the job goes", () => {
+  test("a finished batch job keeps its allocations and evaluations until the batch cutoff", () => {
     const { ledger, run, report, closeEvaluations, garbage } = world();
     const { ids, evalId } = run(mockBatchJob({ ID: "work" }));
     report(ids, "complete");
@@ -109,7 +109,7 @@ describe("find garbage", () => {
     expect(garbage().Jobs).toHaveLength(1);
   });
 
-  test("a batch job that still runs, keeps the allocations that are done: they must not run again", () => {
+  test("a running batch job keeps its completed allocations, so that they do not run again", () => {
     const { run, report, closeEvaluations, garbage } = world();
     const { ids } = run(mockBatchJob({ ID: "work" }), [0, 1]);
     report(ids.slice(0, 1), "complete");
@@ -118,7 +118,7 @@ describe("find garbage", () => {
     expect(garbage().AllocIDs).toEqual([]);
   });
 
-  test("a failed allocation of a running job, stays while it may be followed by another", () => {
+  test("a running job keeps a failed allocation that may still be replaced", () => {
     const { run, report, closeEvaluations, garbage } = world();
     const { ids } = run(mockJob({ ID: "web" }), [0, 1]);
     report(ids.slice(0, 1), "failed");
@@ -127,7 +127,7 @@ describe("find garbage", () => {
     expect(garbage().AllocIDs).toEqual([]);
   });
 
-  test("a node that is down for long and runs nothing, is garbage; a ready one is not", () => {
+  test("an empty node is garbage only after it has been down long enough", () => {
     const { ledger, node, garbage } = world();
     expect(garbage().NodeIDs).toEqual([]);
     const value = { NodeIDs: [node.ID], Status: "down", Message: "", Term: 0 };
@@ -138,7 +138,7 @@ describe("find garbage", () => {
 });
 
 describe("collect garbage", () => {
-  test("found before a job lived again, leaves the job", () => {
+  test("a job that was registered again after the scan is not deleted", () => {
     const { ledger, register, closeEvaluations, stop, garbage, collect } = world();
     const job = mockJob({ ID: "web" });
     register(structuredClone(job));
@@ -151,7 +151,7 @@ describe("collect garbage", () => {
     expect(ledger.state.jobs.get("default", "web")?.job.Stop).toBe(false);
   });
 
-  test("allocations that are gone, are still counted by their job; a recount forgets them", () => {
+  test("a job's summary counts collected allocations until summaries are reconciled", () => {
     const { ledger, run, report, closeEvaluations, garbage, collect } = world();
     const { ids } = run(mockBatchJob({ ID: "work" }));
     report(ids, "complete");
@@ -165,7 +165,7 @@ describe("collect garbage", () => {
     expect(summary()).toBe(0);
   });
 
-  test("a replica from a snapshot taken afterwards, holds the same", () => {
+  test("a snapshot and a replay give the same state after a collection", () => {
     const { ledger, run, report, closeEvaluations, garbage, collect } = world();
     report(run(mockBatchJob({ ID: "work" })).ids, "complete");
     closeEvaluations();
@@ -203,7 +203,7 @@ describe("an allocation that was stopped and that its node agent never reports",
     expect(summary?.Summary.web).toMatchObject({ Starting: 0, Running: 2 });
   });
 
-  test("does not keep its stopped job", () => {
+  test("does not prevent the collection of its stopped job", () => {
     const { region, job, collect } = scaledDown(LOG_VERSION);
     region.process(region.deregister(job));
     for (const it of region.allocations(job)) if (it.ClientStatus === "running") region.report(it, "complete");
@@ -216,7 +216,7 @@ describe("an allocation that was stopped and that its node agent never reports",
   });
 });
 
-describe("a failed allocation of a job that runs on", () => {
+describe("a failed allocation of a job that is still running", () => {
   const failed = (job: Job) => {
     const region = new World();
     region.addNodes(mockNode({}, 0), mockNode({}, 1));
@@ -255,8 +255,8 @@ describe("a failed allocation of a job that runs on", () => {
   });
 });
 
-describe("as a duty", () => {
-  test("jobs come and go for days, state stays flat, and commands stay small", async () => {
+describe("garbage collector", () => {
+  test("the state stays bounded and commands stay small while jobs come and go for days", async () => {
     const region = new TestRegion();
     const member = region.member("a");
     await lead(member);
@@ -275,7 +275,7 @@ describe("as a duty", () => {
     expect(Math.max(...region.log.map((bytes) => bytes.length))).toBeLessThan(500_000);
   });
 
-  test("a user asks for it, everything that has ended is gone, however much it is", async () => {
+  test("a forced collection deletes all ended jobs and evaluations", async () => {
     const region = new TestRegion();
     const member = region.member("a");
     for (let n = 0; n < 30; n++) await comeAndGo(member, `job-${n}`);

@@ -3,18 +3,18 @@ import { HeartbeatTimers, patienceMs, ttlFor } from "./decide.ts";
 
 test.each([
   ["few nodes", 10, 0, 10_000],
-  ["few nodes, spread", 10, 0.5, 15_000],
+  ["few nodes, with jitter", 10, 0.5, 15_000],
   ["5,000 nodes", 5_000, 0, 100_000],
 ])("heartbeat TTL: %s", (_, nodes, fraction, expected) => {
   expect(ttlFor(nodes, fraction)).toBe(expected);
 });
 
-test("heartbeat patience: whatever a node was told, is longer by the grace", () => {
+test("the heartbeat timeout is the longest TTL plus the grace time", () => {
   expect(patienceMs(10)).toBe(ttlFor(10, 1) + 10_000);
 });
 
 describe("heartbeat timers", () => {
-  test("several nodes, come due in order, once each", () => {
+  test("nodes become due in deadline order, once each", () => {
     const timers = new HeartbeatTimers();
     for (const [id, at] of [
       ["c", 30],
@@ -29,7 +29,7 @@ describe("heartbeat timers", () => {
     expect([timers.size, timers.nextDueMs()]).toEqual([1, 30]);
   });
 
-  test("heard of again, is due later; heard of after a failover, is due sooner", () => {
+  test("a deadline can be moved later or earlier", () => {
     const timers = new HeartbeatTimers();
     timers.set("later", 10);
     timers.set("later", 40);
@@ -41,7 +41,7 @@ describe("heartbeat timers", () => {
     expect(timers.takeDue(1_000)).toEqual(["later"]);
   });
 
-  test("the region grew since it was heard of, has the patience of today", () => {
+  test("a deadline is extended if the timeout has grown since the last heartbeat", () => {
     const timers = new HeartbeatTimers();
     timers.set("a", 50, 10);
     expect(timers.takeDue(60, 200)).toEqual([]);
@@ -49,7 +49,7 @@ describe("heartbeat timers", () => {
     expect(timers.takeDue(210, 200)).toEqual(["a"]);
   });
 
-  test("removed, never comes due", () => {
+  test("a deleted timer never becomes due", () => {
     const timers = new HeartbeatTimers();
     timers.set("a", 10);
     timers.delete("a");

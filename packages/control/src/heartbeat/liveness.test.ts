@@ -46,7 +46,7 @@ test("after a start, a node is neither heard nor silent until it sends a heartbe
   expect(server.statuses()).toBe("silent heard");
 });
 
-test("servers that restart in turn keep what the region knew, and give no node more time", async () => {
+test("a rolling restart of the servers preserves node liveness, and extends no timeout", async () => {
   const { start, beat } = await regionOf(3);
   const first = await start("a");
   await beat(4, 0, 1);
@@ -84,7 +84,7 @@ test("while a server is cut off, no node falls silent, and a silent one stays so
   expect(server.statuses()).toBe("silent silent");
 });
 
-test("a node that registers later has its whole time", async () => {
+test("a node that registers later gets a full heartbeat timeout", async () => {
   const { cluster, start, beat } = await regionOf(0);
   const server = await start("a");
   await beat(10);

@@ -20,7 +20,7 @@ async function led(nodes: number) {
 }
 
 describe("heartbeats", () => {
-  test("a node falls silent, is down and its jobs are evaluated; the others stay up", async () => {
+  test("only the silent node is marked down, and its jobs are evaluated", async () => {
     const { cluster, collector, status, clock } = await led(3);
     cluster.worker("w");
     await cluster.job("web", 2);
@@ -33,7 +33,7 @@ describe("heartbeats", () => {
     expect(cluster.evaluationsOf("web").map(({ TriggeredBy }) => TriggeredBy)).toContain("node-update");
   });
 
-  test("many fall silent together, are marked in one command", async () => {
+  test("nodes that fall silent together are marked down in one command", async () => {
     const { cluster, status, clock } = await led(20);
     const before = cluster.region.log.length;
     await clock.advance(PATIENCE_MS + 150);
@@ -43,7 +43,7 @@ describe("heartbeats", () => {
     expect(new Set(changed).size).toBe(1);
   });
 
-  test("a node is down, is not timed until it is back", async () => {
+  test("a down node has no timer until it is ready again", async () => {
     const { cluster, status, clock } = await led(1);
     await clock.advance(PATIENCE_MS + 150);
     const downAt = cluster.client.view.nodes.get(idOf(0))?.ModifyIndex;
@@ -59,7 +59,7 @@ describe("heartbeats", () => {
     expect(status(0)).toBe("down");
   });
 
-  test("a new leader, gives every node the failover time, and its own once it is heard of (2 servers)", async () => {
+  test("a new leader gives each node the failover TTL until its next heartbeat (2 servers)", async () => {
     const { cluster, server, collector, status, clock } = await led(2);
     cluster.server("b", TIMING);
     await server.leadership.stop();
@@ -73,7 +73,7 @@ describe("heartbeats", () => {
   });
 });
 
-test("heartbeat collector: many heartbeats in a moment, are one message", async () => {
+test("the collector batches simultaneous heartbeats into one message", async () => {
   const { cluster, collector, clock } = await led(0);
   let messages = 0;
   cluster.client.bus.subscribe("heartbeat", () => messages++, new AbortController().signal);

@@ -17,7 +17,7 @@ describe("lease, seen by others", () => {
     ],
     ["released", lease({ Expires: 100 * S }), 100 * S, { term: 4, holder: "a", index: 7, free: true, runsOutMs: 500 }],
     [
-      "run out in log time",
+      "expired in log time",
       lease({ Expires: 90 * S }),
       100 * S,
       { term: 4, holder: "a", index: 7, free: true, runsOutMs: 500 },
@@ -27,59 +27,59 @@ describe("lease, seen by others", () => {
   });
 
   test.each([
-    ["the region was down for long", 200 * S, 1_500],
-    ["the holder may just have died", 104 * S, 3_000],
-    ["the own clock is behind", 50 * S, 3_000],
+    ["the wait is halved after a long outage", 200 * S, 1_500],
+    ["a recently expired lease is waited out", 104 * S, 3_000],
+    ["a slow local clock does not extend the wait", 50 * S, 3_000],
   ])("at start, %s", (_, wallNs, runsOutMs) => {
     const view = { lease: lease({ Expires: 103 * S }), index: 7, time: 100 * S };
     expect(seeAtStart(view, "b", wallNs, 0, timing).runsOutMs).toBe(runsOutMs);
   });
 
   test.each([
-    ["log time may have jumped past another server's lease", "b", 8, 160 * S, 3_000],
-    ["log time may have jumped to near its end", "b", 8, 102 * S, 3_000],
-    ["the last entry released it", "b", 7, 103 * S, 0],
-    ["the own lease has expired", "a", 8, 160 * S, 0],
+    ["another server's lease is waited out if log time may have jumped past it", "b", 8, 160 * S, 3_000],
+    ["a lease is waited out in full if log time may have jumped to near its end", "b", 8, 102 * S, 3_000],
+    ["a lease that the last entry released is free", "b", 7, 103 * S, 0],
+    ["the server's own expired lease is free", "a", 8, 160 * S, 0],
   ])("at start, %s", (_, self, index, time, runsOutMs) => {
     const view = { lease: lease({ Expires: 103 * S }), index, time };
     expect(seeAtStart(view, self, 101 * S, 0, timing).runsOutMs).toBe(runsOutMs);
   });
 
-  test("jitter, is a tenth of its life, and much less when it is free", () => {
+  test("claim jitter is a tenth of the TTL, and much less for a free lease", () => {
     const seen: SeenLease = { term: 4, holder: "a", index: 7, free: false, runsOutMs: 3_000 };
     expect([claimAtMs(seen, 0, timing), claimAtMs(seen, 1, timing)]).toEqual([3_000, 3_300]);
     expect(claimAtMs({ ...seen, free: true }, 1, timing)).toBe(3_030);
   });
 });
 
-describe("lease, held", () => {
+describe("the lease holder's next action", () => {
   const held = { term: 4, sentMs: 1_000, renewing: false, renewAtMs: 2_000 };
   const seen: SeenLease = { term: 4, holder: "me", index: 7, free: false, runsOutMs: 4_000 };
   test.each([
-    ["fresh", 1_500, held, seen, { kind: "wait", ms: 500 }],
-    ["a third gone", 2_000, held, seen, { kind: "renew" }],
-    ["renewal under way", 2_000, { ...held, renewing: true }, seen, { kind: "wait", ms: 1_700 }],
+    ["waits while the lease is fresh", 1_500, held, seen, { kind: "wait", ms: 500 }],
+    ["renews after a third of the TTL", 2_000, held, seen, { kind: "renew" }],
+    ["waits for a renewal in flight", 2_000, { ...held, renewing: true }, seen, { kind: "wait", ms: 1_700 }],
     [
-      "renewal did not come",
+      "resigns if the renewal is too late",
       3_700,
       { ...held, renewing: true },
       seen,
       { kind: "resign", reason: "term 4 was not renewed in time" },
     ],
     [
-      "another took it",
+      "resigns if another server holds a later term",
       1_001,
       held,
       { ...seen, term: 5, holder: "b" },
       { kind: "resign", reason: "term 5 is held by b" },
     ],
-    ["own claim not applied here yet", 1_001, held, { ...seen, term: 3 }, { kind: "wait", ms: 999 }],
+    ["waits if its own claim is not applied yet", 1_001, held, { ...seen, term: 3 }, { kind: "wait", ms: 999 }],
   ])("%s", (_, nowMs, holding, seeing, expected) => {
     expect(decideHolder(holding, seeing, nowMs, timing)).toEqual(expected);
   });
 
   // The worst case: the claim was seen at once, the holder's clock runs slow and the other's fast.
-  test.each([0, 0.001, 0.05])("clocks off by %d each, the holder ends before the other begins", (off) => {
+  test.each([0, 0.001, 0.05])("with a clock drift of %d, the holder stops before the next starts", (off) => {
     const endsAtMs = timing.safeForMs / (1 - off);
     const beginsAtMs = claimAtMs(see(lease({ Expires: 3 * S }), 0, 0), 0, timing) / (1 + off);
     expect(endsAtMs).toBeLessThan(beginsAtMs);

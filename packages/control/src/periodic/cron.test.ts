@@ -18,33 +18,33 @@ describe("cron", () => {
     ["seven fields, the first is the second", "*/5 * * * * * *", "2026-03-01T00:00:05.000Z"],
     ["a weekday written out", "0 0 * * Monday", "2026-03-02T00:00:00.000Z"],
     ["a month written out", "0 12 * december *", "2026-12-01T12:00:00.000Z"],
-    ["several of them", "0 0 * April,June tuesday-THURSDAY", "2026-04-01T00:00:00.000Z"],
+    ["lists and ranges of full names", "0 0 * April,June tuesday-THURSDAY", "2026-04-01T00:00:00.000Z"],
     ["a nickname", "@daily", "2026-03-02T00:00:00.000Z"],
     ["a day that never comes", "0 0 31 2 *", undefined],
-    ["no cron expression", "bogus", undefined],
+    ["an invalid expression", "bogus", undefined],
   ])("%s", (_, Spec, expected) => {
     expect(text(nextLaunch(periodic({ Spec }), ns("2026-03-01T00:00:00Z")))).toBe(expected);
   });
 
-  test("several expressions, the earliest counts forwards and the latest backwards", () => {
+  test("with several expressions, the nearest tick of any of them counts", () => {
     const both = periodic({ Specs: ["0 * * * *", "30 * * * *"] });
     expect(text(nextLaunch(both, ns("2026-03-01T10:10:00Z")))).toBe("2026-03-01T10:30:00.000Z");
     expect(text(latestLaunch(both, ns("2026-03-01T10:40:00Z")))).toBe("2026-03-01T10:30:00.000Z");
   });
 
-  test("on a tick, the next is later and the latest is that one", () => {
+  test("at the time of a tick, that tick is the latest launch and not the next", () => {
     const hourly = periodic({ Spec: "0 * * * *" });
     expect(text(nextLaunch(hourly, ns("2026-03-01T10:00:00Z")))).toBe("2026-03-01T11:00:00.000Z");
     expect(text(latestLaunch(hourly, ns("2026-03-01T10:00:00Z")))).toBe("2026-03-01T10:00:00.000Z");
   });
 
-  test("clocks go forward, a time in the gap is skipped that day", () => {
+  test("a time that is skipped when clocks go forward has no launch that day", () => {
     const night = periodic({ Spec: "30 2 * * *", TimeZone: "Europe/Berlin" });
     expect(text(nextLaunch(night, ns("2026-03-28T12:00:00Z")))).toBe("2026-03-30T00:30:00.000Z");
     expect(text(latestLaunch(night, ns("2026-03-29T12:00:00Z")))).toBe("2026-03-28T01:30:00.000Z");
   });
 
-  test("clocks go back, a time that comes twice runs once", () => {
+  test("a time that occurs twice when clocks go back launches once", () => {
     const night = periodic({ Spec: "30 2 * * *", TimeZone: "Europe/Berlin" });
     const first = nextLaunch(night, ns("2026-10-24T12:00:00Z"));
     expect(text(first)).toBe("2026-10-25T00:30:00.000Z");
@@ -57,7 +57,7 @@ describe("cron", () => {
     ["61 * * * *", "UTC", false],
     ["* * * *", "UTC", false],
     ["* * * * *", "Nowhere/Atall", false],
-  ])("%s in %s, is valid: %s", (spec, timeZone, valid) => {
+  ])("%s in %s is valid: %s", (spec, timeZone, valid) => {
     expect(cronError(spec, timeZone) === undefined).toBe(valid);
   });
 });

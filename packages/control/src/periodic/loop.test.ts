@@ -26,14 +26,14 @@ async function led(servers = 1) {
 }
 
 describe("periodic launches, in minutes since the start", () => {
-  test("ticks come, each is launched once", async () => {
+  test("each tick is launched once", async () => {
     const { cluster, clock, launches } = await led();
     await cluster.register(periodic({}));
     await clock.advance(35 * MINUTE);
     expect(launches()).toEqual([10, 20, 30]);
   });
 
-  test("a launch, is a job with an evaluation of its own", async () => {
+  test("a launch creates a child job with its own evaluation", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(2);
     cluster.worker("w");
@@ -46,15 +46,15 @@ describe("periodic launches, in minutes since the start", () => {
 
   test.each([
     ["disabled", { Enabled: false }],
-    ["of an expression that never comes", { Spec: "0 0 31 2 *" }],
-  ])("a job that is %s, launches nothing", async (_, fields) => {
+    ["scheduled for an impossible date", { Spec: "0 0 31 2 *" }],
+  ])("a job that is %s launches nothing", async (_, fields) => {
     const { cluster, clock, launches } = await led();
     await cluster.register(periodic(fields));
     await clock.advance(25 * MINUTE);
     expect(launches()).toEqual([]);
   });
 
-  test("the expression changes, the next launch follows the new one", async () => {
+  test("launches follow a changed cron expression", async () => {
     const { cluster, clock, launches } = await led();
     await cluster.register(periodic({}));
     await clock.advance(11 * MINUTE);
@@ -63,7 +63,7 @@ describe("periodic launches, in minutes since the start", () => {
     expect(launches()).toEqual([10, 14, 21]);
   });
 
-  test("the job stops, launches no more", async () => {
+  test("a stopped job is no longer launched", async () => {
     const { cluster, clock, launches } = await led();
     await cluster.register(periodic({}));
     await clock.advance(11 * MINUTE);
@@ -73,7 +73,7 @@ describe("periodic launches, in minutes since the start", () => {
     expect(launches()).toEqual([10]);
   });
 
-  test("overlap is prohibited, a tick is left out while a child runs", async () => {
+  test("ProhibitOverlap skips ticks while a child job runs", async () => {
     const { cluster, clock, launches } = await led();
     await cluster.nodes(2);
     cluster.worker("w");
@@ -82,7 +82,7 @@ describe("periodic launches, in minutes since the start", () => {
     expect(launches()).toEqual([10]);
   });
 
-  test("nobody led over several ticks, the latest is launched once (2 servers)", async () => {
+  test("after several ticks without a leader, only the latest is launched (2 servers)", async () => {
     const { cluster, servers, clock, launches } = await led();
     await cluster.register(periodic({}));
     await clock.advance(11 * MINUTE);
@@ -95,7 +95,7 @@ describe("periodic launches, in minutes since the start", () => {
     expect(launches()).toEqual([10, 40, 50]);
   });
 
-  test("leaders change all the time, no tick is missed or doubled (3 servers)", async () => {
+  test("no tick is missed or repeated despite constant leader changes (3 servers)", async () => {
     const { cluster, servers, clock, launches } = await led(3);
     await cluster.register(periodic({ Spec: "* * * * *" }));
     for (let n = 0; n < 10; n++) {
@@ -108,7 +108,7 @@ describe("periodic launches, in minutes since the start", () => {
     expect(launches()).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   });
 
-  test("the launch cannot be written for a while, is made when it can", async () => {
+  test("a launch that cannot be written is retried until it succeeds", async () => {
     const { cluster, servers, clock, launches } = await led();
     await cluster.register(periodic({}));
     const [server] = servers;

@@ -37,7 +37,7 @@ function world(clientsWait = false, eachMs = 1) {
 }
 
 describe("slices of scheduling", () => {
-  test("more than fits into one, the rest goes on after a turn of the event loop", async () => {
+  test("work that exceeds one slice continues after an event loop turn", async () => {
     const it = world();
     await it.ask(6);
     await it.turn();
@@ -46,7 +46,7 @@ describe("slices of scheduling", () => {
     expect(it.begun).toBe(6);
   });
 
-  test("asked for, nothing begins in the same turn: who wrote it is answered first", async () => {
+  test("scheduling never starts in the event loop turn that requested it", async () => {
     const it = world();
     await it.ask(1);
     expect(it.begun).toBe(0);
@@ -54,7 +54,7 @@ describe("slices of scheduling", () => {
     expect(it.begun).toBe(1);
   });
 
-  test("clients wait, a slice is short and six times its length passes before the next", async () => {
+  test("while clients wait, a slice is short and is followed by a pause of six times its length", async () => {
     const it = world(true, 0.5);
     await it.ask(3);
     await it.turn();
@@ -66,7 +66,7 @@ describe("slices of scheduling", () => {
     expect(it.begun).toBe(3);
   });
 
-  test("clients wait and a slice was not used up, nothing comes in the pause behind it", async () => {
+  test("new work waits for the pause to end, even if the last slice was not used up", async () => {
     const it = world(true, 0.5);
     await it.ask(1);
     await it.turn();
@@ -78,7 +78,7 @@ describe("slices of scheduling", () => {
     expect(it.begun).toBe(2);
   });
 
-  test("nobody waits any more, at two looks in a row, the pause is over", async () => {
+  test("a pause ends early after two consecutive checks find no waiting client", async () => {
     const it = world(true, 0.5);
     await it.ask(3);
     await it.turn();
@@ -94,7 +94,7 @@ describe("slices of scheduling", () => {
     expect(it.begun).toBe(3);
   });
 
-  test("all done, the next one begins after a turn again", async () => {
+  test("after an idle period, new work starts in the next event loop turn", async () => {
     const it = world();
     await it.ask(1);
     await it.turn();

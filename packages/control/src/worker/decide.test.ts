@@ -4,38 +4,49 @@ import { exhaustedPlan, lacksRoom, nextMove, submissionOf } from "./decide.ts";
 
 const outcome = (fields: Parameters<typeof Outcome.create>[0]) => Outcome.create(fields ?? {});
 
-describe("worker, what came of a plan", () => {
+describe("the worker's handling of a plan's outcome", () => {
   test.each([
-    ["all parts whole", [outcome({ Placed: 2 }), outcome({ Placed: 3 })], "committed", 5],
-    ["the second part partly", [outcome({ Placed: 2 }), outcome({ Placed: 1, RejectedNodes: ["n"] })], "partial", 3],
-    ["another job by now", [outcome({ Refusal: { Code: "stale-plan", Message: "m" } })], "stale", 0],
-    ["refused for good", [outcome({ Refusal: { Code: "internal", Message: "m" } })], "refused", 0],
+    ["a plan is committed if all parts are", [outcome({ Placed: 2 }), outcome({ Placed: 3 })], "committed", 5],
+    [
+      "a rejected node makes a plan partial",
+      [outcome({ Placed: 2 }), outcome({ Placed: 1, RejectedNodes: ["n"] })],
+      "partial",
+      3,
+    ],
+    ["a changed job makes a plan stale", [outcome({ Refusal: { Code: "stale-plan", Message: "m" } })], "stale", 0],
+    ["any other refusal is final", [outcome({ Refusal: { Code: "internal", Message: "m" } })], "refused", 0],
   ] as const)("%s", (_, outcomes, kind, placed) => {
     expect(submissionOf(outcomes)).toMatchObject({ kind, placed });
   });
 
   const partial = { kind: "partial", placed: 0, reason: "" } as const;
   test.each([
-    ["committed", "service", 0, { ...partial, kind: "committed" }, { kind: "done" }],
-    ["no progress", "service", 0, partial, { kind: "again", used: 1 }],
-    ["progress", "service", 4, { ...partial, placed: 1 }, { kind: "again", used: 0 }],
-    ["the fifth time without progress, service", "service", 4, partial, { kind: "exhausted" }],
-    ["the second time without progress, batch", "batch", 1, partial, { kind: "exhausted" }],
-    ["stale", "system", 2, { ...partial, kind: "stale" }, { kind: "again", used: 3 }],
-    ["refused", "sysbatch", 0, { ...partial, kind: "refused", reason: "r" }, { kind: "error", reason: "r" }],
+    ["a committed plan is done", "service", 0, { ...partial, kind: "committed" }, { kind: "done" }],
+    ["a plan without progress uses an attempt", "service", 0, partial, { kind: "again", used: 1 }],
+    ["progress resets the attempts", "service", 4, { ...partial, placed: 1 }, { kind: "again", used: 0 }],
+    ["a service job gives up after five attempts", "service", 4, partial, { kind: "exhausted" }],
+    ["a batch job gives up after two attempts", "batch", 1, partial, { kind: "exhausted" }],
+    ["a stale plan uses an attempt", "system", 2, { ...partial, kind: "stale" }, { kind: "again", used: 3 }],
+    [
+      "a refused plan is an error",
+      "sysbatch",
+      0,
+      { ...partial, kind: "refused", reason: "r" },
+      { kind: "error", reason: "r" },
+    ],
   ] as const)("%s", (_, type, used, submission, move) => {
     expect(nextMove(type, used, submission)).toEqual(move);
   });
 
   test.each([
-    ["all has a place", {}, false],
-    ["something found none", { Result: PlanResult.create({ FailedTGAllocs: { web: AllocMetric.create() } }) }, true],
-    ["others make room", { Placements: [Placements.create({ Evictions: { 0: { AllocIDs: ["a"] } } })] }, true],
+    ["not if everything is placed", {}, false],
+    ["if a placement failed", { Result: PlanResult.create({ FailedTGAllocs: { web: AllocMetric.create() } }) }, true],
+    ["if the plan preempts", { Placements: [Placements.create({ Evictions: { 0: { AllocIDs: ["a"] } } })] }, true],
   ])("lacks room: %s", (_, fields, lacks) => {
     expect(lacksRoom({ ...Plan.create(), ...fields })).toBe(lacks);
   });
 
-  test("every attempt used, fails the evaluation and leaves a blocked one", () => {
+  test("running out of attempts fails the evaluation and creates a blocked one", () => {
     const evaluation = Evaluation.create({
       ID: "e",
       Namespace: "default",

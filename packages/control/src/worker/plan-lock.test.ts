@@ -21,12 +21,12 @@ function take(kinds: readonly ("alone" | "beside")[]) {
   return { begun, end };
 }
 
-describe("turns of a worker", () => {
-  test("small ones, all beside one another", () => {
+describe("plan lock", () => {
+  test("shared holders run concurrently", () => {
     expect(take(["beside", "beside", "beside"]).begun).toEqual([0, 1, 2]);
   });
 
-  test("a large one waits for those under way, and those after it wait for its end", async () => {
+  test("an exclusive request waits for earlier holders, and later requests wait for it", async () => {
     const { begun, end } = take(["beside", "beside", "alone", "beside", "beside"]);
     await end(1);
     expect(begun).toEqual([0, 1]);
@@ -36,7 +36,7 @@ describe("turns of a worker", () => {
     expect(begun).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test("large ones, one after the other", async () => {
+  test("exclusive holders run one at a time", async () => {
     const { begun, end } = take(["alone", "alone", "alone"]);
     expect(begun).toEqual([0]);
     await end(0);
@@ -44,7 +44,7 @@ describe("turns of a worker", () => {
     expect(begun).toEqual([0, 1, 2]);
   });
 
-  test("the work fails, its turn is over all the same", async () => {
+  test("the lock is released when the work fails", async () => {
     const turns = new PlanLock();
     await expect(turns.take(true, () => Promise.reject(new Error("no")))).rejects.toThrow("no");
     expect(await turns.take(true, async () => "next")).toBe("next");

@@ -24,7 +24,7 @@ async function led(servers = 1) {
 }
 
 describe("worker", () => {
-  test("a job is registered, places it at once (1 server, 1 worker)", async () => {
+  test("places a registered job immediately (1 server, 1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(2);
     cluster.worker("w");
@@ -35,7 +35,7 @@ describe("worker", () => {
     expect(cluster.live("web")).toBe(3);
   });
 
-  test("no leader yet, asks again and is served when there is one", async () => {
+  test("retries its dequeue requests until there is a leader", async () => {
     const cluster = new TestCluster();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -46,7 +46,7 @@ describe("worker", () => {
     expect(cluster.live("web")).toBe(2);
   });
 
-  test("its replica lags, schedules only when it has caught up", async () => {
+  test("schedules only after its lagging replica has caught up", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     const { member } = cluster.worker("w");
@@ -61,7 +61,7 @@ describe("worker", () => {
     expect(cluster.evaluation(id).Status).toBe("complete");
   });
 
-  test("its replica does not catch up, gives the evaluation back for another (2 workers)", async () => {
+  test("returns the evaluation for another worker if its replica does not catch up (2 workers)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     const { member } = cluster.worker("lagging");
@@ -76,7 +76,7 @@ describe("worker", () => {
     expect(cluster.evaluation(id).Status).toBe("complete");
   });
 
-  test("the scheduler throws, the evaluation is delivered again (1 worker)", async () => {
+  test("an evaluation is redelivered after the scheduler throws (1 worker)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     let calls = 0;
@@ -92,7 +92,7 @@ describe("worker", () => {
     expect(worker.stats()).toEqual({ inHand: 0, processed: 1, failed: 1 });
   });
 
-  test("it is killed in mid-evaluation, another is given it (2 workers)", async () => {
+  test("an evaluation goes to another worker if its worker dies while processing it (2 workers)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     const dying = cluster.worker("dying", {
@@ -113,7 +113,7 @@ describe("worker", () => {
     expectSound(cluster);
   });
 
-  test("it stops while it waits for work, the next evaluation goes to another at once (2 workers)", async () => {
+  test("after an idle worker stops, the next evaluation goes to another immediately (2 workers)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     const leaving = cluster.worker("leaving");
@@ -126,7 +126,7 @@ describe("worker", () => {
     expect(cluster.evaluation(id).Status).toBe("complete");
   });
 
-  test("it stops and no broker answers, does not wait for one", async () => {
+  test("stops promptly even if the broker is unreachable", async () => {
     const { cluster, clock } = await led();
     const { worker, member } = cluster.worker("w");
     await settle();
@@ -137,7 +137,7 @@ describe("worker", () => {
     expect(worker.stats()).toMatchObject({ inHand: 0 });
   });
 
-  test("it is killed while it waits for work, what it is given goes to another within three seconds (2 workers)", async () => {
+  test("an evaluation sent to a dead worker goes to another within three seconds (2 workers)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     const dying = cluster.worker("dying", { pipeline: 1 });
@@ -152,7 +152,7 @@ describe("worker", () => {
     expect(cluster.evaluation(id).Status).toBe("complete");
   });
 
-  test("it stops, finishes what is in hand", async () => {
+  test("finishes its current evaluations before it stops", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     const { worker } = cluster.worker("w");
@@ -163,7 +163,7 @@ describe("worker", () => {
     expect(cluster.evaluation(id).Status).not.toBe("pending");
   });
 
-  test("several race for the same nodes, nothing is over-committed or doubled (4 workers)", async () => {
+  test("racing workers over-commit no node and place no allocation twice (4 workers)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(10);
     for (let n = 0; n < 4; n++) cluster.worker(`w${n}`, { from: n % 2 });
@@ -175,7 +175,7 @@ describe("worker", () => {
     expectSound(cluster);
   });
 
-  test("large jobs for the same nodes at once, none is planned twice (1 worker)", async () => {
+  test("concurrent large jobs are each planned only once (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(60);
     let calls = 0;
@@ -193,7 +193,7 @@ describe("worker", () => {
     for (let n = 0; n < 4; n++) expect(cluster.live(`job-${n}`)).toBe(100);
   });
 
-  test("a node is taken by an earlier plan, places the rest and looks again for that one (1 worker)", async () => {
+  test("schedules again when a chosen node becomes ineligible before the plan is applied (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(2);
     let calls = 0;
@@ -216,7 +216,7 @@ describe("worker", () => {
     expect([cluster.live("web"), calls]).toEqual([3, 2]);
   });
 
-  test("every plan is refused, gives up and leaves a blocked evaluation that is tried again (1 worker)", async () => {
+  test("gives up after five rejected plans, and leaves a blocked evaluation that is retried (1 worker)", async () => {
     const { cluster, clock } = await led();
     await cluster.nodes(1);
     let refusing = true;
@@ -246,7 +246,7 @@ describe("worker", () => {
     expect(cluster.live("web")).toBe(1);
   });
 
-  test("the job changes while its plan is made, the plan is made again (1 worker)", async () => {
+  test("schedules again when the job changes during planning (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     let calls = 0;
@@ -266,7 +266,7 @@ describe("worker", () => {
 });
 
 describe("worker, leader change", () => {
-  test("the leader dies in mid-evaluation, its work is taken up under the next (2 servers, 1 worker)", async () => {
+  test("an outstanding evaluation is redelivered after the leader dies (2 servers, 1 worker)", async () => {
     const { cluster, servers, clock } = await led(2);
     await cluster.nodes(1);
     let calls = 0;
@@ -287,7 +287,7 @@ describe("worker, leader change", () => {
     expect(cluster.live("web")).toBe(2);
   });
 
-  test("an evaluation is out under two leaders, takes effect once (2 servers, 2 workers)", async () => {
+  test("an evaluation delivered by two leaders takes effect once (2 servers, 2 workers)", async () => {
     const { cluster, servers, clock } = await led(2);
     await cluster.nodes(1);
     const slow = cluster.worker("slow");
@@ -308,7 +308,7 @@ describe("worker, leader change", () => {
 });
 
 describe("worker, blocked and delayed evaluations", () => {
-  test("no room, is blocked until a node comes (1 worker)", async () => {
+  test("an evaluation without capacity is blocked until a node registers (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -324,7 +324,7 @@ describe("worker, blocked and delayed evaluations", () => {
     expect(cluster.live("web")).toBe(10);
   });
 
-  test("still no room, is blocked again under the same id (1 server, 1 worker)", async () => {
+  test("an evaluation that still lacks capacity is blocked again under the same ID (1 server, 1 worker)", async () => {
     const { cluster, servers } = await led();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -339,7 +339,7 @@ describe("worker, blocked and delayed evaluations", () => {
     expect(servers[0]?.duties.brokerStats()).toMatchObject({ blocked: 1, ready: 0, unacked: 0 });
   });
 
-  test("a job stops, another that waited takes its room (1 worker)", async () => {
+  test("a blocked job takes the capacity of a job that stops (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -357,7 +357,7 @@ describe("worker, blocked and delayed evaluations", () => {
     expect([cluster.live("first"), cluster.live("second")]).toEqual([0, 5]);
   });
 
-  test("room came while nobody led, the next leader does not miss it (2 servers, 1 worker)", async () => {
+  test("the next leader notices capacity that was added while there was no leader (2 servers, 1 worker)", async () => {
     const { cluster, servers, clock } = await led(2);
     await cluster.nodes(1);
     cluster.worker("w");
@@ -372,7 +372,7 @@ describe("worker, blocked and delayed evaluations", () => {
     expect(cluster.live("web")).toBe(10);
   });
 
-  test("a later evaluation places everything, the blocked one is canceled (1 worker)", async () => {
+  test("a blocked evaluation is canceled when a later one places everything (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -388,7 +388,7 @@ describe("worker, blocked and delayed evaluations", () => {
     });
   });
 
-  test("a later evaluation is blocked too, one blocked evaluation is left (1 worker)", async () => {
+  test("a job's second blocked evaluation cancels the first (1 worker)", async () => {
     const { cluster } = await led();
     await cluster.nodes(1);
     cluster.worker("w");
@@ -404,7 +404,7 @@ describe("worker, blocked and delayed evaluations", () => {
     expect(cluster.evaluationsOf("web").filter(({ Status }) => Status === "blocked")).toHaveLength(1);
   });
 
-  test("an evaluation for later, is processed when its time comes (1 worker)", async () => {
+  test("a delayed evaluation is processed when it is due (1 worker)", async () => {
     const { cluster, clock } = await led();
     cluster.worker("w");
     await cluster.nodes(1);
@@ -420,7 +420,7 @@ describe("worker, blocked and delayed evaluations", () => {
   });
 });
 
-test("worker: replicas, hold the same state after all of it (2 servers, 3 workers)", async () => {
+test("all replicas hold the same state after concurrent scheduling (2 servers, 3 workers)", async () => {
   const { cluster, clock } = await led(2);
   await cluster.nodes(4);
   for (let n = 0; n < 3; n++) cluster.worker(`w${n}`, { from: n });
