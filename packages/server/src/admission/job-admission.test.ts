@@ -46,7 +46,7 @@ test.each([
     { CSIPluginConfig: { ID: "csi", Type: "node" } },
     'namespace "default" { capabilities = ["csi-register-plugin"] }',
   ],
-])("%s needs its right to be registered, planned, marked stable or reverted to", async (_, group, task, right) => {
+])("%s needs permission to be registered, planned, marked stable or reverted to", async (_, group, task, right) => {
   await register({}, group, task);
   await register();
   const statuses = async (rules: string) => {
@@ -62,7 +62,7 @@ test.each([
   expect(await statuses(right)).toEqual([200, 200, 200, 200]);
 });
 
-test("unmarking a stable version needs the rights of the one that a rollback would restore instead", async () => {
+test("unmarking a stable version needs the permissions of the next rollback target", async () => {
   await register({}, MOUNTS);
   await register();
   for (const JobVersion of [0, 1]) await ask(guarded.management, "stable", { JobVersion, Stable: true });
@@ -75,13 +75,13 @@ const VERBS = [
   ["periodic/force", PERIODIC, {}],
 ] as const;
 
-test.each(VERBS)("%s needs no right on the volumes that the job mounts already", async (verb, job, body) => {
+test.each(VERBS)("%s needs no permission on volumes that the job already mounts", async (verb, job, body) => {
   await register(job, MOUNTS);
   expect(await ask(writer, verb, body)).toMatchObject({ status: 200 });
 });
 
 test.each([...VERBS, ["revert", {}, { JobVersion: 0 }] as const])(
-  "%s meets the namespace's current rules",
+  "%s is checked against the namespace's current rules",
   async (verb, job, body) => {
     await register(job);
     await register({ ...job, Meta: { changed: "yes" } });
@@ -106,7 +106,7 @@ test("scaling stops at job_max_count", async () => {
   expect(await ask(writer, "scale", to(60_000))).toMatchObject(refused(500, "job_max_count: 60000 > 50000"));
 });
 
-test("a region warns of a registration from another that it ignores for a later one", async () => {
+test("a region warns when it ignores an outdated registration from another region", async () => {
   await guarded.region.run({ $case: "RaiseLogVersion", value: { Version: LOG_VERSION } });
   await register();
   const { Region: Name = "", ...job } = stored() ?? {};

@@ -57,7 +57,7 @@ function load(snapshots: SnapshotFolder, index: number): Promise<State> {
   return decodeSnapshotPieces(snapshots.records(index));
 }
 
-test("snapshot: the first one and one on top of it, hold what the replica has", async () => {
+test("a snapshot built from an earlier snapshot holds the replica's state", async () => {
   const { folder, ledger, snapshots, make } = world();
   fill(ledger, 0, 5);
   await make(undefined);
@@ -77,7 +77,7 @@ test("snapshot: the first one and one on top of it, hold what the replica has", 
   expect(readdirSync(folder)).toEqual(["0000000000000020.snapshot"]);
 });
 
-test("snapshot: what comes out is another state, nothing is kept of it", async () => {
+test("a snapshot whose digest differs from the replica's is not kept", async () => {
   const { folder, ledger, make } = world();
   fill(ledger, 0, 2);
   await expect(make(undefined, 1)).rejects.toThrow("gives digest");
@@ -98,7 +98,7 @@ function stalled(pieces: (from: number, to: number) => AsyncIterable<Uint8Array>
   return { source, begun: begun.promise };
 }
 
-test("snapshot: the server stops while it is made, it is given up at once and nothing is left", async () => {
+test("an aborted snapshot ends immediately and leaves no files", async () => {
   const { folder, ledger, make, stop, pieces } = world();
   fill(ledger, 0, 2);
   const { source, begun } = stalled(pieces);
@@ -109,7 +109,7 @@ test("snapshot: the server stops while it is made, it is given up at once and no
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("snapshot: its process is killed, it fails and says so", async () => {
+test("a snapshot fails with the signal's name when its process is killed", async () => {
   using children = watchChildProcesses();
   const { folder, ledger, make, pieces } = world();
   fill(ledger, 0, 2);
@@ -121,7 +121,7 @@ test("snapshot: its process is killed, it fails and says so", async () => {
   await failed;
 });
 
-test("snapshot: its entries cannot be read, it fails with that reason", async () => {
+test("a snapshot fails with the read error when its entries cannot be read", async () => {
   const { ledger, make } = world();
   fill(ledger, 0, 2);
   const source: EntrySource = {

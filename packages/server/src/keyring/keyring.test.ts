@@ -28,7 +28,7 @@ const keysByState = async () => {
   return json.map(({ State }: { State: string }) => State).sort();
 };
 
-test("variables written with keys there, state and log have no word of them, readers all", async () => {
+test("a variable is encrypted in the state, and decrypted for readers", async () => {
   const written = await region.call("PUT", "/v1/var/app", { Items: { __proto__x: "1", word: "hidden-7f3" } });
   expect(written.json.Items).toEqual({ __proto__x: "1", word: "hidden-7f3" });
   expect(bytesOfAll().includes("hidden-7f3")).toBe(false);
@@ -39,21 +39,21 @@ test("variables written with keys there, state and log have no word of them, rea
   expect(conflict).toMatchObject({ status: 409, json: { Items: { word: "hidden-7f3" } } });
 });
 
-test("a variable that is locked without items, keeps those it has", async () => {
+test("locking a variable without sending items keeps its items", async () => {
   await region.call("PUT", "/v1/var/lock", { Items: { a: "b" } });
   const held = await region.call("PUT", "/v1/var/lock?lock-acquire", { Lock: { TTL: "15s" } });
   expect(held).toMatchObject({ status: 200, json: { Items: { a: "b" } } });
   expect((await region.call("GET", "/v1/var/lock")).json.Items).toEqual({ a: "b" });
 });
 
-test("a variable of another path, does not open in the place of this one", async () => {
+test("a variable's ciphertext cannot be decrypted under another path", async () => {
   const app = state().variables.get("default", "app");
   state().variables.put({ ...(app as NonNullable<typeof app>), Path: "moved" });
   expect(await region.call("GET", "/v1/var/moved")).toMatchObject({ status: 500 });
   state().variables.remove({ ...(app as NonNullable<typeof app>), Path: "moved" });
 });
 
-test("a full rotation, has all variables encrypted again without a change to be seen, and the old key can go", async () => {
+test("a full rotation re-encrypts all variables transparently, so the old key can be deleted", async () => {
   const before = await region.call("GET", "/v1/var/old");
   const old = state().rootKeys.active?.KeyID;
   const rotated = await region.call("PUT", "/v1/operator/keyring/rotate?full=true");
@@ -68,7 +68,7 @@ test("a full rotation, has all variables encrypted again without a change to be 
   expect(await keysByState()).toEqual(["active"]);
 });
 
-test("keys, are in snapshots and shown to nobody but for their public part", async () => {
+test("root keys are stored in snapshots, and only their public part is published", async () => {
   const restored = decodeSnapshot(bytesOfAll());
   const kept = ({ rootKeys }: State) => [...rootKeys.byId.values()].map((it) => toJson("RootKey", it));
   expect(kept(restored)).toEqual(kept(state()));
@@ -91,7 +91,7 @@ function twoServers() {
   return { a: a as WrappingKeys, b: b as WrappingKeys, ofB: folders[1], clock, signal: closing.signal };
 }
 
-test("a wrapping key of one server, is soon on the disk of the other, and is known to be (2 servers)", async () => {
+test("a wrapping key is copied to the other server's disk, which announces it (2 servers)", async () => {
   const { a, b, ofB, signal } = twoServers();
   const key = await a.preferred();
   expect(a.areHolders(["server-1"], key.name)).toBe(false);
@@ -102,7 +102,7 @@ test("a wrapping key of one server, is soon on the disk of the other, and is kno
   expect(await b.preferred(key.name)).toEqual(key);
 });
 
-test("a wrapping key that another server lacks, is not used yet: its loss would be that of all variables", async () => {
+test("a wrapping key is not used until the other server has it", async () => {
   const { a, b, ofB, clock, signal } = twoServers();
   const view = new State();
   const used = Promise.withResolvers<readonly string[]>();
@@ -123,7 +123,7 @@ test("a wrapping key that another server lacks, is not used yet: its loss would 
   expect(asked).toBeGreaterThanOrEqual(3);
 });
 
-test("a configured key that an earlier version wrote to disk, is removed from there", async () => {
+test("a configured key that an earlier release wrote to disk is deleted from the disk", async () => {
   const clock = createClock();
   const folder = memoryKeyFolder();
   const parts = {
@@ -141,7 +141,7 @@ test("a configured key that an earlier version wrote to disk, is removed from th
   expect(configured.held(name)).toMatchObject({ key });
 });
 
-test("an identity that is asked for before a new region has keys, waits for them", async ({ onTestFinished }) => {
+test("an identity request waits for a new region's first key", async ({ onTestFinished }) => {
   const fresh = await openHttpRegion({ keyring: true });
   onTestFinished(() => fresh.close());
   expect(await fresh.call("POST", "/v1/acl/identity/client-introduction-token", {})).toMatchObject({ status: 200 });

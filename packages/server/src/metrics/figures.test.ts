@@ -9,7 +9,7 @@ function world() {
   return { figures: new Figures(clock), pass: (ms: number) => (nowMs += ms) };
 }
 
-test("timer, tells the last whole interval, and since the process began in total", () => {
+test("a timer reports its last complete interval, and its totals since the start", () => {
   const { figures, pass } = world();
   for (const ms of [2, 4, 6]) figures.sample("t", ms, { route: "/x" });
   pass(10_000);
@@ -31,7 +31,7 @@ test("timer, tells the last whole interval, and since the process began in total
   expect(figures.samples({})[0]).toMatchObject({ Count: 0, Min: 0, Max: 0, Mean: 0, total: { count: 4 } });
 });
 
-test("figure that was looked up once, is the meter's own of that name, and untold before it has anything", () => {
+test("a metric handle shares the series of its name, and is not reported before it has a value", () => {
   const { figures } = world();
   const [timer, counter] = [figures.timer("t", { route: "/x" }), figures.counter("c")];
   expect([figures.samples({}), figures.counters({})]).toEqual([[], []]);
@@ -42,13 +42,13 @@ test("figure that was looked up once, is the meter's own of that name, and untol
   expect(figures.counters({})).toMatchObject([{ Name: "c", Sum: 3 }]);
 });
 
-test("timer, in its first interval, tells what there is", () => {
+test("a timer reports partial values during its first interval", () => {
   const { figures } = world();
   figures.sample("t", 5);
   expect(figures.samples({})[0]).toMatchObject({ Count: 1, Mean: 5, Stddev: 0 });
 });
 
-test("quantiles, of a thousand values, are within a fifth of the true ones", () => {
+test("the quantiles of a thousand values are accurate to a fifth", () => {
   const { figures } = world();
   for (let ms = 1; ms <= 1000; ms++) figures.sample("t", ms);
   const quantiles = new Map(figures.samples({})[0]?.quantiles);
@@ -63,14 +63,14 @@ test("quantiles, of a thousand values, are within a fifth of the true ones", () 
   }
 });
 
-test("labels without end, are counted together when there are too many", () => {
+test("label sets beyond the limit are counted together", () => {
   const { figures } = world();
   for (let i = 0; i < 5000; i++) figures.count("c", { i: String(i) });
   expect(figures.counters({}).length).toBeLessThanOrEqual(2001);
   expect(figures.counters({}).reduce((sum, { total }) => sum + (total?.sum ?? 0), 0)).toBe(5000);
 });
 
-test("Prometheus, counters and summaries count from the beginning", () => {
+test("Prometheus counters and summaries are cumulative", () => {
   const { figures, pass } = world();
   figures.count("nomad.c", { kind: "a" }, 3);
   figures.sample("nomad.t", 4);

@@ -2,7 +2,7 @@ import { createStepClock } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { watchCutOff } from "./cut-off.ts";
 
-test("log goes silent, streams end with a reason to go elsewhere; heard again, new ones last", async () => {
+test("the cut-off signal aborts with no-quorum while the log is silent, and is renewed afterwards", async () => {
   const clock = createStepClock();
   const log = { silence: 0, silenceMs: () => log.silence };
   const stopping = new AbortController();

@@ -5,7 +5,7 @@ import { smallDisk } from "@steppe/runtime/internal";
 import { expect, test } from "vitest";
 import { cutLog, FIRST, FOLLOW, storeWith } from "../testing/local-stores.ts";
 
-test("a server that was away for long: its disk is full or read-only, says so and keeps what it had", async () => {
+test("a server that cannot store the log's snapshot on a full or read-only disk fails and keeps its data", async () => {
   using disk = smallDisk(32);
   const store = await storeWith(disk.folder, 5);
   await store.journal.close();

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { cutLog, FIRST, FOLLOW, storeWith } from "../testing/local-stores.ts";
 
-describe("a server that was away for long, the log no longer has what comes next", () => {
+describe("when the log is truncated past a server's last entry", () => {
   test.each([
-    ["was there once", 5],
+    ["has old entries", 5],
     ["is new", 0],
-  ])("%s: begins with the log's own snapshot, also when opened again", async (_, entries) => {
+  ])("a server that %s starts from the log's snapshot, also after reopening", async (_, entries) => {
     const folder = mkdtempSync(join(tmpdir(), "steppe-store-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     const store = await storeWith(folder, entries);

@@ -64,7 +64,7 @@ test.each([
   ["has diverged and is longer", "abx.yzw", { lost: "3-7", listed: "xyzw", isKept: true }],
   ["has diverged in no-op entries only", "ab..", NO_LOSS],
   ["has diverged in a write that was retried", "abd", NO_LOSS],
-])("a journal that, beside the one of the rebuild, %s", async (_, entries, expected) => {
+])("loss detection for a journal that, compared with the source of the rebuild, %s", async (_, entries, expected) => {
   const [source, server] = [await serverWith("abcde"), await serverWith(entries)];
   await adopt(server.store, await source.store.loadForRebuild(REBUILT.base));
   expect(await outcomeOf(server)).toEqual(expected);
@@ -103,7 +103,7 @@ test.each([true, false])("a journal that is too old to compare is kept unless th
   expect(await outcomeOf(server)).toEqual({ ...NO_LOSS, isKept: !isSynced });
 });
 
-test("another process acknowledges a loss, and its list stays", async () => {
+test("another process can acknowledge a loss, and the list of lost commands is kept", async () => {
   const [source, server] = [await serverWith("a"), await serverWith("x")];
   await adopt(server.store, await source.store.loadForRebuild(REBUILT.base));
   expect(await server.store.lostEntries.unacknowledged()).toHaveLength(1);

@@ -10,7 +10,7 @@ import { type RegionConnection, RegionOpener } from "./open-region.ts";
 
 const needs = { clock: createClock(), random: createRandom(), logger: silentLogger };
 
-describe("RegionOpener, on a log in this process", () => {
+describe("RegionOpener with an embedded log", () => {
   let config: AgentConfig;
 
   beforeEach(async () => {
@@ -23,7 +23,7 @@ describe("RegionOpener, on a log in this process", () => {
     await log.close();
   }
 
-  test("the region is opened again after it was closed, opens the same log again", async () => {
+  test("reopening a closed region opens the same log", async () => {
     const regions = new RegionOpener(config, silentLogger);
     const first = await regions.open({ ...needs, config });
     await first.log.append(new Uint8Array(0));
@@ -34,13 +34,13 @@ describe("RegionOpener, on a log in this process", () => {
     await regions.close();
   });
 
-  test("it is closed before the region is opened, the log is free for another", async () => {
+  test("closing an unused opener releases the log", async () => {
     await new RegionOpener(config, silentLogger).close();
     const regions = new RegionOpener(config, silentLogger);
     await close(await regions.open({ ...needs, config }));
   });
 
-  test("the folder is another region's, is refused and left as it was", async () => {
+  test("another region's data directory is refused and left unchanged", async () => {
     const regions = new RegionOpener(config, silentLogger);
     const open = await regions.open({ ...needs, config });
     const claim = { Kind: { $case: "ClaimLease", value: { Holder: `a.${config.region}` } } } as const;
@@ -53,7 +53,7 @@ describe("RegionOpener, on a log in this process", () => {
     await close(await regions.open({ ...needs, config }));
   });
 
-  test.each(["empty", "missing"])("the log is %s and snapshots of it are there, is refused", async (state) => {
+  test.each(["empty", "missing"])("a log that is %s is refused if it has snapshots", async (state) => {
     const folder = join(config.dataDir, "server");
     await mkdir(join(folder, "snapshots"), { recursive: true });
     await writeFile(join(folder, "snapshots/0000000000000007.snapshot"), "");
@@ -63,7 +63,7 @@ describe("RegionOpener, on a log in this process", () => {
   });
 
   test.each([0, 1, 100, 4096, "nothing"] as const)(
-    "a log without snapshots is cut to %s, is refused each time",
+    "a log without snapshots that is truncated to %s is refused at every start",
     async (size) => {
       const regions = new RegionOpener(config, silentLogger);
       await close(await regions.open({ ...needs, config }));
@@ -74,13 +74,13 @@ describe("RegionOpener, on a log in this process", () => {
     },
   );
 
-  test("the first start crashed with an empty log, beside a keyring for a restore: it starts", async () => {
+  test("an empty log from a crashed first start is accepted, even beside a keyring", async () => {
     await mkdir(join(config.dataDir, "server/keyring"), { recursive: true });
     await writeFile(join(config.dataDir, "server/log.db"), "");
     await close(await new RegionOpener(config, silentLogger).open({ ...needs, config }));
   });
 
-  test("the log cannot be opened, is told to who opens the region", async () => {
+  test("an error in opening the log is reported to the caller of open", async () => {
     const regions = new RegionOpener(config, silentLogger);
     const open = await regions.open({ ...needs, config });
     const another = new RegionOpener(config, silentLogger);

@@ -51,8 +51,8 @@ it("a replica whose digest differs refuses even stale reads", async () => {
   await expect(world({ failure: new DigestMismatchError("differs") }).read(stale)).rejects.toThrow("No cluster leader");
 });
 
-describe("reads together", () => {
-  it("reads of one turn, ask the log once, when all of them are there", async () => {
+describe("concurrent reads", () => {
+  it("reads of one event loop turn share one request to the log, sent at the end of the turn", async () => {
     const { read, endTurn, questions, waitedFor } = world();
     const reads = [read(), read(), read()];
     expect(questions).toHaveLength(0);
@@ -74,7 +74,7 @@ describe("reads together", () => {
     expect((await other).value).toBe("found");
   });
 
-  it("a read of the next turn, asks again: the answer under way may be older than it", async () => {
+  it("a read in a later turn does not share a request that is already in flight", async () => {
     const { read, endTurn, questions } = world();
     const first = read();
     endTurn();
@@ -87,7 +87,7 @@ describe("reads together", () => {
     expect((await second).value).toBe("found");
   });
 
-  it("default and consistent reads, and those with less time, ask each for themselves", () => {
+  it("reads with different consistency or timeouts send separate requests", () => {
     const { read, endTurn, questions } = world();
     for (const reading of [read(), read(CONSISTENT), read(CONSISTENT), read(QueryOptions.create(), 500)]) {
       reading.catch(() => undefined);
@@ -96,7 +96,7 @@ describe("reads together", () => {
     expect(questions.map(({ kind }) => kind)).toEqual(["default", "consistent", "default"]);
   });
 
-  it("the log does not answer, all of the turn are refused", async () => {
+  it("all reads that share a failed request are refused", async () => {
     const { read, endTurn, questions } = world();
     const reads = [read(), read()];
     endTurn();
@@ -109,7 +109,7 @@ describe("reads together", () => {
     }
   });
 
-  it("cut off from the log, refused without a question", async () => {
+  it("a server that is cut off from the log refuses a read without sending a request", async () => {
     const { read, endTurn, questions } = world({ isCutOff: true });
     const reading = read();
     endTurn();

@@ -62,26 +62,23 @@ function world() {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-test.each([true, false])(
-  "read (stale: %s): what it shows is being written, is answered once it is kept",
-  async (stale) => {
-    const { read, answered, kept } = world();
-    const done = read(7, stale);
-    await turn();
-    expect(answered()).toBeUndefined();
-    kept();
-    await done;
-    expect(answered()).toBe(7);
-  },
-);
+test.each([true, false])("a read (stale: %s) responds only once the data that it returns is durable", async (stale) => {
+  const { read, answered, kept } = world();
+  const done = read(7, stale);
+  await turn();
+  expect(answered()).toBeUndefined();
+  kept();
+  await done;
+  expect(answered()).toBe(7);
+});
 
-test("read: what it shows is kept, is not held up by what is being written", async () => {
+test("a read of durable data does not wait for later entries to be written", async () => {
   const { read, answered } = world();
   await read(5, true);
   expect(answered()).toBe(5);
 });
 
-test("stale read: the disk takes nothing, is answered after a moment all the same", async () => {
+test("a stale read responds after 50 ms even if the disk has stalled", async () => {
   const { read, answered, timers } = world();
   const done = read(7, true);
   await turn();
@@ -90,7 +87,7 @@ test("stale read: the disk takes nothing, is answered after a moment all the sam
   expect(answered()).toBe(7);
 });
 
-test("read: the disk takes nothing, is refused when its time is up", async () => {
+test("a default read is refused at its timeout if the disk has stalled", async () => {
   const { read, timers } = world();
   const done = expect(read(7, false)).rejects.toMatchObject({ code: "no-quorum" });
   await turn();

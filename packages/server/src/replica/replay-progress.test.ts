@@ -21,7 +21,7 @@ async function logged(journalEnd: number) {
   return logger.lines.map(({ message, fields }) => [message, fields]);
 }
 
-test("a long replay logs what is left, and its end", async () => {
+test("a long replay logs its progress and its completion", async () => {
   expect(await logged(17)).toEqual([
     ["replaying the journal", { from: 11, to: 17 }],
     ["replaying the journal", { from: 14, to: 17 }],

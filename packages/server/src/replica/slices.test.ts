@@ -2,7 +2,7 @@ import type { Clock } from "@steppe/model";
 import { expect, test } from "vitest";
 import { inSlices } from "./slices.ts";
 
-test("long work in steps of 4 ms, lets others have a turn after every third, and ends with its result", async () => {
+test("work in steps of 4 ms yields to the event loop after every third step, and returns its result", async () => {
   let nowMs = 0;
   const turns: number[] = [];
   const clock: Partial<Clock> = {

@@ -32,7 +32,7 @@ function world() {
   return { files, timers, take };
 }
 
-test("snapshot upload, pieces in order, are one file; the end tells the index", async () => {
+test("chunks uploaded in order form one file, and the last call returns the index", async () => {
   const { files, take } = world();
   const { UploadID } = await take("", 0, "abc");
   expect(await take(UploadID, 3, "de")).toEqual({ UploadID, Index: 0, Warnings: "" });
@@ -41,14 +41,14 @@ test("snapshot upload, pieces in order, are one file; the end tells the index", 
   await expect(take(UploadID, 5, "", true)).rejects.toThrow("upload not found");
 });
 
-test("snapshot upload, a piece that comes twice, ends it and restores nothing", async () => {
+test("a repeated chunk fails the upload and restores nothing", async () => {
   const { files, take } = world();
   const { UploadID } = await take("", 0, "abc");
   await expect(take(UploadID, 0, "abc")).rejects.toThrow("expected snapshot offset 3, not 0");
   expect(files).toEqual([]);
 });
 
-test("snapshot upload, whose sender is gone, is given up after a while", async () => {
+test("an idle upload is abandoned after a timeout", async () => {
   const { files, timers, take } = world();
   const { UploadID } = await take("", 0, "abc");
   await eventually(() => expect(timers.length).toBeGreaterThan(0));

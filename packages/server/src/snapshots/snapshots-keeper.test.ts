@@ -63,7 +63,7 @@ async function world() {
   return { snapshots, register, next, log, state, leave };
 }
 
-test("asked for while another is under way, that one ends first, and it holds what was written in between", async () => {
+test("a snapshot requested during another waits for it, and includes the writes in between", async () => {
   const { snapshots, register, next } = await world();
   const before = await register("a");
   const first = snapshots.take();
@@ -79,7 +79,7 @@ test("asked for while another is under way, that one ends first, and it holds wh
   expect([late.index, await second, await third]).toEqual([between, between, between]);
 });
 
-test("asked for while one is under way that fails, is made all the same", async () => {
+test("a snapshot requested during another is taken even if that one fails", async () => {
   const { snapshots, register, next } = await world();
   const index = await register("a");
   const first = snapshots.take();
@@ -90,7 +90,7 @@ test("asked for while one is under way that fails, is made all the same", async 
   expect(await second).toBe(index);
 });
 
-test("the log holds more than this server, it is waited for; the log is away, it is of what is here", async () => {
+test("a requested snapshot catches up with the log, or uses the local state if the log is unreachable", async () => {
   const { snapshots, register, next, log, state, leave } = await world();
   await register("a");
   const { promise: known, resolve } = Promise.withResolvers<number>();

@@ -51,9 +51,12 @@ test.each([
   ["eu", "alive", 4, true],
   ["eu", "failed", 4, false],
   ["eu", "alive", 1, false],
-])("a server of %s, %s, of log version %i holds us back: %s", (Region, Status, version, expected) => {
-  expect(holdsBack(Member.create({ Region, Status, Tags: { log_version: String(version) } }), "us")).toBe(expected);
-});
+])(
+  "a server of region %s (%s, log version %i) holds back the log version of region us: %s",
+  (Region, Status, version, expected) => {
+    expect(holdsBack(Member.create({ Region, Status, Tags: { log_version: String(version) } }), "us")).toBe(expected);
+  },
+);
 
 test("every server knows of an old worker until it has gone silent", async () => {
   let nowMs = 0;
