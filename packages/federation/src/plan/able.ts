@@ -1,7 +1,7 @@
-// Rule 1 of `plan.ts`: which regions others run instances for, and how many instances each can be counted on for. Pure.
+// Rule 1 of `plan.ts`: which regions need cover, and how many instances each region can be relied on to run. Pure.
 //
-// A region is not counted on for extra instances that it has been short of for the job's failover time. The instances
-// of a region that has returned count towards the total only after its failback.
+// A region is not relied on for extra instances that it has failed to run for the job's failover time. The instances of
+// a region that has returned count towards the total only after its failback.
 import { type FailoverPolicy, MILLISECOND, own } from "@steppe/model";
 import type { CoveredRegion, GroupReport, JobReport } from "@steppe/proto";
 import { renamed } from "@steppe/state";
@@ -9,18 +9,18 @@ import { extrasOf, type ObservedJob } from "../view/observed-jobs.ts";
 import { type FederationView, hasPurged, isDraining, isFailed, lostForMs, type Peer } from "../view/view.ts";
 import type { NamedRegion, WholeJob } from "./whole-job.ts";
 
-/** A region that responds and still lacks a registration after this time is not about to get it. */
+/** If a responding region still lacks a registration after this long, delivery is no longer assumed to be imminent. */
 export const DELIVERED_WITHIN_MS = 15_000;
 
 /** One of the job's regions, as this region sees it. */
 export interface JobRegion extends NamedRegion {
   readonly isHere: boolean;
   readonly isHeard: boolean;
-  /** The last, also if the region is no longer heard. */
+  /** The region's last report of the job, kept even after its reports stop arriving. */
   readonly job: ObservedJob | undefined;
-  /** From when it is lost until it has been healthy for the job's failback time. */
+  /** Set while other regions cover this region: from its loss until it has been healthy for the job's failback time. */
   readonly cover: CoveredRegion | undefined;
-  /** It is lost or draining now, so none of its count stays there. */
+  /** The region is currently lost or draining, so all its instances should run elsewhere. */
   readonly isDown: boolean;
 }
 
@@ -55,8 +55,8 @@ function coverOf(
 }
 
 /**
- * How many instances of a group the region can be counted on for, its own included. `isSettling`: the regions notice a
- * change at slightly different times, so for a while each is expected to follow.
+ * How many instances of a group the region can be relied on to run, including its own. `isSettling` is true shortly
+ * after a change: regions notice changes at slightly different times, so each is assumed to take its share.
  */
 export function ableOf(job: WholeJob, region: JobRegion, name: string, isSettling: boolean): number {
   const group = groupIn(job, region.job, name);
@@ -70,14 +70,14 @@ export function ableOf(job: WholeJob, region: JobRegion, name: string, isSettlin
   return isSettling ? Infinity : Wanted - Held;
 }
 
-/** It runs the job, has a node, and is not lost. A draining region is usable, as the last resort. */
+/** Whether the region runs the job, has a node, and is not lost. A draining region is usable as a last resort. */
 export function isUsable({ job, isDown, cover }: JobRegion): boolean {
   return job !== undefined && !job.report.Stopped && !job.report.NoNodes && (!isDown || cover?.Reason === "draining");
 }
 
 /**
- * Whether this region may start instances for one that is merely unhealthy. A bad version must not multiply, so this
- * region has to have a proved version, or one that is healthy somewhere, and must not be short itself.
+ * Whether this region may start instances for a region that is merely unhealthy. A bad version must not spread, so this
+ * region needs a version that is proved or healthy somewhere, and must not lack instances itself.
  */
 export function mayGrow(
   view: FederationView,
@@ -95,21 +95,21 @@ export function mayGrow(
   return job.isProved || job.versions.get(Name)?.isEarlier || Healthy > 0 || [...view.peers.values()].some(isHealthyIn);
 }
 
-/** A region on another version may have another name for the group. */
+/** Finds a group in another region's report. A region on another job version may have another name for the group. */
 export function groupIn({ here }: WholeJob, there: ObservedJob | undefined, name: string): GroupReport | undefined {
   const groups = there?.report.Groups ?? [];
   const itsName = renamed(name, here.report.Groups, groups);
   return groups.find(({ Name }) => Name === itsName);
 }
 
-/** The drain of `region` that the reporting region has decided its counts for. */
+/** The ID of the drain of `region` that the report's counts take into account; 0 if there is none. */
 export function drainIn(report: JobReport | undefined, region: string): number {
   return own(report?.Drains, region) ?? 0;
 }
 
-/** For how long the region has been heard, and could have had this region's newest version. */
+/** How long the peer has had to receive our newest version: the version's age, capped by the time in contact. */
 export function awaitedForMs({ now }: FederationView, { submitTime, here }: WholeJob, peer: Peer | undefined): number {
-  // A registration that changes nothing here makes no version, so its number has to tell its time.
+  // A registration that changes nothing here creates no version, so also use its number, which is a timestamp.
   return Math.min((now - Math.max(submitTime, here.report.Rollout)) / MILLISECOND, peer?.heardForMs ?? Infinity);
 }
 
@@ -125,8 +125,8 @@ function whyDown(view: FederationView, job: WholeJob, { afterMs }: FailoverPolic
 }
 
 /**
- * Work returns to a region that runs this registration or a later one. After a revert here, it returns to any but a
- * registration that an operator has reverted.
+ * Whether instances may move back to a covered region. It must run this registration or a later one. After a revert
+ * here, any registration qualifies, except those that an operator has reverted.
  */
 function failsBack(
   { key, here, inForce, reverted }: WholeJob,
@@ -142,7 +142,10 @@ function failsBack(
   return job.report.Rollout >= Rollout || Reverted === true;
 }
 
-/** Whether the region has been short of its own instances. What it lacks of its extras passes on without a cover. */
+/**
+ * Whether the region has lacked its own instances for the failover time, and this region may start them. Missing extra
+ * instances are redistributed without a cover.
+ */
 function isMovable(
   view: FederationView,
   job: WholeJob,

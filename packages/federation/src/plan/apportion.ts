@@ -1,15 +1,15 @@
 export interface Taker {
   readonly region: string;
-  /** One of weight 0 gets only what the others cannot take. */
+  /** A region of weight 0 gets only the instances that the other regions cannot take. */
   readonly weight: number;
-  /** The most that it can take. */
+  /** The most instances that the region can take. */
   readonly limit: number;
 }
 
 /**
  * Divides `count` in proportion to the weights, by the Sainte-Laguë method; ties go to the earlier taker. Leaving a
- * taker out never lowers another's share, which rounding by remainders would not promise. So regions that know of
- * different takers still reach the count between them.
+ * taker out never lowers another's share, which the largest-remainder method does not guarantee. So regions that know
+ * of different takers still reach the count between them.
  */
 export function apportion(count: number, takers: readonly Taker[]): Map<string, number> {
   const shares = takers.map((taker) => ({ ...taker, share: 0 }));

@@ -1,8 +1,8 @@
 // Rule 1 of `plan.ts` for a singleton: which one region should run it. Pure. Safety does not depend on this: the voters
 // decide who holds the lease, and the nodes enforce it.
 //
-// 1. The holder keeps the job until it is not able to run it, and another region is. Nothing moves back.
-// 2. The successor that the last holder named goes first, else that holder, then the job's following regions.
+// 1. The holder keeps the job until it is not able to run it, and another region is. There is no failback.
+// 2. First in line is the last holder's named successor, or else that holder. The job's other regions follow in order.
 // 3. The job's count is its holder's, so a holder that was scaled to 0 has no successor.
 // 4. A stuck holder with healthy instances does not hand over to a region that was itself stuck in the last ten TTLs.
 import { MILLISECOND } from "@steppe/model";
@@ -11,7 +11,7 @@ import type { FederationView } from "../view/view.ts";
 import { type Singleton, startsEarlier, type WholeJob } from "./whole-job.ts";
 
 export interface HolderPlan {
-  /** The regions that can take a free lease, in their order. */
+  /** The regions that can acquire a free lease, in order of priority. */
   readonly order: readonly string[];
   /** Set if this region, as the holder, has to give the job up. */
   readonly handover: Handover | undefined;
@@ -28,12 +28,12 @@ export interface Handover {
 export interface Reports {
   readonly region: string;
   readonly here: SingletonReport;
-  /** Of the other regions that are heard. Undefined for one that has not reported on this job yet. */
+  /** Reports of the other responding regions. Undefined for a region that has not reported on this job yet. */
   readonly others: ReadonlyMap<string, SingletonReport | undefined>;
 }
 
 export function reportsIn({ region, peers }: FederationView, here: SingletonReport): Reports {
-  // Until its first poll has ended, a region is neither heard nor gone.
+  // Include regions whose first poll is still open: they are not known to be unreachable.
   const heard = [...peers].filter(([, { report, isPolled }]) => report !== undefined || !isPolled);
   const others = heard.map(
     ([name, { report }]) => [name, report?.Singletons.find((it) => it.Key === here.Key)] as const,
@@ -81,15 +81,15 @@ function handoverOf(
   if (Groups.every(({ Own }) => Own === 0)) return because("has a count of 0", false, next);
   if (hasNoNode && here.Lease?.Allocations.length === 0) return because("has no node for the job", false, next);
 
-  // Healthy instances are not stopped for a region that has just been stuck too.
+  // Do not stop healthy instances to hand over to a region that was recently stuck too.
   const better =
     successorOf(reports, ({ WasShort }) => !WasShort) ?? (Groups.some((it) => it.Healthy > 0) ? undefined : next);
   if (stuckForMs >= ttlMs) return because("cannot place the job", true, better);
-  // While an update is tried, the version is the likelier cause, and its deployment decides.
+  // During an unproved update, bad health is more likely the version's fault, so leave the decision to the deployment.
   const isTrying = startsEarlier(job) && !job.isProved && job.rollout?.deployment.Status === "running";
   const isUnhealthy =
     policy.movesUnhealthy && !isTrying && Groups.some(({ Name }) => job.here.shortfall(Name, ttlMs) > 0);
-  // An unplaced instance is missing a moment before its placement fails, so this timer can be the first to end.
+  // An instance counts as missing just before its placement fails, so the health timer can expire before `stuckForMs`.
   const why = Groups.some(({ Blocked }) => Blocked) ? "cannot place the job" : "cannot keep the job healthy";
   return isUnhealthy ? because(why, true, better) : undefined;
 }
@@ -105,13 +105,16 @@ export function successorOf(
   });
 }
 
-/** Rule 3. The votes tell for a holder that is lost. An operator's handover, or a later registration, ends the pause. */
+/**
+ * Whether the last holder paused the job by scaling it to 0 (rule 3). If the holder is lost, its last ballot decides.
+ * An operator's handover, or a later registration, ends the pause.
+ */
 export function isPausedBy(last: Ballot | undefined, holder: SingletonReport | undefined, rollout: number): boolean {
   if (last === undefined || (last.Released && last.Successor !== last.Holder)) return false;
   return holder?.Paused ?? (last.Paused > 0 && last.Paused >= rollout);
 }
 
-/** Those of the newest registration that any region has. A region that was dropped from the job does not get that one. */
+/** The job's regions, from the newest registration in any report. A dropped region never receives that registration. */
 export function regionsOf(reports: Reports): readonly string[] {
   const naming = allOf(reports).filter(({ Regions }) => Regions.length > 0);
   return naming.sort((a, b) => b.Rollout - a.Rollout)[0]?.Regions ?? [];
@@ -121,7 +124,7 @@ export function allOf({ here, others }: Pick<Reports, "here" | "others">): Singl
   return [here, ...[...others.values()].filter((it) => it !== undefined)];
 }
 
-/** Of one epoch, a release is newer than a renewal. Of its renewals, one that tells of a pause may be the newest. */
+/** Within an epoch, a release sorts as newer than a renewal, and a paused renewal as newer than an unpaused one. */
 export function newestBallot(reports: readonly SingletonReport[]): Ballot | undefined {
   return reports
     .flatMap(({ Vote }) => Vote?.Ballot ?? [])

@@ -1,18 +1,19 @@
 // Rule 2 of `plan.ts`, on top of the turns of `turns.ts`. Pure. Until a version is proved,
 //
-// 1. a region keeps a turn that it may have begun, whatever becomes of the region: the version may be the cause;
+// 1. a region keeps a turn that it may have begun, even if the region is lost: the version may have caused the loss;
 // 2. the version starts nowhere else once a region has given it up;
-// 3. a region that had nothing to run does not finish, and takes another turn after the others if it has by then.
+// 3. a region that had nothing to run does not finish, and takes another turn after the others if it has instances by
+//    then.
 //
-// A turn begins with its first placement. Until then, the running deployment returns to `pending`
-// if rule 2 applies or its region is covered. A region in which no node responds begins no turn with an unproved version.
+// A turn begins with its first placement. Until then, the running deployment returns to `pending` if rule 2 applies or
+// its region is covered. A region in which no node responds begins no turn with an unproved version.
 import { DEPLOYMENT_DESCRIPTIONS, SECOND } from "@steppe/model";
 import type { RolloutHold, RolloutProgress } from "@steppe/proto";
 import type { RegionMembership } from "../context.ts";
 import { decideTurn, isUnfinished, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 import type { Rollout } from "./whole-job.ts";
 
-/** A region is noticed to be gone a moment after it went. */
+/** The allowed delay between the loss of a region and its detection. */
 const NOTICED_WITHIN = 2 * SECOND;
 
 const WHY_SKIPPED = {
@@ -24,7 +25,7 @@ const WHY_SKIPPED = {
   unhealthy: "is covered by other regions",
 } as const;
 
-/** By `RolloutHold.Reason`, for people. Nothing reads these texts back. */
+/** Display text for each `RolloutHold.Reason`. No code parses these texts. */
 const WHY_HELD = {
   lost: (name) => `region "${name}" was lost during its turn`,
   drained: (name) => `region "${name}" was drained during its turn`,
@@ -46,58 +47,58 @@ export interface OtherRegion {
   readonly name: string;
   readonly membership: RegionMembership;
   readonly phase: Phase;
-  /** It is not heard, or lacks the registration. */
+  /** The region's reports do not arrive, or it lacks the registration. */
   readonly isSilent: boolean;
-  /** The last that this leader has heard from it about this version. */
+  /** The last progress on this version that the region reported to this leader. */
   readonly last: RolloutProgress | undefined;
-  /** Why it rejects the job. */
+  /** Why the region rejects the job. */
   readonly rejection: string | undefined;
-  /** Set while neither this region nor any that it hears can reach it. Unix nanoseconds. */
+  /** Set while neither this region nor any responding region can reach the region. Unix nanoseconds. */
   readonly unreachableSince?: number | undefined;
-  /** It is not heard, but no majority has lost it: it may be taking its turn unseen. */
+  /** The region does not respond, but no majority has declared it lost, so it may be deploying unobserved. */
   readonly mayBeRunning?: boolean;
-  /** Its progress is not known yet, but is about to arrive. */
+  /** The region's progress is not known yet, but its report is expected soon. */
   readonly isAwaited?: boolean;
-  /** It has a later registration or global stop, and so no longer tells how this version fared. */
+  /** The region has a later registration or global stop, so it no longer reports on this version. */
   readonly isAhead?: boolean;
-  /** Set if it is heard, and other regions run instances for it. */
+  /** Why other regions run instances for the region. Set only while the region responds. */
   readonly cover?: "draining" | "no-nodes" | "unhealthy" | undefined;
 }
 
 export interface Situation extends Omit<Rollout, "lastSeen" | "rejectionBy"> {
   /** When this region got the version, by its own clock. */
   readonly submitTime: number;
-  /** Other regions run this one's instances, and skip it. */
+  /** Other regions run this region's instances, and skip its rollout turn. */
   readonly isCovered: boolean;
   /** The covers, and so the order of turns, have just changed. Another region may be starting by the old order. */
   readonly isOrderNew: boolean;
   /** The job has deployments, and instances to run. */
   readonly needsProof: boolean;
-  /** One, if the version has failed here, and a scaling or a local start has made another deployment of it. */
+  /** Has one entry if the version failed here, and a scaling or local start created another deployment of it. */
   readonly ownVetoes: readonly Hold[];
   readonly awaitsLease: boolean;
-  /** It has instances to run, and no node responds. Its scheduler may not have given up on those nodes yet. */
+  /** This region has instances to run, but no node responds. The nodes may not be marked as down yet. */
   readonly lacksNodes: boolean;
-  /** In the order of their turns. */
+  /** The regions whose turns come before and after this region's turn, in order. */
   readonly before: readonly OtherRegion[];
   readonly after: readonly OtherRegion[];
 }
 
-/** Everything that holds a version back only until it is proved. */
+/** The restrictions that apply to a version until some region has proved it healthy. */
 interface Caution {
-  /** Rule 1. */
+  /** The regions that keep their turn although they are lost, drained or unreachable (rule 1). */
   readonly holders: readonly Hold[];
-  /** Rule 2. What another region may have done to veto the version, the weightiest first. */
+  /** The events in another region that stop the version from starting here, most important first (rule 2). */
   readonly vetoes: readonly Veto[];
-  /** The regions that a cover does not skip. */
+  /** The regions whose turn is awaited even if other regions cover them. */
   readonly unskipped: readonly OtherRegion[];
-  /** Rule 3. */
+  /** The deployment may not finish until some region has proved the version (rule 3). */
   readonly needsProof: boolean;
-  /** A drain left this region nothing to run, and the others have kept its turn. */
+  /** This region was drained during its turn, and now has instances again. The others have kept its turn open. */
   readonly resumesTurn: boolean;
   readonly yieldsTurn: boolean;
   readonly awaitsOrder: boolean;
-  /** A placement on a dead node proves nothing, and would count as a turn that the region has begun. */
+  /** Wait for a live node: a placement on a dead node proves nothing, but would count as the start of the turn. */
   readonly awaitsNodes: boolean;
 }
 
@@ -138,7 +139,7 @@ export function nextStep(situation: Situation): RolloutStep {
   const isPending = deployment.Status === "pending" || givesTurnBack(situation, caution, vetoes);
   const [status, holders] = isPending ? ["pending", caution.holders] : [deployment.Status, []];
   const phaseFor = (it: OtherRegion): Phase => {
-    // A region that keeps rejecting the job is not skipped like one that is away.
+    // A region that keeps rejecting the job counts as failed, instead of being skipped like an unreachable region.
     if (it.phase === "away" && it.rejection !== undefined) return "failed";
     if (holders.some(({ Region }) => Region === it.name)) return "running";
     return isSkipped(it, caution) ? "away" : it.phase;
@@ -146,7 +147,8 @@ export function nextStep(situation: Situation): RolloutStep {
   const step = decideTurn({
     status,
     maxParallel: strategy?.MaxParallel ?? 0,
-    // A cover puts the region last, but a turn that it has had does not come after a failure for that.
+    // Being covered moves this region to the end of the order. If it has already had its turn, it must not fail with
+    // the regions that now precede it.
     onFailure: strategy?.OnFailure || (isCoveredAfterTurn(situation) ? "fail_local" : ""),
     before: before.map(phaseFor),
     after: after.map(phaseFor),
@@ -161,7 +163,7 @@ export function nextStep(situation: Situation): RolloutStep {
     const reasons = holds.map(({ Region, Reason }) => WHY_HELD[Reason](Region)).join(", ");
     const remedy = `${release} the deployment to continue, or register another version`;
     if (holds.length > 0) return stay("pending", [`${held}: ${reasons}`, remedy], holds);
-    // A region that was skipped, or has a new leader, must first learn what the later ones have made of the version.
+    // A region that was skipped, or has a new leader, must first learn how the version fared in later regions.
     const awaitsReports = others.some((it) => it.isAwaited) || caution.awaitsOrder;
     if (step.kind === "wait" || situation.awaitsLease || awaitsReports) return stay("pending", [pendingForPeer]);
     return caution.awaitsNodes ? stay("pending", [pendingForPeer, "no node of this region responds"]) : step;
@@ -178,7 +180,7 @@ function stay(status: "pending" | "blocked", texts: readonly string[], holds: re
   return { kind: "move", status, description: texts.join("; "), holds };
 }
 
-/** Rule 3. All turns are over. */
+/** The step when all turns are over, but no region has proved the version (rule 3). */
 function withoutProof({ isOutdated }: Situation): RolloutStep {
   const { blocked, pendingForPeer } = DEPLOYMENT_DESCRIPTIONS;
   if (isOutdated) return stay("pending", [pendingForPeer]);
@@ -189,7 +191,7 @@ function isCoveredAfterTurn({ deployment, progress, isCovered }: Situation): boo
   return deployment.Status === "blocked" && progress.Placed && isCovered;
 }
 
-/** A turn begins with its first placement. An operator's `unblock` overrules the holds. */
+/** Whether a running deployment that has placed nothing returns to `pending`. An operator's `unblock` prevents that. */
 function givesTurnBack(situation: Situation, { yieldsTurn }: Caution, vetoes: readonly Hold[]): boolean {
   const { deployment, progress, holds, storesHolds, needsProof } = situation;
   const isAboutToBegin = deployment.Status === "running" && !progress.Placed && !progress.Idle;
@@ -204,9 +206,9 @@ function isSkipped(region: OtherRegion, { unskipped }: Caution): boolean {
 }
 
 /**
- * An unproved version may be why the region that tries it is covered. A region that has placed nothing gives its turn
- * back, if the log version allows that. Covered regions take turns among themselves, and before the second turn of a
- * region that had nothing to run.
+ * Whether to wait for a region's turn even if it is covered: the unproved version that it is trying may be the cause. A
+ * region that has placed nothing gives its turn back, if the log version allows that. Covered regions take turns among
+ * themselves, before the second turn of a region that had nothing to run.
  */
 function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, before }: Situation): boolean {
   const { cover, phase, last } = region;
@@ -215,7 +217,7 @@ function isWaitedFor(region: OtherRegion, { deployment, storesHolds, isCovered, 
   return isTrying || phase === "failed" || (goesFirst && cover !== "no-nodes");
 }
 
-/** Rule 1. Set if the region keeps its turn although it is gone. */
+/** Returns a hold if the region keeps its turn although it is drained, lost or unreachable (rule 1). */
 function turnHeldBy(region: OtherRegion, situation: Situation): Hold | undefined {
   const { name: Region, cover, phase, last, mayBeRunning } = region;
   if (cover && phase === "done" && last?.Placed) return { Region, Reason: "drained" };
@@ -236,16 +238,16 @@ function wasLostInTurn(region: OtherRegion, situation: Situation): boolean {
   const turn = before.indexOf(region);
   const ahead = before.slice(0, turn).filter((it) => isUnfinished(it.phase));
   if (turn < 0 || ahead.length >= (strategy?.MaxParallel ?? 0)) return false;
-  // Its turn had come, so it may have begun unseen if it ever had the version.
+  // The region's turn had come, so if it ever received the version, it may have started deploying unobserved.
   return last !== undefined || name === origin || (unreachableSince ?? 0) > submitTime + NOTICED_WITHIN;
 }
 
-/** A recorded hold stands while its region is not heard. */
+/** Whether the deployment has this hold recorded. A recorded hold stays in force while its region is silent. */
 function isRecorded({ name, isSilent }: OtherRegion, { holds }: Situation, reason: Hold["Reason"]): boolean {
   return isSilent && holds.some(({ Region, Reason }) => Region === name && Reason === reason);
 }
 
-/** Rule 2. */
+/** Returns a hold if the region has given up the version, so that it must not start here (rule 2). */
 function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution): Hold | undefined {
   const { name: Region, membership, isAhead, last } = region;
   const hasFailed = last?.Status === "failed";
@@ -260,7 +262,7 @@ function vetoOf(region: OtherRegion, situation: Situation, { vetoes }: Caution):
   return membership === "removed" || Reason === undefined ? undefined : { Region, Reason };
 }
 
-/** An older release does not say, so its complete deployment is taken for the proof. */
+/** Older releases do not report `Proved`, so for them a completed deployment counts as proof. */
 export function hasProved({ Proved, Idle, Reverted, Status }: RolloutProgress): boolean {
   return Proved ?? (!Idle && !Reverted && ["blocked", "unblocking", "successful", "none"].includes(Status));
 }

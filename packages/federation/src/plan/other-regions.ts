@@ -1,9 +1,9 @@
-// What the view says about the other regions of one rollout, and the order of their turns. Pure.
+// Derives from the view the state of a rollout's other regions, and the order of their turns. Pure.
 //
 // Regions take turns in the job's order, with two exceptions:
 //
 // 1. Covered regions go last, and among them the draining ones go first.
-// 2. If the version was submitted to a majority that this region does not hear, that majority's turns come first.
+// 2. If the version was submitted to a majority that this region cannot reach, that majority's turns come first.
 //
 // When a partition heals, a registration can arrive before the reports of the regions that have tried it. The returning
 // region waits up to `AWAY_AFTER_MS` for those reports. If the version was submitted to the returning region, the other
@@ -15,12 +15,12 @@ import type { OtherRegion, Situation } from "./next-step.ts";
 import { phaseOf } from "./turns.ts";
 import { type NamedRegion, type Rollout, startsEarlier, type WholeJob } from "./whole-job.ts";
 
-/** A region that has been silent for so long is no longer waited for. */
+/** A rollout stops waiting for a region that has been silent for this long. */
 const AWAY_AFTER_MS = 15_000;
-/** By then the other regions have heard of a change of covers, and this one of any turn that began before it. */
+/** The time for a change of covers to reach all regions, and for any turn that began before it to be reported here. */
 const ORDER_KNOWN_AFTER_MS = 2_000;
 
-/** The others skip a covered region, so it goes last. A draining one goes first of those, since nodes can return unseen. */
+/** Covered regions are skipped, so they go last. Draining regions lead them, since lost nodes can return unnoticed. */
 const TURN_ORDER = { none: 0, draining: 1, "no-nodes": 2, unhealthy: 2 } as const;
 
 type Cover = OtherRegion["cover"];
@@ -54,8 +54,8 @@ export function situationOf(view: FederationView, job: WholeJob, rollout: Rollou
 }
 
 /**
- * Until some region holds a singleton, none would have anything to try. A new holder first gets the job running with its
- * start version, for one TTL at most: the update may be the fix for that version.
+ * Whether a singleton's deployment must wait. Until some region holds the lease, no region can try the update. A new
+ * holder first runs its start version, but waits at most one TTL for it, since the update may be the fix.
  */
 function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
   if (job.singleton === undefined) return false;
@@ -70,7 +70,7 @@ function awaitsHolder({ region, now }: FederationView, job: WholeJob): boolean {
 }
 
 /**
- * The regions that are not heard, if they are a majority and the version came from one of them. They will skip this
+ * The unreachable regions, if they are a majority and the version was submitted to one of them. They will skip this
  * region, so their turns come first.
  */
 function unheardMajority(view: FederationView, { origin = view.region }: Rollout): string[] {
@@ -81,15 +81,16 @@ function unheardMajority(view: FederationView, { origin = view.region }: Rollout
 }
 
 /**
- * Those that any region covers, each judged by its own report, so that all agree on the order of turns. None beside an
- * older release, which would wait for them while they wait for it.
+ * The regions that any region covers, each with the reason from its own report, so that all agree on the order of
+ * turns. Empty if any region runs an older release, which does not reorder turns and would deadlock with a covered
+ * region.
  */
 function coveredRegions(view: FederationView, job: WholeJob, rollout: Rollout): Map<string, Cover> {
   const { region, peers, records } = view;
   const heard = job.regions.flatMap(({ name }) => (peers.get(name)?.report ? name : []));
   if (heard.some((name) => isOlderRelease(peers.get(name)?.report))) return new Map();
   const reportOf = (name: string) => (name === region ? job.here : peers.get(name)?.job(job.key))?.report;
-  // Only covers that were reported already: a region must be able to know that it is skipped.
+  // Use only covers that were already reported, so that a region can always know that it is being skipped.
   const covered = [region, ...heard].flatMap((name) => reportOf(name)?.Covers ?? []);
   const coverOf = (name: string): Cover => {
     if (records.get(name)?.Draining || isDraining(peers.get(name)?.report)) return "draining";
@@ -128,7 +129,7 @@ function otherRegionOf(
   const there = peer?.progress(job.key);
   const { Rollout: itsRollout = -1, Status = "" } = there ?? {};
   const isSilent = itsRollout < Rollout;
-  // A wiped region rejects every request, and says nothing about the job.
+  // A wiped region rejects every request, so its rejection says nothing about the job.
   const isReplaced = membership === "removed" || (job.failover !== undefined && peer?.silentForMs !== undefined);
   const rejection = isOrigin && isSilent && !isReplaced ? rejectionBy(name) : undefined;
   const seen = lastSeen.get(name);
@@ -139,9 +140,9 @@ function otherRegionOf(
     const isReached = !isLost && witnessesOf(view, name).length > 0;
     const isAway = isFailed(view, name) || peer.silentForMs >= AWAY_AFTER_MS;
     const record = view.records.get(name);
-    // A region works on its own: what was submitted to it does not wait for a majority.
+    // Regions are autonomous: a version submitted here does not wait for a majority to declare the other region lost.
     const mayBeRunning = !isLost && (isReached || !isOrigin);
-    // When a partition heals, the registration can arrive before the reports of those that have tried it meanwhile.
+    // When a partition heals, the registration can arrive before the reports of the regions that have tried it.
     const hasJustArrived = (view.now - job.submitTime) / MILLISECOND < AWAY_AFTER_MS;
     const mayHaveTried = mayBeRunning || (name === origin && !job.isProved);
     return {

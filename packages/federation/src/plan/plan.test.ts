@@ -11,10 +11,10 @@ import { planJob } from "./plan.ts";
 const NOW = 1_000 * SECOND;
 const COVERED_SINCE = NOW - SECOND;
 
-/** Another region as us sees it. By default it is heard, runs its own count, and covers what us does. */
+/** Another region as region us sees it. By default it responds, runs its own count, and has the same covers as us. */
 interface Seen {
   silent?: true;
-  /** Seconds for which it has not reached each region. */
+  /** How many seconds each region has been unreachable from this region. */
   votes?: Record<string, number>;
   draining?: true;
   covers?: string[];
@@ -22,13 +22,13 @@ interface Seen {
   group?: Partial<GroupReport>;
   job?: Partial<ObservedJob>;
   rollout?: number;
-  /** The drain of us that it has heard of. */
+  /** The ID of the drain of region us that this region knows about. */
   drain?: number;
-  /** How many instances it has lacked for longer than the failover time. */
+  /** How many instances the region has lacked for longer than the failover time. */
   short?: number;
   reverted?: true;
   removed?: true;
-  /** The region that rejects its token. */
+  /** The region that rejects this region's token. */
   rejectedBy?: string;
 }
 
@@ -39,15 +39,15 @@ interface World {
   unproved?: true;
   rolledBack?: true;
   hasFallback?: true;
-  /** The regions have had time to notice the covers of us. */
+  /** The other regions have had time to notice the covers that region us has decided. */
   settled?: true;
-  /** Of the covers of us. */
+  /** The reason recorded in the covers of region us. */
   reason?: string;
   us?: Seen & { failed?: string; backSince?: Record<string, number> };
   others?: Record<string, Seen>;
 }
 
-/** How many instances us wants. Failover is after 10 s, failback after 30 s. */
+/** How many instances region us wants. Failover is after 10 s, failback after 30 s. */
 function wanted({ counts = { us: 2, eu: 2, ap: 2 }, standby = "", us = {}, others = {}, ...world }: World): number {
   const { movesUnhealthy = false, reason: Reason = "unreachable" } = world;
   const Multiregion = {

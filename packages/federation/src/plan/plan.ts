@@ -1,15 +1,17 @@
 // The plan of one multiregion job. Pure. Failover, drains, rollouts and singletons only carry it out. Every region's
 // leader makes its own, and where their views differ they run too many instances rather than too few.
 //
-// 1. Able (`able.ts`, `shares.ts`). One test says how many instances a region can be counted on for. What regions
-//    cannot run is divided afresh among those that can. A singleton goes whole to one of them (`holder.ts`).
-// 2. Proved (`next-step.ts`). An unproved version starts only in the region whose turn it is, or where there is no other.
-//    Everywhere else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads too.
+// 1. Able (`able.ts`, `shares.ts`). One function gives how many instances a region can be relied on to run. Instances
+//    that a region cannot run are divided afresh among the other regions. A singleton goes whole to one of them
+//    (`holder.ts`).
+// 2. Proved (`next-step.ts`). An unproved version starts only in the region whose turn it is, or where no other version
+//    exists. Everywhere else, a group has the start version of `state/src/start-version.ts`, which the scheduler reads
+//    too.
 // 3. Make before break (`shares.ts`). A count goes down only as far as healthy instances elsewhere keep the total.
 // 4. One job (`whole-job.ts`). The regions and their counts come from the registration, whatever was changed here.
-// 5. Status is the plan beside what is observed (`../job-regions/join.ts`).
+// 5. Status compares the plan with the observed state (`../job-regions/join.ts`).
 //
-// A region that hears no majority changes no count.
+// A region that cannot reach a majority changes no count.
 
 import type { JobFailover } from "@steppe/proto";
 import { type FederationView, hasMajority } from "../view/view.ts";
@@ -25,13 +27,13 @@ import type { WholeJob } from "./whole-job.ts";
 export interface Plan {
   /** The regions whose instances run elsewhere, and what that adds to each group's count here. */
   readonly counts: Counts;
-  /** By group, the version that new instances start with here. */
+  /** For each group, the version that new instances start with here. */
   readonly versions: WholeJob["versions"];
-  /** The own counts that this region has to return to. */
+  /** The group counts that this region must restore, because another region rolled back a move of counts. */
   readonly restored: WholeJob["restored"];
-  /** What becomes of this region's deployment, if one is active. */
+  /** The next step of this region's deployment, if one is active. */
   readonly step: RolloutStep | undefined;
-  /** Only for a singleton. */
+  /** Which region should hold the lease. Set only for a singleton. */
   readonly holder: HolderPlan | undefined;
 }
 
@@ -50,7 +52,7 @@ export function planJob(view: FederationView, job: WholeJob): Plan {
 
 function planCounts(view: FederationView, job: WholeJob): Counts {
   const { failover, here, decided } = job;
-  // Without failover, only a move of counts makes extras. A job that has turned failover off ends its covers at once.
+  // Without failover, extra instances arise only while counts move between regions. Disabling failover ends all covers.
   const hasMovedCounts = job.needsProof && !job.singleton && decided.Covers.length === 0;
   if (here.report.Stopped || !(failover ?? hasMovedCounts)) return OWN_COUNTS;
   if (!hasMajority(view)) return unchanged(view, decided);
@@ -64,7 +66,7 @@ function planCounts(view: FederationView, job: WholeJob): Counts {
   return { Covers, Extra: Extra.filter(({ Count }) => Count !== 0) };
 }
 
-/** To end its own drain, a region needs no majority. */
+/** Keeps the last decision, except that a region can end its own drain without a majority. */
 function unchanged({ region, records }: FederationView, { Covers, Extra }: Counts): Counts {
   if (records.get(region)?.Draining) return { Covers, Extra };
   return { Covers: Covers.filter((it) => it.Region !== region), Extra: Extra.filter(({ Count }) => Count > 0) };

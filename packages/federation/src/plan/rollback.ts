@@ -1,5 +1,5 @@
-// The turns of a rollback that replaces healthy instances. Pure. They follow the rollout's order and `max_parallel`. The
-// version is proved, so nothing holds a rollback, and a region that is away is skipped.
+// The turns of a rollback that replaces healthy instances. Pure. They follow the rollout's order and `max_parallel`.
+// The version is proved, so nothing holds a rollback, and a region that is unreachable is skipped.
 import type { OtherRegion, Situation } from "./next-step.ts";
 import { decideTurn, isActive, type Phase, phaseOf, type RolloutStep } from "./turns.ts";
 
@@ -7,7 +7,7 @@ export function rollbackStep({ deployment, strategy, progress, before, after }: 
   const failsAll = strategy?.OnFailure === "fail_all" && progress.Status === "failed";
   const phaseFor = ({ phase, last }: OtherRegion): Phase => {
     if (phase === "failed") return phaseOf(last?.LocalStatus ?? "");
-    // Such a region has yet to hear of the failure, and will roll back too.
+    // With `fail_all`, a region that is still active has yet to learn of the failure, and will roll back too.
     return failsAll && isActive(phase) ? "waiting" : "over";
   };
   return decideTurn({

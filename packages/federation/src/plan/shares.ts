@@ -10,17 +10,17 @@ import { ableOf, drainIn, groupIn, isUsable, type JobRegion, mayGrow } from "./a
 import { apportion } from "./apportion.ts";
 import type { WholeJob } from "./whole-job.ts";
 
-/** Regions notice a loss or a new version at slightly different times. */
+/** How long after a loss or a new version every region is assumed to take its share, since some notice later. */
 const AGREE_WITHIN = 5 * SECOND;
 
-/** A region's part in one group. */
+/** One region's counts and capacity for one task group. */
 interface Part {
   readonly region: JobRegion;
   readonly own: number;
-  /** How many of its own instances have to run elsewhere. */
+  /** How many of the region's own instances have to run elsewhere. */
   readonly lacking: number;
   readonly able: number;
-  /** How many instances it has room for, healthy or not. */
+  /** How many instances the region has capacity for, healthy or not. */
   readonly room: number;
 }
 
@@ -28,13 +28,13 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   const { Name, Wanted, Held } = here;
   const covers = regions.flatMap(({ cover }) => cover ?? []);
   const isSettling = view.now - Math.max(job.submitTime, ...covers.map(({ Since }) => Since)) < AGREE_WITHIN;
-  // While a region is covered, the instances that wait for a turn are missed too, and a proved version stands in.
+  // During a failover, instances that wait for a rollout turn count as missing too, and a proved version replaces them.
   const missesHeld = covers.length > 0 && job.versions.get(Name)?.isEarlier && !isSettling;
   const parts = regions.map((region): Part => {
     const own = ownOf(job, region, Name);
     const able = ableOf(job, region, Name, isSettling);
     const group = groupIn(job, region.job, Name);
-    // A region that is full itself has no room for another's share either.
+    // If this region is full too, it cannot absorb another full region's share, so that region is not capped.
     const room = group?.Blocked && !here.Blocked ? group.Placed : Infinity;
     const held = missesHeld ? (group?.Held ?? 0) : 0;
     const kept = region.isDown ? 0 : region.cover ? able : own - held;
@@ -42,14 +42,15 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
   });
   const targets = divide(parts);
   const target = targets.get(view.region) ?? here.Own;
-  // A region that cannot grow still wants its share of what is lost, among those with room, so that it starts that once it can.
+  // Even if this region may not grow, it wants its share of the lost regions' instances (divided among the regions with
+  // capacity), so that it starts them as soon as it can.
   const share = mayGrow(view, job, here)
     ? target
     : Math.max(Math.min(target, Wanted), divide(parts.map(ifOnlyLossesCounted)).get(view.region) ?? 0);
 
   const drain = regions.find(({ isHere }) => isHere)?.cover?.Drain;
   const healthyElsewhere = parts.map(({ region, own }) => {
-    // The extras of a region that has not heard of this drain, or of this registration, may be about to stop.
+    // A region that does not know of this drain or this registration may be about to stop its extra instances.
     const { report } = region.job ?? {};
     const knowsDrain = drain === undefined || drainIn(report, view.region) === drain;
     const isInformed = knowsDrain && (report?.Rollout ?? 0) >= job.inForce;
@@ -61,14 +62,14 @@ export function countOf(view: FederationView, job: WholeJob, regions: readonly J
 
 function ownOf(job: WholeJob, region: JobRegion, name: string): number {
   const { Stopped, Rollout = 0 } = region.job?.report ?? {};
-  // The counts do not tell of a stop under a later registration, which a region that the job has dropped never gets.
+  // Recorded counts miss a stop under a later registration, which never arrives here if the job dropped this region.
   if (region.membership === "unknown" || (Stopped && Rollout > job.here.report.Rollout)) return 0;
-  // A reported count is recorded one round later. A raised one must keep instances from stopping in this round already.
+  // Reported counts are recorded one round later, but an increase must already prevent stops in this round.
   const reported = Rollout === job.here.report.Rollout ? groupIn(job, region.job, name) : undefined;
   return Math.max(region.own.get(name) ?? 0, reported?.Own ?? 0);
 }
 
-/** By region, how many instances it should want. Draining regions get only what no other region can take. */
+/** Each region's target count. Draining regions get only the instances that no other region can take. */
 function divide(parts: readonly Part[]): Map<string, number> {
   const lacking = sum(parts.map((it) => it.lacking));
   const { up = [], down = [] } = Object.groupBy(parts, ({ region }) => (region.isDown ? "down" : "up"));
@@ -93,7 +94,10 @@ function ifOnlyLossesCounted(part: Part): Part {
   return { ...part, able, lacking: isLost ? lacking : 0 };
 }
 
-/** Rule 3. A covered region may be flapping, so it counts only after its failback, or for what it runs while it is short. */
+/**
+ * Another region's healthy instances that count towards the total (rule 3). A covered region may be flapping, so it
+ * counts only after its failback, or while it is covered merely for having too few healthy instances.
+ */
 function reliableIn(job: WholeJob, { isHere, isHeard, cover, job: there }: JobRegion, name: string): number {
   const group = groupIn(job, there, name);
   if (isHere || !isHeard || group === undefined) return 0;

@@ -44,7 +44,7 @@ describe("a rollout over regions decides", () => {
   ];
   test.each(rows)("%s", (_, given, step) => expect(decide(given)).toBe(step));
 
-  /** Nothing but what each region decides for itself, in every order of their looking. */
+  /** Each region decides only for itself, and the regions take turns at polling. */
   test.each([0, 1, 2, 3])("%i at a time: three regions come to their end, never more at once", (maxParallel) => {
     const statuses = ["pending", "pending", "pending"];
     for (let round = 0; round < 30; round++) {
@@ -55,7 +55,7 @@ describe("a rollout over regions decides", () => {
       if (step !== "wait") statuses[at] = step;
       const running = statuses.filter((it) => it === "running");
       expect(running.length).toBeLessThanOrEqual(maxParallel || 3);
-      // Each that runs is complete by the time all have looked again.
+      // Running deployments complete once every region has polled.
       if (round % 3 === 2) for (const [n, it] of statuses.entries()) if (it === "running") statuses[n] = "blocked";
     }
     expect(statuses).toEqual(["successful", "successful", "successful"]);

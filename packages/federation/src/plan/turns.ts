@@ -3,12 +3,12 @@ import { DEPLOYMENT_DESCRIPTIONS, own } from "@steppe/model";
 import type { RolloutHold } from "@steppe/proto";
 
 /**
- * How far another region is with the same rollout:
- * - `away`: it is skipped, because it is lost, lacks the job, or has its work covered
- * - `waiting`, `running`: before and in its own deployment
- * - `done`: that is complete, or it needed none, or something newer took over there
- * - `over`: the same, and all regions of the rollout may end
- * - `failed`
+ * Another region's progress in the same rollout:
+ * - `away`: skipped, because the region is lost, lacks the job, or is covered by other regions
+ * - `waiting`, `running`: before and during its deployment
+ * - `done`: its deployment is complete, and is blocked until the other regions finish
+ * - `over`: its deployment is unblocked or cancelled, was not needed, or was superseded
+ * - `failed`: its deployment has failed
  */
 export type Phase = "away" | "waiting" | "running" | "done" | "over" | "failed";
 
@@ -23,13 +23,13 @@ export type RolloutStep =
   | { readonly kind: "wait" };
 
 export interface Turns {
-  /** Of this region's deployment. */
+  /** The status of this region's deployment. */
   readonly status: string;
-  /** Regions at a time; 0 = all. */
+  /** How many regions deploy at a time; 0 means all. */
   readonly maxParallel: number;
-  /** Which regions fail with one that does: "" those after it, "fail_all" all, "fail_local" none. */
+  /** Which regions fail when one region fails: the later regions (""), all ("fail_all") or none ("fail_local"). */
   readonly onFailure: string;
-  /** The regions whose turn is before this one's, and after it. */
+  /** The phases of the regions whose turns come before and after this region's turn. */
   readonly before: readonly Phase[];
   readonly after: readonly Phase[];
 }
@@ -37,7 +37,7 @@ export interface Turns {
 const WAIT: RolloutStep = { kind: "wait" };
 const FAIL: RolloutStep = { kind: "fail", description: DEPLOYMENT_DESCRIPTIONS.failedByPeer };
 
-/** What ends the turn of a batch job. */
+/** The step that ends a region's turn when its batch job completes or fails. */
 export const AFTER_BATCH: Readonly<Record<"complete" | "failed", RolloutStep>> = {
   complete: { kind: "move", status: "blocked", description: DEPLOYMENT_DESCRIPTIONS.blocked },
   failed: { kind: "fail", description: DEPLOYMENT_DESCRIPTIONS.failedAllocations },
@@ -60,7 +60,7 @@ export function decideTurn({ status, maxParallel, onFailure, before, after }: Tu
       if (others.some(isUnfinished) || others.includes("failed")) return WAIT;
       return { kind: "move", status: "unblocking", description: DEPLOYMENT_DESCRIPTIONS.unblocking };
     case "unblocking":
-      // From here on only an outcome that all know of may come.
+      // Success is final, so wait until no other region's deployment can still fail.
       if (others.some(isActive)) return WAIT;
       return { kind: "move", status: "successful", description: DEPLOYMENT_DESCRIPTIONS.successful };
     default:

@@ -1,4 +1,4 @@
-// What the plan needs to know of a job, beside the view. `planner.ts` reads it from this region's state.
+// The plan's input about one job, in addition to the view. `planner.ts` reads it from this region's state.
 import type { FailoverPolicy, SingletonPolicy } from "@steppe/model";
 import type {
   Deployment,
@@ -15,26 +15,28 @@ import type { ObservedJob } from "../view/observed-jobs.ts";
 
 export interface WholeJob {
   readonly key: JobKey;
-  /** In the order of their turns. */
+  /** The job's regions, in rollout order. */
   readonly regions: readonly NamedRegion[];
   /** When this region got its newest version, by its own clock. */
   readonly submitTime: number;
-  /** The job in this region, observed like any other. */
+  /** This region's own report of the job, in the same form as the reports of other regions. */
   readonly here: ObservedJob;
   /** The number of the registration that this region passes on to the others; 0 if there is none. */
   readonly inForce: number;
   /** The numbers of the registrations that an operator has reverted here. */
   readonly reverted: readonly number[];
-  /** Of the newest version here. */
+  /** Whether this region's newest version of the job is proved. */
   readonly isProved: boolean;
-  /** By group, the version that this region would start now. A group that only an unaccepted update has is missing. */
+  /**
+   * The version that each group would start with now. Omits groups that exist only in an update not yet accepted here.
+   */
   readonly versions: ReadonlyMap<string, GroupVersion>;
   /** The job has deployments, whose versions have to be proved. */
   readonly needsProof: boolean;
   /** This region's counts from before a move that another region has rolled back. Empty once they are restored. */
   readonly restored: Counts;
   readonly failover: FailoverPolicy | undefined;
-  /** The last plan's counts. They delay a failback, and decide no share. */
+  /** The previous plan's counts. They delay a failback, but do not affect how instances are divided. */
   readonly decided: Pick<JobFailover, "Covers" | "Extra">;
   readonly rollout: Rollout | undefined;
   readonly singleton: Singleton | undefined;
@@ -42,16 +44,16 @@ export interface WholeJob {
 
 export interface GroupVersion {
   readonly version: number;
-  /** It is a last good version, in place of the newest. */
+  /** True if `version` is the last good version, used in place of the newest. */
   readonly isEarlier: boolean;
 }
 
 export interface NamedRegion {
   readonly name: string;
   readonly membership: RegionMembership;
-  /** Its counts, with what it has reported of a local stop, scaling or revert. By this region's names of the groups. */
+  /** The region's group counts, after any local stop, scaling or revert that it reported. Uses our group names. */
   readonly own: Counts;
-  /** A standby has no count to go by. */
+  /** A standby region's weight when instances are divided. Other regions are weighted by their own counts. */
   readonly weight: number | undefined;
 }
 
@@ -60,19 +62,19 @@ export interface Rollout {
   readonly deployment: Deployment;
   readonly strategy: MultiregionStrategy | undefined;
   readonly progress: RolloutProgress;
-  /** Those that an earlier round, or an earlier leader, has recorded. */
+  /** The holds that an earlier round, or an earlier leader, has recorded on the deployment. */
   readonly holds: readonly RolloutHold[];
   /** Whether the region's log version stores holds. */
   readonly storesHolds: boolean;
   /** The command that starts a held deployment. */
   readonly release: "unblock" | "resume";
-  /** The status with which a drained region takes up its turn. Before log version 17, it waits for another. */
+  /** The status in which a drained region resumes its turn. Before log version 17, the region waits for a new turn. */
   readonly resumesAs: "running" | "pending";
   /** The region that received the registration, if that is known. */
   readonly origin: string | undefined;
   /** Allocations of another version of a service job run here. */
   readonly isOutdated: boolean;
-  /** By region: the last that this leader has heard about the registration. */
+  /** The last progress on this registration that each region reported to this leader. */
   readonly lastSeen: ReadonlyMap<string, RolloutProgress>;
   /** Why the region rejects the registration. */
   rejectionBy(region: string): string | undefined;
@@ -83,7 +85,7 @@ export interface Singleton {
   readonly report: SingletonReport;
   /** Some group has no node here, and has had none for longer than a node agent's restart may take. */
   readonly hasNoNode: boolean;
-  /** For how long this region has held the lease with an allocation that it cannot place, or that no node asks to start. */
+  /** How long this region has held the lease with an allocation that it cannot place, or that no node starts. */
   readonly stuckForMs: number;
 }
 

@@ -34,7 +34,7 @@ function job(version: string, onFailure = "", base = mockJob()): Job {
   return { ...given, Multiregion: { Strategy: { MaxParallel: 1, OnFailure: onFailure }, Regions } };
 }
 
-/** Three led regions with the real scheduler, joined as servers join them; nodes report what `health` says. */
+/** Three connected regions, each with a leader and the real scheduler. `health` decides what their nodes report. */
 async function world(health: (region: string, version: string | undefined) => boolean) {
   const clusters = new Map(NAMES.map((name) => [name, new TestCluster()]));
   const cut = new Set<string>();
@@ -77,7 +77,7 @@ async function world(health: (region: string, version: string | undefined) => bo
       return Promise.all([runFederation(term, context, signal), runOutbox(term, context, signal)]);
     });
   const leaders = new Map(NAMES.map((name) => [name, serve(name)]));
-  /** Its leader is cut off from the log for good, and another server comes. */
+  /** Permanently cuts the region's leader off from the log, and starts another server. */
   const loseLeader = (name: string) => {
     const { member } = leaders.get(name) ?? {};
     if (member !== undefined) member.cut = true;
@@ -105,12 +105,12 @@ async function world(health: (region: string, version: string | undefined) => bo
     });
     if (Updates.length > 0) await of(name).write({ $case: "UpdateAllocations", value: { Updates } });
   };
-  /** All statuses that were seen together on the way. */
+  /** The regions' deployment statuses, sampled each second. */
   const seen: string[][] = [];
   const statuses = () =>
     NAMES.map((name) => of(name).client.view.deployments.latest("default", "web")?.deployment.Status);
   const allocationsIn = (name: string) => [...(of(name).client.view.jobs.get("default", "web")?.allocations ?? [])];
-  /** By region, the versions of what lives: "aab". */
+  /** The versions of each region's live allocations, one letter per allocation, such as "aab". */
   const versions = () =>
     NAMES.map((name) =>
       allocationsIn(name)

@@ -1,5 +1,5 @@
-// Moves this region's deployments of multiregion jobs along, as their plans say. A plan follows from the other regions'
-// states and from what the deployment stores, so neither a lost report nor a new leader changes it.
+// Advances this region's deployments of multiregion jobs according to their plans. A plan follows from the other
+// regions' states and from what the deployment stores, so neither a lost report nor a new leader changes it.
 import { regionsOf, sameMessage } from "@steppe/model";
 import { type Deployment, MoveDeployment, type RolloutProgress } from "@steppe/proto";
 import { type JobKey, type JobView, jobKey, logSupports, runningDescription, type StateView } from "@steppe/state";
@@ -18,7 +18,7 @@ interface OpenDeployment {
   readonly lastSeen: Map<string, RolloutProgress>;
 }
 
-/** Lives for one term. */
+/** Tracks the active multiregion deployments during one leader term. */
 export class Rollouts {
   readonly #term: number;
   readonly #context: LeaderContext;
@@ -31,9 +31,9 @@ export class Rollouts {
     this.follow([...context.state.deployments.byId.values()].map(({ deployment }) => deployment));
   }
 
-  /** Takes note of deployments that have changed. Returns whether any is of a multiregion job. */
+  /** Tracks the active multiregion deployments in `changed`. Returns whether any multiregion deployment changed. */
   follow(changed: Iterable<Deployment>): boolean {
-    // Of the other deployments, only that of a rollback is ever pending.
+    // A pending deployment without `IsMultiregion` is always a rollback that waits for its turn.
     const multiregion = [...changed].filter(({ IsMultiregion, Status }) => IsMultiregion || Status === "pending");
     for (const { ID: id, Namespace, JobID } of multiregion) {
       const key = jobKey(Namespace, JobID);
@@ -43,7 +43,7 @@ export class Rollouts {
     return multiregion.length > 0;
   }
 
-  /** The jobs that are being rolled out; with `region`, those whose progress there is needed. */
+  /** The jobs that are being rolled out. With `region`, only the jobs that name that region. */
   jobs(region?: string): JobKey[] {
     const { jobs, deployments } = this.#context.state;
     for (const [key, { id }] of this.#open)
@@ -52,7 +52,7 @@ export class Rollouts {
     return [...this.#open.keys()].filter((key) => region === undefined || names(key, region));
   }
 
-  /** For the job's plan. Remembers what the view says of the other regions. */
+  /** Builds the rollout input of the job's plan, and remembers each other region's latest progress. */
   of({ peers }: FederationView, entry: JobView): Rollout | undefined {
     const { state } = this.#context;
     const { job, key } = entry;
@@ -81,7 +81,7 @@ export class Rollouts {
     };
   }
 
-  /** Call it in the turn of the event loop in which the plans were made. */
+  /** Writes the plans' steps. Call this in the same event loop turn in which the plans were made. */
   async advance(plans: ReadonlyMap<JobKey, Plan>, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
     const writes = [...this.#open].map(([key, { id, lastSeen }]) => {
@@ -116,7 +116,8 @@ export class Rollouts {
     }
     if (logSupports(state.logVersion, "plan")) {
       if (step.kind === "move") move.Holds = [...(step.holds ?? [])];
-      // A write would reject the plans that a running deployment has under way, and that deployment needs no proof yet.
+      // Do not update a running deployment only to set `Proved`: the write would invalidate the scheduler's in-flight
+      // plans, and the deployment does not need the flag yet.
       move.Proved = isNewlyProved && (step.kind === "move" || From !== "running");
     }
     if (step.kind !== "fail" && sameMessage("MoveDeployment", move, unchanged)) return;
@@ -135,7 +136,7 @@ export class Rollouts {
   }
 }
 
-/** How a batch job has ended here; undefined while any of it runs or is still to come, and for other jobs. */
+/** The outcome of a batch job in this region; undefined while work is running or pending, and for other job types. */
 function batchOutcome(
   { evaluations }: StateView,
   { job, allocations, liveAllocations }: JobView,

@@ -29,7 +29,7 @@ type More = Partial<
   SingletonCase & Omit<Singleton, "policy"> & { healthy: number; short: number; hasFallback: boolean }
 >;
 
-/** What `region` does by its plan, when these regions are heard. */
+/** The step that `region` takes, given the reports in `heard`. */
 function decide(region: string, heard: Record<string, Report>, more: More = {}) {
   const others = reportsOf(heard);
   const own = others.get(region) ?? expect.unreachable();

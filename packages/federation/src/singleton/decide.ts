@@ -1,7 +1,7 @@
-// What the leader does next about one singleton's lease, to carry out the job's plan. Pure. Safety does not depend on it,
-// apart from rule 3: the voters decide who holds the lease, and the nodes enforce it.
+// What the leader does next about one singleton's lease, to carry out the job's plan. Pure. Safety does not depend on
+// it, apart from rule 3: the voters decide who holds the lease, and the nodes enforce it.
 //
-// 1. A region asks once a majority reports the last lease as expired, or as soon as it was released.
+// 1. A region requests the lease once a majority reports the last lease as expired, or as soon as it was released.
 // 2. It first waits one TTL for each region that the plan puts ahead of it.
 // 3. It releases the lease only when its nodes have reported the end of all tasks. Otherwise the lease has to expire.
 
@@ -11,7 +11,7 @@ import { sameLease, sameVoters } from "@steppe/state";
 import { allOf, type Handover, type HolderPlan, newestBallot, type Reports, regionsOf } from "../plan/holder.ts";
 
 export interface SingletonCase extends Reports {
-  /** Both are undefined unless the job is a singleton here. */
+  /** `policy` and `plan` are undefined unless the job is a singleton here. */
   readonly policy: SingletonPolicy | undefined;
   readonly plan: HolderPlan | undefined;
   readonly majority: number;
@@ -31,7 +31,7 @@ export type SingletonStep =
   | ({ readonly kind: "stop" } & Handover);
 
 const WAIT: SingletonStep = { kind: "wait" };
-/** The job runs nowhere meanwhile, so a report that takes longer is not worth waiting for. */
+/** How long to wait for the last holder to report why it handed over. Short, because the job runs nowhere meanwhile. */
 const REASON_WAIT_MS = 1_000;
 
 export function decideSingleton(given: SingletonCase): SingletonStep {
@@ -41,7 +41,7 @@ export function decideSingleton(given: SingletonCase): SingletonStep {
     if (lease.Allocations.length === 0) return { kind: "release" };
     return given.hasLapsed ? { kind: "end", reason: lease.Reason } : WAIT;
   }
-  // Left from an upgrade or a restore.
+  // Work that runs without a lease is left over from an upgrade or a restore, and must be stopped.
   if (given.isBusy) return { kind: "end", reason: lease?.Reason ?? "the region does not hold the lease" };
   return whileStandingBy(given);
 }
@@ -59,7 +59,7 @@ function whileHeld(given: SingletonCase, { Ballot: ballot }: SingletonLease): Si
   if (allOf(given).some(isLater)) return stop("a voter has moved on to a later epoch");
   if (given.hasLapsed) return stop("the lease was not renewed in time");
   if (given.hasLostAllocation) return stop("an allocation was lost with its node");
-  // As in Nomad, a launch outlives the stop of its parent.
+  // As in Nomad, a periodic job's running child outlives a stop of the parent, so keep the lease while busy.
   if (policy === undefined || (here.Job !== "singleton" && !given.isBusy))
     return here.StoppedGlobally ? stop("the job was stopped", "") : stop(`the job was stopped in region "${region}"`);
   if (policy.ttl !== ballot?.TTL) return stop("steppe_failover_after has changed");
@@ -76,7 +76,7 @@ function whileStandingBy(given: SingletonCase): SingletonStep {
   return awaitsReason(given, last) ? WAIT : { kind: "acquire", reason: reasonFor(given, last) };
 }
 
-/** The times of a periodic job that the last holder could not start, if it has released the lease to this region. */
+/** The periodic launch times that the last holder could not start, if it has released the lease to this region. */
 export function unstartedLaunches({ region, here, others }: Reports): number[] {
   const last = newestBallot(allOf({ here, others }));
   if (!last?.Released || last.Successor !== region || (here.Lease?.Ballot?.Epoch ?? 0) > last.Epoch) return [];
@@ -84,7 +84,10 @@ export function unstartedLaunches({ region, here, others }: Reports): number[] {
   return sameLease(Ballot, last) ? Missed.flatMap((it) => (it.UnstartedIn === last.Epoch ? it.From : [])) : [];
 }
 
-/** A release can overtake the holder's report, which alone says why it handed over. The lease's history keeps that reason. */
+/**
+ * Whether to wait for the last holder's report, which can arrive after its release. Only that report has the reason for
+ * the handover, which the lease history records.
+ */
 function awaitsReason({ region, others, freeForMs }: SingletonCase, last: Ballot | undefined): boolean {
   if (!last?.Released || last.Successor !== region || !others.has(last.Holder)) return false;
   return freeForMs < REASON_WAIT_MS && releaseReasonOf(others.get(last.Holder)?.Lease, last) === undefined;
@@ -94,7 +97,7 @@ function releaseReasonOf(lease: SingletonLease | undefined, released: Ballot): s
   return sameLease(lease?.Ballot, released) && lease?.Status !== "held" ? lease?.Reason : undefined;
 }
 
-/** Whether asking for the lease can succeed. A request that fails may cost the holder its lease. */
+/** Whether a request for the lease can succeed. Checked first, since a failed request may cost the holder its lease. */
 export function isFree(given: Pick<SingletonCase, "policy" | "here" | "others" | "majority">): boolean {
   const { policy, here, others, majority } = given;
   if (policy === undefined) return false;

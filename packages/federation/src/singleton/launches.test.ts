@@ -8,7 +8,7 @@ const START = Date.UTC(2030, 0, 1) * 1e6;
 const at = (minutes: number) => START + minutes * MINUTE;
 const minutes = (time: number) => Math.round((time - START) / MINUTE);
 
-/** For a job that runs every minute, started again at minute 0.5, and updated since. */
+/** The due launches of a job that runs every minute, was restarted at minute 0.5, and was updated since. */
 function due(now: number, { reserved = 0, accounted = 0, isOverlapping = false } = {}) {
   const job = mockBatchJob({ Periodic: { Spec: "* * * * *", ProhibitOverlap: true } });
   const stopped = { ...job, Stop: true };

@@ -1,4 +1,4 @@
-// Which times of a periodic singleton its holder launches, and which it reports as missed. Pure.
+// Decides which scheduled times of a periodic singleton the holder launches, and which it reports as missed. Pure.
 
 import type { CronTicks } from "@steppe/control";
 import { isPeriodicActive, SECOND, sameMessage } from "@steppe/model";
@@ -6,13 +6,13 @@ import type { Ballot, Job, MissedLaunch } from "@steppe/proto";
 import type { JobView } from "@steppe/state";
 
 export interface DueLaunches {
-  /** The latest time that is due. All up to it are accounted for once the following are done. */
+  /** The latest due launch time. `launches` and `missed` together account for all scheduled times up to this one. */
   readonly latest: number;
   readonly launches: boolean;
   readonly missed: MissedLaunch[];
 }
 
-/** As in Nomad, only the latest time is made up for. Undefined if none is due. */
+/** As in Nomad, only the latest of several overdue times is launched. Returns undefined if no launch is due. */
 export function dueLaunches(
   { job, versions }: Pick<JobView, "job" | "versions">,
   { Reserved, Accounted }: Pick<Ballot, "Reserved" | "Accounted">,
@@ -44,7 +44,7 @@ export function dueLaunches(
   return { latest, launches: latest > Reserved && !overlaps, missed };
 }
 
-/** When this schedule was submitted, however late it reached the region. An update that keeps it drops no time. */
+/** When the current schedule was first submitted in any region, so that an update that keeps it skips no launch. */
 function scheduledSince(job: Job, versions: readonly Job[]): number {
   const last = versions.findLastIndex((it) => it.Stop || !sameMessage("PeriodicConfig", it.Periodic, job.Periodic));
   const { Rollout, SubmitTime } = versions[last + 1] ?? job;

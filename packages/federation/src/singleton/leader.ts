@@ -1,5 +1,5 @@
-// Carries out `decideSingleton` for each singleton during one term. Steps wait for other regions, so each job takes them
-// beside the leader's loop, one at a time.
+// Carries out `decideSingleton` for each singleton during one leader term. Steps wait for other regions, so they run
+// concurrently with the leader's loop, one at a time per job.
 
 import { cronTicks, type NodeLiveness } from "@steppe/control";
 import { type Random, SECOND, type SingletonPolicy, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
@@ -41,19 +41,19 @@ export interface SingletonContext extends LeaderContext {
   readonly random: Random;
 }
 
-/** Times are monotonic milliseconds. */
+/** The leader's in-memory state for one singleton. Times are monotonic milliseconds. */
 interface Memory {
-  /** Infinite while a step is under way. */
+  /** The earliest time for the next step. Infinite while a step is in progress. */
   notBefore: number;
   renewedAt: number;
   freeSince?: number | undefined;
   stuckSince?: number | undefined;
   lastFailure?: SingletonCase["lastFailure"];
-  /** The last that was logged. */
+  /** The last error that was logged, so that repeats are not logged. */
   problem?: string | undefined;
 }
 
-/** This region's singletons, and the leases that it still has of purged ones. */
+/** This region's singleton jobs, plus purged jobs whose lease has not ended yet. */
 export function singletonKeys(state: StateView): JobKey[] {
   const jobs = [...state.jobs.multiregion].filter(({ job }) => isSingleton(state, job)).map(({ key }) => key);
   const leases = [...state.singletons].flatMap(([key, { Status }]) => (Status === "ended" ? [] : key));
@@ -74,7 +74,7 @@ export class SingletonLeader {
     this.#signal = signal;
   }
 
-  /** Whether an entry may allow a step that should not wait for the next round. A renewal does not. */
+  /** Whether a log entry's changes should wake the leader's loop before its next round. Lease renewals do not. */
   isAffectedBy({ tables, votes, singletons, jobs }: Changes): boolean {
     const { state } = this.#context;
     const isOfSingleton = (key: JobKey) => {
@@ -84,7 +84,7 @@ export class SingletonLeader {
     return singletons.size > 0 || (votes.size > 0 && tables.has("failover")) || [...jobs].some(isOfSingleton);
   }
 
-  /** For the job's plan. */
+  /** Builds the singleton input of the job's plan. */
   of(entry: JobView, policy: SingletonPolicy, observed: JobReport): Singleton {
     const { state, nodes, clock, singletons } = this.#context;
     const { job, key } = entry;
@@ -116,7 +116,7 @@ export class SingletonLeader {
   async #run(step: SingletonStep, given: SingletonCase, memory: Memory): Promise<void> {
     const { clock, logger } = this.#context;
     memory.notBefore = Infinity;
-    // Stopping leftovers has no effect on the lease that would tell that it is done.
+    // Stopping leftover allocations does not change the lease, so pause, or the same step would repeat immediately.
     let mustPause = step.kind === "end" && given.isBusy;
     try {
       await this.#take(step, given, memory);
@@ -143,7 +143,7 @@ export class SingletonLeader {
     const { Lease: lease } = reports.here;
     const majority = singletons.rules.majorityOf(policy?.voters.length ?? 0);
     const nowMs = clock.monotonicMs();
-    // No region asks during a pause, so that time must not count as the wait for the regions ahead.
+    // No region requests the lease of a paused job, so that time must not count as waiting for higher-priority regions.
     const isOpen = isFree({ ...reports, policy, majority }) && !plan?.holder?.isPaused;
     memory.freeSince = isOpen ? (memory.freeSince ?? nowMs) : undefined;
     return {
@@ -191,7 +191,7 @@ export class SingletonLeader {
     if (policy === undefined) return;
     const reports = allOf(given);
     const last = newestBallot(reports);
-    // The clock keeps epochs rising where voters have lost their data, and from one job ID to another.
+    // Using the wall clock keeps epochs increasing even after voters lose their data, and across job IDs.
     const Epoch = Math.max((last?.Epoch ?? 0) + 1, Math.floor(clock.wallNs() / SECOND));
     const LongestTTL = Math.max(policy.ttl, ...reports.map(({ Vote }) => Vote?.Ballot?.LongestTTL ?? 0));
     const terms = { Voters: [...policy.voters], TTL: policy.ttl, LongestTTL };
@@ -199,7 +199,7 @@ export class SingletonLeader {
     const { isGranted, votes, problems } = await singletons.quorum.acquire(ballot, isFounded(policy, reports));
     if (!isGranted) {
       memory.lastFailure = { ballot, reason };
-      // The votes that it did get would hold up the next attempt for a whole TTL.
+      // Release the votes that the failed ballot did get, or they would block the next attempt for a whole TTL.
       await singletons.quorum.release({ ...ballot, Successor: Holder });
       throw new Error(problems.join("; "));
     }
@@ -212,7 +212,7 @@ export class SingletonLeader {
     return logSupports(this.#context.state.logVersion, "plan") ? fields : {};
   }
 
-  /** Nodes renew the lease while they run its tasks. Until then, and between launches, the leader does. */
+  /** Launches due periodic runs, and renews the lease while it has no allocations. Otherwise their nodes renew it. */
   async #keep({ here }: SingletonCase, ballot: Ballot, memory: Memory): Promise<void> {
     const { state, clock, logger } = this.#context;
     const entry = state.jobs.byKey.get(here.Key);
@@ -225,7 +225,7 @@ export class SingletonLeader {
       return await this.#renew(ballot);
     }
     const { latest, launches, missed } = due;
-    // No later holder launches this time, whatever becomes of the launch here.
+    // Reserve the launch time with the voters first, so that no later holder repeats it, even if the launch fails here.
     if (launches) await this.#renew({ ...ballot, Reserved: latest });
     const next = { ...ballot, Reserved: Math.max(latest, ballot.Reserved), Accounted: latest };
     await this.#write(next, "held", here.Lease?.Reason ?? "", { Missed: missed, Launch: launches ? latest : 0 });
@@ -273,6 +273,6 @@ function isStuck(state: StateView, entry: JobView, { Groups }: JobReport): boole
   const isUnstarted = ({ allocations }: JobView) =>
     [...allocations].some((it) => admissionProblem(state, it) === undefined);
   if (jobs.some(isUnstarted)) return true;
-  // A launch that runs is not given up for a later one, which may only be waiting for its room.
+  // While one launch runs, an unplaced later launch does not count as stuck: it may only be waiting for that capacity.
   return isPeriodic ? lease.Allocations.length === 0 && jobs.some(isUnplaced) : Groups.some(({ Blocked }) => Blocked);
 }

@@ -40,7 +40,7 @@ function start(name: string, ledger = new Ledger(), own = clock) {
 
 const of = (name: string) => regions.get(name) ?? expect.unreachable();
 
-/** As `region` asks while it reaches only these others. */
+/** A quorum client in `region` that can reach only the regions in `reached`. */
 function from(region: string, ...reached: string[]) {
   const route = (name: string) => ({
     federation: {

@@ -1,5 +1,5 @@
-// Asks a singleton's voters to grant, renew or release a lease. Any server can: it needs no leader, and a renewal does not
-// even need this region's log.
+// Asks a singleton's voters to grant, renew or release a lease. Any server can do this: it needs no leader, and a
+// renewal does not even need this region's log.
 
 import type { Call } from "@steppe/model";
 import { type Ballot, type Vote, VoteRequest, type VoteResponse } from "@steppe/proto";
@@ -20,16 +20,16 @@ export interface Tally {
   readonly isGranted: boolean;
   /** The votes for the ballot. */
   readonly votes: readonly Vote[];
-  /** What each of the other voters said, as far as it was waited for. */
+  /** Why each remaining voter's response did not count. Omits voters that have not responded yet. */
   readonly problems: readonly string[];
 }
 
 interface Question {
   readonly ballot: Ballot;
-  /** How many votes grant it, and which ones count. */
+  /** How many votes are needed to grant the ballot, and which votes count. */
   readonly needed: number;
   readonly counts: (vote: Vote) => boolean;
-  /** Whether this region's vote must be among them. */
+  /** Whether this region's own vote is required. */
   readonly needsOwn: boolean;
   readonly Founded: boolean;
   readonly Confirms?: string[];
@@ -43,8 +43,8 @@ export class Quorum {
   }
 
   /**
-   * A voter that has never heard of the job cannot be told from one that was wiped. So the first lease needs all voters,
-   * none of which may know of an earlier one, and a second round confirms their votes.
+   * A voter that has never seen the job is indistinguishable from a wiped voter. So the first lease needs all voters,
+   * none of which may know of an earlier lease, and a second round confirms their votes.
    */
   async acquire(ballot: Ballot, isFounded: boolean): Promise<Tally> {
     const question = { ...this.#byMajority(ballot), needsOwn: true };
@@ -55,12 +55,15 @@ export class Quorum {
     return await this.#ask({ ...question, Founded: false, Confirms: first.votes.map((it) => it.Unconfirmed) });
   }
 
-  /** Unless the lease `isLive`, it confirms no vote. */
+  /** A renewal confirms a wiped voter's vote only if `isLive`, meaning that the lease was granted within its TTL. */
   renew(ballot: Ballot, isLive = true): Promise<Tally> {
     return this.#ask({ ...this.#byMajority(ballot), Founded: isLive });
   }
 
-  /** It only saves waiting, so any vote counts. It confirms none, since its epoch may have had a successor. */
+  /**
+   * A release only avoids the wait for expiry, so unconfirmed votes count too. It confirms no vote, since a later epoch
+   * may already exist.
+   */
   release(ballot: Ballot): Promise<Tally> {
     const released = { ...ballot, Released: true };
     return this.#ask({ ...this.#byMajority(released), counts: () => true, needsOwn: true, Founded: false });
@@ -72,7 +75,7 @@ export class Quorum {
     return { ballot, needed, counts: rules.counts, needsOwn: false, Founded: true };
   }
 
-  /** Resolves as soon as the ballot is granted. This region votes last, and only if that grants it. */
+  /** Resolves as soon as the ballot is granted. This region votes last, and only if that would complete the quorum. */
   #ask({ ballot, needed, counts, needsOwn, Founded, Confirms = [] }: Question): Promise<Tally> {
     const { region } = this.#deps;
     const request = VoteRequest.create({ Ballot: ballot, Founded, Confirms });
@@ -98,7 +101,7 @@ export class Quorum {
     return promise;
   }
 
-  /** An error is a rejection without a vote. */
+  /** Requests one region's vote. An error is returned as a rejection. */
   async #send(name: string, request: VoteRequest): Promise<VoteResponse> {
     const { region, voter, route } = this.#deps;
     const call: Call = { signal: new AbortController().signal, timeoutMs: VOTE_TIMEOUT_MS };

@@ -1,4 +1,4 @@
-// What a region tells the others about a singleton: its vote, its lease, and whether it could take the job.
+// Builds a region's report on a singleton: its vote, its lease, and whether it could run the job.
 
 import type { NodeLiveness } from "@steppe/control";
 import { countIn, FENCING_DRIVERS, own, regionsOf, singletonPolicyOf, singletonTimingOf } from "@steppe/model";
@@ -9,7 +9,9 @@ import { hasNodeToStart } from "../view/job-report.ts";
 import { isVote } from "../view/view.ts";
 import type { LeaseRules } from "./rules.ts";
 
-/** For so many TTLs, healthy instances are not stopped for a region that was short itself. */
+/**
+ * For this many TTLs after a region gave up the job as stuck, a holder with healthy instances does not hand over to it.
+ */
 const SHORT_FOR_TTLS = 10;
 
 interface Reporter {
@@ -25,7 +27,7 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
   const registration = state.registrations.get(Key);
   const isReady = (node: Node | undefined) => node?.Status === "ready";
   const canFence = (node: Node | undefined) => isReady(node) && own(node?.Attributes, FENCING_DRIVERS) !== undefined;
-  // What each renewal changes is left out, so that equal reports mean that nothing has happened.
+  // Zero the fields that change with each renewal, so that reports differ only when something has happened.
   const Vote = vote && {
     ...vote,
     Index: 0,
@@ -36,7 +38,7 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
     Key,
     Vote,
     Expired,
-    // No other region decides by it, and they poll several times a second.
+    // Omit the history: other regions do not need it, and they poll several times a second.
     Lease: lease && { ...lease, History: [] },
     Obstacle: obstacleOf(entry, reporter) ?? "",
     Draining: state.regions.get(region)?.Draining ?? false,
@@ -51,7 +53,7 @@ export function singletonReportOf(Key: JobKey, reporter: Reporter, Expired: bool
   };
 }
 
-/** The voters keep the ballot, so the next region learns from them that a lost holder was scaled to 0. */
+/** Marks the ballot if the job is scaled to 0 here, so that the voters know of the pause if this region is lost. */
 export function withPause(state: StateView, ballot: Ballot): Ballot {
   const entry = state.jobs.byKey.get(ballot.Key);
   return entry && isPaused(state, entry) ? { ...ballot, Paused: entry.rollout } : ballot;
@@ -80,8 +82,9 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   if (promised && !sameVoters(promised, { Voters: policy.voters })) return "its version of the job names other voters";
   const reached = policy.voters.filter((name) => name === region || !isVote(state.regions.get(name)));
   if (reached.length < rules.majorityOf(policy.voters.length)) return "it cannot reach a majority of the voters";
-  // A lease expires before a dead node has missed its heartbeats, and a node that cannot receive misses none. Neither
-  // reports the end of its tasks, so such a node does not count while the next region has its turn.
+  // Heartbeats are not enough: a lease expires before a dead node times out, and a node that can only send never does.
+  // Neither node reports the end of its tasks, so exclude such nodes while the next region gets its chance at the
+  // lease.
   const { Allocations = [], Status, Since = 0 } = state.singletons.get(key) ?? {};
   const hasJustEnded = Status === "ended" && state.time - Since < 2 * policy.ttl;
   const isQuiet = (id: string) => hasJustEnded || nodes.heardAgoMs(id) > singletonTimingOf(policy.ttl).signalAfterMs;
@@ -91,7 +94,7 @@ function obstacleOf(entry: JobView | undefined, { region, state, nodes, rules }:
   return unplaceable && `it has no node that can run group "${unplaceable.Name}" under a lease`;
 }
 
-/** Its node is down, and has not said that it has ended. */
+/** Whether the allocation's node went down without reporting that the allocation ended. */
 export function isLost(allocation: AllocationView | undefined): boolean {
   return allocation?.ClientStatus === "lost" || allocation?.ClientStatus === "unknown";
 }

@@ -2,10 +2,10 @@ import { singletonTimingOf } from "@steppe/model";
 import type { Vote } from "@steppe/proto";
 import { majorityOf } from "../view/view.ts";
 
-/** What keeps two regions from holding one lease. The simulator's mutants break each rule in turn. */
+/** The rules that keep two regions from holding one lease. The simulator's mutation tests break each rule in turn. */
 export interface LeaseRules {
   majorityOf(voters: number): number;
-  /** How long a voter keeps a promise that is not renewed. */
+  /** How long a vote binds its voter without a renewal. */
   expiresAfterMs(ttl: number): number;
   counts(vote: Vote): boolean;
 }

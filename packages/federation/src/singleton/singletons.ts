@@ -36,11 +36,11 @@ export class Singletons {
   readonly voter: Voter;
   readonly quorum: Quorum;
   readonly #deps: SingletonDeps;
-  /** The last of each job, which its other allocations share for half an interval. */
+  /** Each job's latest renewal. The job's allocations share it for half a renewal interval. */
   readonly #renewals = new Map<JobKey, Renewal>();
-  /** The last of each job that was granted. */
+  /** Each job's latest granted renewal. */
   readonly #grants = new Map<JobKey, Omit<Renewal, "tally">>();
-  /** By allocation: since when its node has been asking for its first grant, in monotonic milliseconds. */
+  /** When each allocation's node first requested a grant that it has yet to receive, in monotonic milliseconds. */
   readonly #ungrantedSince = new Map<string, number>();
 
   constructor(deps: SingletonDeps) {
@@ -54,7 +54,7 @@ export class Singletons {
     return singletonReportOf(key, this.#deps, this.voter.expiresInMs(key) === 0);
   }
 
-  /** The caller has checked who the node is. */
+  /** Handles a node's request to renew the lease for an allocation. The caller must have authenticated the node. */
   async renewFor({ Node, AllocID, Epoch }: NodeLeaseRequest): Promise<NodeLeaseResponse> {
     const { state, clock } = this.#deps;
     const receivedMs = clock.monotonicMs();
@@ -69,7 +69,7 @@ export class Singletons {
     if (lease?.Ballot === undefined || !isCurrent(lease) || !isOwn || lease.Status === "ended")
       return denied("revoked", "the region's lease has ended");
     if (isLost(state.allocations.get(AllocID))) return denied("revoked", "the servers have given the allocation up");
-    // This server may merely be cut off from its log. If not, the leader ends the lease.
+    // Do not revoke: this server may merely be cut off from its log. If the lease really lapsed, the leader ends it.
     if (this.voter.hasLapsed(lease.Ballot)) return denied("waiting", "the lease was not renewed in time");
     if (this.#ungrantedForMs(AllocID, Epoch) > lease.Ballot.TTL / MILLISECOND)
       return denied("revoked", "the node has received no grant for a whole TTL");
@@ -82,8 +82,9 @@ export class Singletons {
   }
 
   /**
-   * A voter that lost its data accepts any epoch, also one that has had a successor. So a renewal confirms such a vote
-   * only if the lease was granted within its TTL. The region's own vote cannot tell: a stalled log applies it late.
+   * A voter that lost its data accepts any epoch, even a superseded one. So a renewal confirms such a vote only if this
+   * server saw the lease granted within its TTL. The region's own vote is no evidence, since a stalled log applies it
+   * late.
    */
   async renew(ballot: Ballot): Promise<Tally> {
     const sentMs = this.#deps.clock.monotonicMs();
@@ -95,7 +96,10 @@ export class Singletons {
     return tally;
   }
 
-  /** A node that can send but not receive would keep a lease alive for tasks that it never starts. */
+  /**
+   * How long the node has waited for its first grant. Without a limit, a node that can send but not receive would keep
+   * a lease alive for tasks that it never starts.
+   */
   #ungrantedForMs(allocId: string, epoch: number): number {
     const { state, clock } = this.#deps;
     const since = this.#ungrantedSince;
@@ -105,7 +109,7 @@ export class Singletons {
     return clock.monotonicMs() - (since.get(allocId) ?? Infinity);
   }
 
-  /** Resolves with why the allocation may not start. */
+  /** Admits the allocation under the lease. Resolves with the reason if the allocation may not start. */
   async #admit(AllocID: string, nodeId: string | undefined): Promise<string | undefined> {
     const { state, propose } = this.#deps;
     const allocation = state.allocations.get(AllocID);
@@ -126,7 +130,7 @@ export class Singletons {
   }
 }
 
-/** Also forgets the oldest entries whose leases have expired, such as those of purged jobs. */
+/** Stores the entry, and evicts the oldest entries whose leases have expired, such as those of purged jobs. */
 function remember<T extends Omit<Renewal, "tally">>(last: Map<JobKey, T>, entry: T): void {
   last.delete(entry.ballot.Key);
   for (const [key, { ballot, sentMs }] of last) {

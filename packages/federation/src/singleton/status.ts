@@ -46,7 +46,7 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
   if (!isElsewhere && lease !== undefined && lease.Status !== "ended") {
     const { Status, Reason, Since } = lease;
     const granted = grants(lease.Ballot);
-    // Only once the voters know of a pause does it outlast the holder.
+    // Show the job as paused only once a majority of voters knows: only then would the pause survive the holder's loss.
     const knowPause = votes.filter(({ Vote }) => Vote?.Ballot?.Paused && sameLease(Vote.Ballot, lease.Ballot));
     const why = Status === "held" && knowPause.length >= majority ? pausedBy(Holder) : Reason;
     if (Status === "stopping" || granted >= majority) return { Status, Holder, Epoch, Reason: why, Since };
@@ -58,7 +58,8 @@ function holderOf(voters: readonly string[], reports: Reports): Omit<SingletonSt
       Since,
     };
   }
-  // The votes come a moment before the new holder records its lease. A holder that has lost that record has lost its vote too.
+  // A new holder gets its votes just before it records its lease. Data loss cannot look the same, because a holder that
+  // lost the lease record has lost its own vote too.
   const claimant = reports.get(ballot?.Holder ?? "");
   const isAcquiring =
     claimant !== undefined &&

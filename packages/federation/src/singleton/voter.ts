@@ -1,7 +1,8 @@
-// One server's part in its region's votes. The log keeps the promises; the server times them.
+// Casts this region's votes on singleton leases. A vote is a promise to the holder, stored in the log and timed by each
+// server.
 //
-// 1. A vote has expired once this server has seen it unchanged for its whole time, on the monotonic clock. The command
-//    that replaces it names its index, and is rejected if it has been renewed since.
+// 1. A vote has expired once this server has seen it unchanged for the whole expiry period, on the monotonic clock. The
+//    command that replaces it names its index, and is rejected if it has been renewed since.
 // 2. A region that lost data may have forgotten a promise. Its vote counts again once this server, which started after
 //    the loss, has been up for as long as a promise lasts.
 // 3. A vote that is replayed after a start counts as just seen for rule 1, which only prolongs a promise. It does not
@@ -19,7 +20,7 @@ export interface VoterDeps {
   readonly onApplied: OnApplied;
   readonly clock: Clock;
   readonly rules: LeaseRules;
-  /** Waits until the state has what any server of the region has acknowledged. */
+  /** Waits until the state includes every write that any server of the region has acknowledged. */
   catchUp(timeoutMs: number): Promise<void>;
 }
 
@@ -30,7 +31,7 @@ export class Voter {
   readonly #startedMs: number;
   readonly #startedNs: number;
   readonly #changedAtMs = new Map<JobKey, number>();
-  /** Votes up to this index may be older than this server. Infinite until the server has caught up with the log. */
+  /** Votes up to this index may predate this server's start. Infinite until the server has caught up with the log. */
   #replayEnd = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
 
@@ -53,7 +54,7 @@ export class Voter {
       await this.#deps.catchUp(CATCH_UP_TIMEOUT_MS);
       this.#replayEnd = this.#deps.state.index;
     } catch {
-      // The next vote tries again.
+      // Retried when the next vote is applied.
     }
     this.#isCatchingUp = false;
   }
@@ -68,13 +69,13 @@ export class Voter {
 
   /**
    * Whether another region may have held the lease since this one did. The holder casts its own vote last, so that vote
-   * tells when a majority last agreed. A lapsed lease is never renewed: a wiped voter would accept its old epoch.
+   * shows when a majority last agreed. A lapsed lease is never renewed: a wiped voter would accept its old epoch.
    */
   hasLapsed(ballot: Ballot): boolean {
     const { state, clock } = this.#deps;
     const vote = state.votes.get(ballot.Key);
     if (vote === undefined || !sameLease(vote.Ballot, ballot) || vote.Ballot?.Released) return true;
-    // Only the wall clock knows for how long the whole region was down.
+    // Age a vote from before this server's start by the wall clock, since the whole region may have been down.
     const isReplayed = vote.Index <= this.#replayEnd && vote.Time < this.#startedNs;
     const isOld = isReplayed && clock.wallNs() - vote.Time > ballot.TTL;
     return isOld || this.expiresInMs(ballot.Key) === 0;
@@ -89,7 +90,7 @@ export class Voter {
     const ExpiredIndex = before !== undefined && this.expiresInMs(Ballot.Key) === 0 ? before.Index : 0;
     const ttl = Math.max(Ballot.TTL, Ballot.LongestTTL);
     const hasWaited = clock.monotonicMs() - this.#startedMs >= rules.expiresAfterMs(ttl);
-    // The holder's wall clock may have been ahead of this one.
+    // Add one TTL as a margin, because the holder's wall clock may have been ahead of this server's clock.
     const ForgottenBefore = Founded && hasWaited ? this.#startedNs + ttl : 0;
     const value = { Ballot, ExpiredIndex, Confirms, ForgottenBefore };
     const { Refusal } = await propose({ $case: "CastVote", value }, { timeoutMs });

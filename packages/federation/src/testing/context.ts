@@ -6,7 +6,7 @@ import { Singletons } from "../singleton/singletons.ts";
 
 export const ALL_HEARD: LoopContext["nodes"] = { isHeard: () => true, isSilent: () => false, heardAgoMs: () => 0 };
 
-/** For a test server that leads: all regions are known, and all its nodes are heard. */
+/** The loop context for a test leader: all regions are known, and all nodes send heartbeats. */
 export function contextOf(
   { view, propose, onApplied, clock, random, logger }: Member,
   links: Pick<LoopContext, "region" | "route" | "knownRegions" | "liveRegions">,

@@ -1,7 +1,7 @@
-// Tries every order of commands and faults on the small world, and holds each state to what users were promised.
+// Tries every order of commands and faults on the model in `small-world.ts`, and checks these invariants:
 //
-// 1. Total: once nothing changes, a majority that has a node runs the job's total, healthy, except for the instances that
-//    a region has given to the version in its turn.
+// 1. Total: once nothing changes, a majority that has a node runs the job's total, healthy, except for the instances
+//    that a region has given to the version in its turn.
 // 2. Make before break: no count is lowered below the total of healthy instances, as far as anybody could know.
 // 3. Proved: a version that is never healthy is never trusted, and starts in one region at a time.
 // 4. Rest: the regions stop changing, and with nothing wrong each runs its own count.
@@ -29,7 +29,7 @@ import {
 
 const ROUNDS_TO_REST = 40;
 
-/** Returns false if it cannot happen now. */
+/** Applies a command or fault to the world. Returns false if the event is impossible in this state. */
 type Event = (world: World) => boolean;
 
 const EVENTS: Record<string, Event> = {
@@ -66,16 +66,21 @@ const EVENTS: Record<string, Event> = {
 
 export interface Exploration {
   readonly states: number;
-  /** The first that was found, which is one of the shortest. */
+  /** The first violation found. The search is breadth-first, so no violation has fewer events. */
   readonly violation?: { readonly events: readonly string[]; readonly problem: string };
 }
 
-/** `isHasty`: each event follows the last after one round, before the regions have heard of it. Else they rest first. */
+/**
+ * With `isHasty`, events are one round apart, too soon for regions to react. Otherwise the regions settle between
+ * events.
+ */
 export function explore(plan: typeof planJob, depth: number, isHasty: boolean): Exploration {
   const digestOf = (world: World) => hash("md5", keyOf(world), "latin1");
   const [seen, resting] = [new Set<string>(), new Set<string>()];
 
-  /** Plays on until nothing changes, or up to a state from which that has been checked, unless the rest is needed. */
+  /**
+   * Plays rounds until nothing changes. A hasty search needs no final state, so it stops at any state already checked.
+   */
   const rest = (world: World, digest: string): { readonly digest: string; readonly problem?: string | undefined } => {
     for (let [rounds, last] = [0, digest]; rounds < ROUNDS_TO_REST; rounds++) {
       const problem = roundProblem(copyOf(world), world, plan);
@@ -115,7 +120,7 @@ export function explore(plan: typeof planJob, depth: number, isHasty: boolean): 
   return { states: seen.size };
 }
 
-/** Plays a round. `before`: the world as the regions' last reports showed it. */
+/** Plays a round, and returns any violation. `before` is the world as the regions' last reports showed it. */
 function roundProblem(before: World, world: World, plan: typeof planJob): string | undefined {
   const healthyInAll = ({ regions }: World, group: number) => sum(regions.map((it) => healthyIn(it, group)));
   const justLost = GROUPS.map((group) => healthyInAll(before, group) - healthyInAll(world, group));
@@ -123,9 +128,9 @@ function roundProblem(before: World, world: World, plan: typeof planJob): string
   for (const { region, group, stopped, started } of changes) {
     const was = before.regions.find(({ name }) => name === region.name) as Region;
     const isAsked = ownOf(region, group) < ownOf(was, group);
-    // No plan can know what was just lost, or what an update replaces meanwhile.
+    // Excuse the instances that were just lost, or that an update replaced in this round: no plan could know of them.
     const unknown = (justLost[group] ?? 0) + sum(changes.map((it) => (it.group === group ? it.replaced : 0)));
-    // A count that a lost region has told only some of the others is not owed.
+    // Require only the lowest known count, since a lost region may have reported a scaling to only some regions.
     const knowers = [was, ...world.regions.filter((it) => reaches(region, it))];
     const total = sum(NAMES.map((_, n) => Math.min(...knowers.map((it) => knownCount(it, n, group)))));
     const healthy = healthyInAll(world, group) + unknown;
@@ -134,7 +139,7 @@ function roundProblem(before: World, world: World, plan: typeof planJob): string
 
     if (region.proved.includes("bad") || (region.version === "bad" && region.deployment.status === "successful"))
       return `${region.name} trusts the bad version`;
-    // A region works on its own: what was submitted to it does not wait for a region that it cannot hear.
+    // Regions are autonomous: the region where a version was submitted does not wait for an unreachable region.
     const isOrigin = world.writes[region.write - 1]?.origin === region.name;
     const rival = world.regions.find(
       (it, n) =>
@@ -188,7 +193,7 @@ function inRegion(name: string, change: (region: Region) => unknown, evenIfDown 
   };
 }
 
-/** A region that returns is known again, and has yet to hear the others. */
+/** A returning region is no longer removed, and starts with no current reports from the other regions. */
 function crashOrReturn(region: Region): void {
   Object.assign(region, { isUp: !region.isUp, isRemoved: false, instances: [[], []] });
   region.seen = region.seen.map((it, n) =>
@@ -196,7 +201,7 @@ function crashOrReturn(region: Region): void {
   );
 }
 
-/** Through the last region that is up. */
+/** An event that submits the version to the last region that is up. */
 function update(version: Version): Event {
   return (world) => {
     const origin = world.regions.findLast(({ isUp }) => isUp);

@@ -1,8 +1,8 @@
-// Three regions and one job of two groups, small enough to try every order of events. The plan is the real one. Regions,
-// their reports and the scheduler are a model of plain data, so that equal states are explored once.
+// A model of three regions and one job of two groups, small enough to try every order of events. The plan is the real
+// one. Regions, their reports and the scheduler are plain data, so that equal states are explored once.
 //
-// Time passes in rounds as long as the job's failover time. In a round, all regions plan at once from the reports of the
-// round before, so every view lags, and none sees what has just happened or what the others decide meanwhile.
+// Time passes in rounds as long as the job's failover time. In a round, all regions plan at once from the reports of
+// the round before, so every view lags, and none sees what has just happened or what the others decide meanwhile.
 import { MILLISECOND } from "@steppe/model";
 import {
   Deployment,
@@ -24,13 +24,13 @@ export const NAMES = ["us", "eu", "ap"] as const;
 export const GROUPS = [0, 1] as const;
 const ROUND_MS = 10_000;
 const ROUND = ROUND_MS * MILLISECOND;
-/** No rule tells longer times apart. */
+/** Durations are capped at this many rounds, because no rule distinguishes longer ones. */
 const ROUNDS_MAX = 2;
 const POLICY = { afterMs: ROUND_MS, failbackMs: ROUNDS_MAX * ROUND_MS, standbys: [], movesUnhealthy: false };
 const STRATEGY = { MaxParallel: 1, OnFailure: "" };
 const ACTIVE = ["pending", "running", "blocked", "unblocking"];
 
-/** The first, and two updates that each rename the first group. The instances of `bad` never become healthy. */
+/** The initial version, and two updates that each rename the first group. Instances of `bad` never become healthy. */
 export type Version = "first" | "good" | "bad";
 
 export interface Region {
@@ -42,21 +42,21 @@ export interface Region {
   isDraining: boolean;
   /** The regions that an operator has failed here. */
   failed: string[];
-  /** The number of its newest registration. */
+  /** The number of the region's newest registration. */
   write: number;
   version: Version;
-  /** Rounds since it got that version. */
+  /** Rounds since the region received `version`. */
   age: number;
   isStopped: boolean;
   isReverted: boolean;
-  /** By group. */
+  /** The region's own count of each group. */
   own: number[];
   proved: Version[];
   deployment: { status: string; hasPlaced: boolean; unhealthyFor: number; holds: readonly RolloutHold[] };
-  /** By group. */
+  /** The instances of each group. */
   instances: Instance[][];
   decided: Pick<JobFailover, "Covers" | "Extra">;
-  /** By region, in the order of `NAMES`. */
+  /** This region's view of each region, in the order of `NAMES`. */
   seen: Sight[];
 }
 
@@ -71,7 +71,7 @@ interface Sight {
   readonly silentFor: number;
   readonly healthyFor: number;
   readonly noNodesFor: number;
-  /** By group, how many instances it has lacked for a whole round. */
+  /** For each group, how many instances the region has lacked for a whole round. */
   readonly short: readonly number[];
 }
 
@@ -94,7 +94,7 @@ export interface World {
 export interface Change {
   readonly region: Region;
   readonly group: number;
-  /** Healthy ones that were stopped for the plan's count, and for an update. */
+  /** How many healthy instances were stopped to meet the plan's count, and how many were replaced by an update. */
   readonly stopped: number;
   readonly replaced: number;
   readonly started: readonly Version[];
@@ -129,7 +129,7 @@ export function firstWorld(): World {
   return world;
 }
 
-/** Reports and decisions are never changed in place, and are shared. */
+/** The copy shares reports and decisions with the original, because they are never mutated. */
 export function copyOf({ now, writes, regions }: World): World {
   const copy = (it: Region): Region => ({
     ...it,
@@ -139,7 +139,7 @@ export function copyOf({ now, writes, regions }: World): World {
   return { now, writes, regions: regions.map(copy) };
 }
 
-/** Equal for worlds that differ only in the time of day. */
+/** A deduplication key, equal for worlds that differ only in absolute time. */
 export function keyOf({ now, writes, regions }: World): string {
   const drains = regions.map(({ name, decided }) => decided.Covers.find(({ Region }) => Region === name)?.Since);
   const drain = (name: string, id: number) => Number(id === drains[regions.findIndex((it) => it.name === name)]);
@@ -246,7 +246,7 @@ function prove(region: Region): void {
   region.proved = [...region.proved.filter((it) => it !== region.version), region.version];
 }
 
-/** As the scheduler does, with `max_parallel = 1`. */
+/** Models one scheduler pass over a group, with `max_parallel = 1`. */
 function schedule(region: Region, group: number): Change {
   const { version, deployment, proved } = region;
   const instances = region.instances[group] ?? [];
@@ -397,7 +397,7 @@ function viewOf(world: World, region: Region): FederationView {
   };
 }
 
-/** A region's count as another knows it: as it last reported it, unless a later registration has set it again. */
+/** The count of `other` as `region` knows it: the last reported count, unless a later registration has reset it. */
 export function knownCount(region: Region, other: number, group: number): number {
   const { job } = (region.seen[other] as Sight).report;
   const name = NAMES[other] as string;

@@ -1,28 +1,29 @@
-// The one definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
+// The single definition of a healthy instance. Failover reports, job status and lookups all decide from it. Pure.
 //
 // `min_healthy_time` counts from a task's last start, which the node reports by its own clock. The servers' times bound
-// that report: no start is earlier than the allocation's creation, or later than its last change. The creation is a poor
-// bound for a restart, so `CLOCK_LAG_MAX` is added to a restart's time, and a smaller lag cannot shorten the wait. A first
-// start long after the creation has no such margin: it counts as healthy early, by as much as the node's clock lags.
+// that report: no start is earlier than the allocation's creation, or later than its last change. The creation is a
+// poor bound for a restart, so `CLOCK_LAG_MAX` is added to a restart's time, and a smaller lag cannot shorten the wait.
+// A first start long after the creation has no such margin: it counts as healthy early, by as much as the node's clock
+// lags.
 
 import type { NodeLiveness } from "@steppe/control";
 import { MILLISECOND, own, SECOND } from "@steppe/model";
 import type { ServiceRegistration, Task, TaskGroup } from "@steppe/proto";
 import { type AllocationView, failingServicesOf, groupOf, type StateView } from "@steppe/state";
 
-/** A heartbeat wakes no blocking query, so one that waits for it looks this often. */
+/** Heartbeats do not wake blocking queries, so a query that depends on a heartbeat polls at this interval. */
 const HEARTBEAT_POLL = SECOND;
 /** The log has no lower bound for a restart, so a node's clock is assumed to lag by up to this much. */
 const CLOCK_LAG_MAX = 60 * SECOND;
 
-/** What health depends on that is not in the state. Make one for all the jobs that are judged at one moment. */
+/** The inputs to health that are not in the replicated state. Share one object among all jobs evaluated together. */
 export interface Observation {
   /** This server's clock, in Unix nanoseconds. */
   readonly now: number;
   readonly nodes: NodeLiveness;
 }
 
-/** `starting`: on its first start, and healthy but for `min_healthy_time` or its deployment's verdict. */
+/** `starting` means never restarted, and waiting only for `min_healthy_time` or for the deployment's health result. */
 export type Health = "healthy" | "starting" | "unhealthy";
 
 export function healthOf(view: StateView, allocation: AllocationView, observation: Observation): Health {
@@ -50,29 +51,29 @@ export function nextHealthChange(
 }
 
 /**
- * Until when the allocation is taken to have run. No news is good news, except from one that keeps failing: if its node
- * dies between two crashes, the silence would pass for health.
+ * The time up to which the allocation is assumed to have run: now, or its node's last heartbeat if it keeps restarting.
+ * Otherwise a node that died between two crashes would make the allocation look healthy.
  */
 function observedUntil(allocation: AllocationView, { now, nodes }: Observation): number {
   return restartsOf(allocation) > 1 ? now - nodes.heardAgoMs(allocation.NodeID) * MILLISECOND : now;
 }
 
-/** Whether the service's own checks pass. Traffic does not wait for `min_healthy_time`: an instance proves itself by serving. */
+/** Whether the service's own checks pass. Unlike failover, traffic does not wait for `min_healthy_time`. */
 export function isPassing(view: StateView, { ID, AllocID }: ServiceRegistration): boolean {
   return !failingServicesOf(view, view.allocations.get(AllocID)).has(ID);
 }
 
 /**
- * A node that is neither heard nor silent keeps the traffic that it has, so that a server's restart changes no template.
- * `onlyHeard` is for a caller that would move its traffic here from another region.
+ * A node of unknown liveness keeps its traffic, so that a server restart changes no template. `onlyHeard` requires a
+ * recent heartbeat, for callers that would move traffic here from another region.
  */
 export function mayGetTraffic(nodes: NodeLiveness, nodeId: string, onlyHeard: boolean): boolean {
   return onlyHeard ? nodes.isHeard(nodeId) : !nodes.isSilent(nodeId);
 }
 
 /**
- * From when the allocation is healthy if its node is heard and the state stays as it is. Infinite while a verdict is
- * awaited, and undefined if it does not run well.
+ * When the allocation becomes healthy, assuming a live node and no change of state. Infinite while its deployment's
+ * health result is pending, and undefined if the allocation is not running or is unhealthy.
  */
 function healthyFrom(view: StateView, allocation: AllocationView, now: number): number | undefined {
   const { Job, ClientStatus, FailingChecks, DeploymentID } = allocation;
@@ -81,27 +82,27 @@ function healthyFrom(view: StateView, allocation: AllocationView, now: number): 
   const isService = Job.Type === "service";
   if ((isService || Job.Type === "system") && !runsAllTasks(allocation, group)) return undefined;
 
-  // Outside a deployment, the node's verdict follows the `migrate` block, which is for drains.
+  // Ignore the node's health result outside a deployment: it then follows the `migrate` block, which is for drains.
   const verdict = DeploymentID === "" ? undefined : allocation.isHealthy;
   const isJudged = view.deployments.get(DeploymentID)?.active === true;
-  // An instance that missed its deadline may recover, but an operator's verdict stands.
+  // An instance that missed its health deadline may recover after the deployment, but a manual result is final.
   if (verdict === false && (isJudged || group.Update?.HealthCheck === "manual")) return undefined;
   if (verdict === undefined && isJudged) return Infinity;
   if (!isService) return 0;
   const minHealthyTime = group.Update?.MinHealthyTime ?? 0;
-  // Most have not changed for long, and their tasks' times need not be unpacked.
+  // Fast path: most allocations have not changed recently, so their task states need not be decoded.
   if (allocation.ModifyTime + minHealthyTime <= now) return 0;
 
   const startedAt = lastStartOf(allocation, group);
-  // A verdict is about one run. A start after the node's reboot is a new run, although it counts as no restart.
+  // A health result covers only one run. A start after a node reboot is a new run, though not counted as a restart.
   if (verdict && startedAt <= (allocation.DeploymentStatus?.Timestamp ?? 0)) return 0;
-  // The node's clock may be wrong. The log's times say between which moments the start must have been.
+  // The node's clock may be wrong, so clamp the start time with timestamps from the log.
   const earliest = hasRestarted(allocation) ? startedAt + CLOCK_LAG_MAX : allocation.CreateTime;
   const bounded = Math.min(Math.max(startedAt, earliest), allocation.ModifyTime);
   return bounded + minHealthyTime;
 }
 
-/** An allocation is `running` as long as any of its tasks is. */
+/** Checks each task, because an allocation's status is `running` as long as any one of its tasks runs. */
 function runsAllTasks({ TaskForms }: AllocationView, { Tasks }: TaskGroup): boolean {
   return Tasks.every((task) => !isLongRunning(task) || own(TaskForms, task.Name)?.State === "running");
 }
@@ -110,7 +111,7 @@ function lastStartOf({ TaskStates }: AllocationView, { Tasks }: TaskGroup): numb
   return Math.max(...Tasks.filter(isLongRunning).map(({ Name }) => own(TaskStates, Name)?.StartedAt ?? 0));
 }
 
-/** Main tasks and sidecars. */
+/** True for main tasks and sidecars. */
 function isLongRunning({ Lifecycle }: Task): boolean {
   return !Lifecycle?.Hook || (Lifecycle.Sidecar && Lifecycle.Hook !== "poststop");
 }
@@ -119,7 +120,7 @@ function hasRestarted({ TaskForms }: AllocationView): boolean {
   return Object.values(TaskForms).some(({ Restarts }) => Restarts > 0);
 }
 
-/** Of any of its tasks, and of the allocations that it replaces. */
+/** The highest restart count among the allocation's tasks, plus the number of times that it was rescheduled. */
 function restartsOf({ TaskForms, RescheduleTracker }: AllocationView): number {
   const restarts = Object.values(TaskForms).map(({ Restarts }) => Restarts);
   return Math.max(0, ...restarts) + (RescheduleTracker?.Events.length ?? 0);

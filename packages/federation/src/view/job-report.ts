@@ -37,7 +37,7 @@ export function jobReportOf(view: StateView, entry: JobView, observed: Observati
     const lacksLiveNode = () => !canStart(view, entry, group, (it) => hasNodeFor(view, it, observed));
     if (Own > 0 && present.length === 0)
       NoNodes ||= (startsNewest && placed.length === 0 && failure?.NodesExhausted === 0) || lacksLiveNode();
-    // A standby needs no node, but its scheduler would place its share on a silent one.
+    // A standby needs no nodes. But if all its nodes are silent, its scheduler would place its failover share on them.
     NoNodes ||= isStandby && lacksLiveNode() && hasNodeToStart(view, entry, group, () => true);
     // If no node suits an added group, the update is at fault, and not the region.
     const Blocked =
@@ -77,7 +77,7 @@ function isPlaced({ terminal, isCanary, ClientStatus }: AllocationView): boolean
   return !terminal && !isCanary && ClientStatus !== "unknown";
 }
 
-/** By an older version: the newest that it was compared with. Versions never change, and comparing is slow. */
+/** Caches each older version's comparison with the current version. Versions are immutable, and comparing is slow. */
 const compared = new WeakMap<Job, { readonly current: Job; readonly isSame: boolean }>();
 
 function hasSpecification(version: Job, current: Job): boolean {
@@ -89,7 +89,7 @@ function hasSpecification(version: Job, current: Job): boolean {
   return isSame;
 }
 
-/** By state: which nodes suit which groups, and whether one of those was usable at the last observation. */
+/** Caches of which nodes are feasible for which groups, and of whether any was usable at the last observation. */
 const suitability = new WeakMap<StateView, VerdictCache>();
 const lastLooks = new WeakMap<object, { readonly observed: Observation; readonly hasNode: boolean }>();
 
@@ -103,7 +103,9 @@ export function hasNodeToStart(
   return canStart(view, entry, group, (it) => hasFeasibleNode(view, it.version, it.group, isAlive));
 }
 
-/** An update that may still get its turn counts too, since it may be the fix for nodes that have changed. */
+/**
+ * Whether the start version fits, or else an update that has not failed: the update may be the fix for changed nodes.
+ */
 function canStart(view: StateView, entry: JobView, group: TaskGroup, fits: (it: StartVersion) => boolean): boolean {
   const start = startVersionOf(view, entry, group);
   if (start === undefined || fits(start)) return true;
@@ -116,10 +118,10 @@ export function suitsNoNode(view: StateView, job: Job, group: TaskGroup): boolea
   return !view.nodes.nodes.some((node, at) => node !== undefined && codes[at] === FEASIBLE);
 }
 
-/** A node that is merely full is one that could run the group: the region is not lost. */
+/** Whether a live node is feasible for the group. Full nodes count, because a full region is not a lost region. */
 function hasNodeFor(view: StateView, { version: job, group }: StartVersion, observed: Observation): boolean {
   const verdicts = verdictsOf(view, job, group);
-  // Jobs that ask alike share their verdicts, and so one pass over the nodes.
+  // Jobs with the same constraints share one `verdicts` object, so they also share one scan of the nodes.
   const last = lastLooks.get(verdicts);
   if (last?.observed === observed) return last.hasNode;
   const hasNode = hasFeasibleNode(view, job, group, (id) => !observed.nodes.isSilent(id));

@@ -1,17 +1,17 @@
-// Adds time to a region's job reports: for how long each job has been healthy there, without a node, or short.
+// Tracks across a region's job reports how long each job has been healthy, without nodes, or short of instances.
 import type { GroupReport, JobReport } from "@steppe/proto";
 import { type JobKey, jobKey } from "@steppe/state";
 
 export interface ObservedJob {
-  /** The last one. It outlasts the contact, because a partitioned region keeps what it runs. */
+  /** The latest report. It is kept after contact is lost, because a partitioned region keeps running its instances. */
   readonly report: JobReport;
-  /** For how long it has had no node without a break; undefined if it has one now, or is not heard. */
+  /** How long the job has continuously had no node in the region; undefined if it has one, or if contact is lost. */
   readonly noNodesForMs: number | undefined;
-  /** The same for running its own count, healthy, since it got the registration that it reports. */
+  /** Like `noNodesForMs`, but for running the region's own count, healthy. A new registration restarts the time. */
   readonly healthyForMs: number | undefined;
-  /** For how long it has covered the same regions; undefined if it has covered none since it is heard. */
+  /** How long the region has covered the same regions; undefined if it has covered none since contact began. */
   readonly sameCoversForMs?: number | undefined;
-  /** How many of the group's instances it has lacked for at least so long. 0 if it is not heard. */
+  /** How many of the group's instances the region has lacked for at least `forMs`. 0 if contact is lost. */
   shortfall(group: string, forMs: number): number;
 }
 
@@ -20,13 +20,13 @@ interface Streaks {
   readonly noNodesSinceMs?: number | undefined;
   readonly healthySinceMs?: number | undefined;
   readonly sameCoversSinceMs?: number | undefined;
-  /** By group: since when it has lacked at least one instance, at least two, and so on. */
+  /** For each group, since when the region has lacked at least one instance, at least two, and so on. */
   readonly shortSinceMs?: ReadonlyMap<string, readonly number[]>;
 }
 
 export class ObservedJobs {
   #jobs: Map<JobKey, Streaks> = new Map();
-  /** What the streaks were last computed from; undefined while the region is not heard. */
+  /** The input from which the streaks were last computed; undefined while contact with the region is lost. */
   #source: { readonly reports: readonly JobReport[]; readonly isDraining: boolean } | undefined;
   #observedMs = 0;
   #healthRestartedMs: number = -Infinity;
@@ -58,12 +58,12 @@ export class ObservedJobs {
     );
   }
 
-  /** The jobs that are healthy stay so, but their time counts from now. */
+  /** Resets `healthyForMs` of all healthy jobs to 0. */
   restartHealth(): void {
     this.#healthRestartedMs = this.#observedMs;
   }
 
-  /** Ends all streaks: nothing is known of the time in which a region is not heard. */
+  /** Ends all streaks, because nothing is known about a region while its reports do not arrive. */
   interrupt(): void {
     if (this.#source === undefined) return;
     this.#source = undefined;
@@ -76,7 +76,7 @@ function continued(last: Streaks | undefined, report: JobReport, isDraining: boo
   const healthySinceMs = last?.report.Rollout === report.Rollout ? last.healthySinceMs : undefined;
   const shortSince = (group: GroupReport) => {
     const lastGroup = last?.report.Groups.find(({ Name }) => Name === group.Name) ?? group;
-    // Extras count as missing first. The time for which it lacked dropped ones must not pass to its own instances.
+    // The oldest timers belong to extra instances. Drop them with those extras, or own instances would inherit them.
     const dropped = Math.max(0, extrasOf(lastGroup) - extrasOf(group));
     const before = last?.shortSinceMs?.get(group.Name)?.slice(dropped);
     return Array.from({ length: missingIn(group) }, (_, n) => before?.[n] ?? nowMs);

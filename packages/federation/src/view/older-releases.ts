@@ -1,5 +1,5 @@
-// The report of a region on 3dc1b24a lacks progress and registrations, and earlier releases have no report at all. This
-// fetches the same facts with the calls that those releases have.
+// The report of a region on release 3dc1b24a lacks progress and registrations, and earlier releases have no report at
+// all. This file fetches the same facts with the calls that those releases have.
 import type { Call } from "@steppe/model";
 import {
   type Deployment,
@@ -41,11 +41,11 @@ async function fetchProgress({ jobs }: Services, keys: readonly JobKey[], call: 
     return [RolloutProgress.create({ ...response, Key }), ...response.Others];
   };
   const all = await fetch(first, rest);
-  // Before 3dc1b24a, a region responds for one job at a time.
+  // Releases before 3dc1b24a ignore `Others`, and need one request per job.
   return all.length === keys.length ? all : [...all, ...(await Promise.all(rest.map((key) => fetch(key, [])))).flat()];
 }
 
-/** As 0.2.0 wrote them. These patterns are a stored format, and do not follow the wording of later releases. */
+/** Hold descriptions as release 0.2.0 wrote them. They are a stored format, so do not update them to later wording. */
 const OLDER_HOLDS = [
   ["lost", /region "([^"]+)" was lost during its turn/g],
   ["failed", /it has failed in region "([^"]+)"/g],

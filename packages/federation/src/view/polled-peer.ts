@@ -1,4 +1,4 @@
-// What this region's leader has heard from one other region during its term.
+// Polls one other region for reports, and keeps the results for this leader's term.
 import { type Call, type Clock, MILLISECOND, SteppeError } from "@steppe/model";
 import {
   type JobReport,
@@ -15,7 +15,7 @@ import { type ObservedJob, ObservedJobs } from "./observed-jobs.ts";
 import { completeOlderReport } from "./older-releases.ts";
 import { isDraining, isOlderRelease, type Peer, PROBLEMS } from "./view.ts";
 
-/** A request fails after so long without a sign of life. The vote then dates from the start of that silence. */
+/** A request fails after this long without any data. The region then counts as unreachable since the silence began. */
 const REPORT_TIMEOUT_MS = 3_000;
 /** Registrations are compared this often. */
 const REGISTRATIONS_EVERY_MS = 5_000;
@@ -33,18 +33,18 @@ export interface Poll {
 export interface PeerOptions {
   readonly route: RouteTo;
   readonly clock: Clock;
-  /** Called when a rollout or a singleton has moved on in the region. */
+  /** Called when the region reports a change in a rollout or a singleton. */
   onProgress(): void;
 }
 
 export class PolledPeer implements Peer {
-  /** What came of the last direct request; undefined until the first one has ended. */
+  /** The result of the last direct request; undefined until the first request has ended. */
   contact: Pick<RegionRecord, "Unreachable" | "Since" | "Problem"> | undefined;
   registrations: ReadonlyMap<JobKey, number> | undefined;
   readonly #name: string;
   readonly #options: PeerOptions;
   readonly #jobs: ObservedJobs = new ObservedJobs();
-  /** The last report, while the region is heard. Its jobs are filled in. */
+  /** The last report; undefined once contact is lost. `Jobs` is filled in if the response omitted it as unchanged. */
   #heard: { readonly report: RegionReport; readonly isRelayed: boolean } | undefined;
   #progress: ReadonlyMap<JobKey, RolloutProgress> = new Map();
   #lastHeardMs: number;
@@ -89,7 +89,7 @@ export class PolledPeer implements Peer {
     return this.#progress.get(key);
   }
 
-  /** Requests a report, unless a request is open. Over a broken link it requests a relayed one too. */
+  /** Requests a report, unless a request is in flight. If the direct link is down, also requests it through a relay. */
   poll(poll: Poll): void {
     if (!this.#isPolling) void this.#pollDirectly(poll);
     if (!this.contact?.Unreachable || this.#isRelaying) return;
@@ -156,7 +156,7 @@ export class PolledPeer implements Peer {
   #hear(report: RegionReport, isRelayed: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     const hasNews = JSON.stringify(report.Singletons) !== JSON.stringify(this.#heard?.report.Singletons ?? []);
-    // It may have lost its data meanwhile.
+    // Contact or leadership has changed. The region may have lost its data meanwhile, so forget its registrations.
     if (this.#heard?.report.Deciding !== report.Deciding) {
       this.#heardSinceMs = nowMs;
       this.registrations = undefined;
@@ -170,7 +170,7 @@ export class PolledPeer implements Peer {
     }
     this.#jobs.observe(report.Jobs, isDraining(report), nowMs);
     if (!report.Deciding) this.#jobs.interrupt();
-    // No failback over a broken link: a flapping one would move the allocations back and forth.
+    // Prevent failback while the direct link is down: a flapping link would move the allocations back and forth.
     if (isRelayed) this.#jobs.restartHealth();
     const { Registrations, Progress } = report;
     if (Registrations !== undefined) {

@@ -18,14 +18,14 @@ import { isReverted } from "../regional-jobs/differences.ts";
 /** The newest registration or global stop that this region has seen of each multiregion job. */
 export function registrationsOf(state: StateView, knownDigest: string): RolloutsResponse {
   const newest = new Map([...state.registrations].map(([key, { Rollout }]) => [key, Rollout]));
-  // Those from before registrations were stored.
+  // Add the jobs that were registered before the state stored registrations.
   for (const { key, rollout } of state.jobs.multiregion) if (!newest.has(key)) newest.set(key, rollout);
   const Rollouts = [...newest].map(([Key, Rollout]) => ({ Key, Rollout }));
   const Digest = hash("sha256", JSON.stringify(Rollouts), "base64");
   return { Digest, Rollouts: Digest === knownDigest ? [] : Rollouts };
 }
 
-/** How far this region is with the job's newest multiregion registration. */
+/** This region's progress in rolling out the job's newest multiregion registration. */
 export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const entry = state.jobs.byKey.get(Key);
   const stored = logSupports(state.logVersion, "localChanges") ? state.registrations.get(Key) : undefined;
@@ -45,7 +45,7 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
   const registration = {
     Key,
     Rollout,
-    // A stop after the revert does not end the hold.
+    // A job that was reverted and then stopped still counts as reverted, so other regions keep the version on hold.
     Reverted: job.Stop ? job.Rollout !== 0 && job.Rollout !== Rollout : isReverted(entry),
     Placed: false,
     LostInTurn: [],
@@ -71,8 +71,8 @@ export function progressOf(state: StateView, Key: JobKey): RolloutProgress {
 }
 
 /**
- * The last deployment of the newest registration. A scaling or a start that waits for another turn does not hide that the
- * version has failed here, or was stopped while it was unproved.
+ * The last deployment of the newest registration. If that one is pending, after a scaling or a start, an earlier
+ * deployment takes precedence if it failed, or was stopped while the version was unproved.
  */
 function reportedDeployment({ deployments }: StateView, entry: JobView): DeploymentView | undefined {
   const { Namespace, ID, Proved } = entry.job;
@@ -84,7 +84,10 @@ function reportedDeployment({ deployments }: StateView, entry: JobView): Deploym
   return last?.deployment.Status === "pending" ? (all.findLast(isOutcome) ?? last) : last;
 }
 
-/** A deployment with no allocation to run, as in a region without nodes, keeps no other region waiting. */
+/**
+ * The status of a local deployment, such as a rollback. Empty if it is running without allocations, as in a region
+ * without nodes, so that no other region waits for it.
+ */
 function localStatusOf(state: StateView, entry: JobView): string {
   const { IsMultiregion, Status } = currentDeployment(state, entry.job) ?? {};
   if (entry.job.Version === entry.rolloutVersion || IsMultiregion) return "";
@@ -104,7 +107,10 @@ function hasPendingEvaluation({ evaluations }: StateView, { job }: JobView): boo
   return [...ids].some((id) => evaluations.get(id)?.Status === "pending");
 }
 
-/** Whether it runs nothing, as in a standby or a drained region. That of a batch job has no groups to tell by. */
+/**
+ * Whether the deployment wants no allocations, as in a standby or drained region. False for batch jobs, which list no
+ * groups.
+ */
 function isIdle({ TaskGroups }: Deployment): boolean {
   const groups = Object.values(TaskGroups);
   return groups.length > 0 && groups.every(({ DesiredTotal }) => DesiredTotal === 0);

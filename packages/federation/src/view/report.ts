@@ -1,4 +1,5 @@
-// What this region tells the others: whom it cannot reach, and how its jobs stand. Any server can make it from its state.
+// Builds this region's report to other regions: which regions it cannot reach, and the status of its jobs. Any server
+// can build the report from its state.
 
 import { hash } from "node:crypto";
 import { failoverPolicyOf } from "@steppe/model";
@@ -21,7 +22,7 @@ export function regionReportOf(
   return {
     Region,
     Now: observation.now,
-    // A replica that lags misses the lease's renewals, so this also says that the report is fresh.
+    // A lagging replica misses renewals of the leader's lease, so `Deciding` also shows that the report is fresh.
     Deciding: isUpgraded && (state.lease?.Expires ?? 0) > observation.now,
     LogVersion: state.logVersion,
     Regions: [...state.regions.values()],
@@ -29,15 +30,15 @@ export function regionReportOf(
     JobsDigest,
     Progress: Rollouts.map((key) => progressOf(state, key)),
     Singletons: Singletons.map((key) => singletons.report(key)),
-    // Before that it forgets a job that it purges, which would then be delivered again and again.
+    // Before the upgrade, this region forgets purged jobs, so other regions would redeliver them endlessly.
     Registrations:
       isUpgraded && RegistrationsDigest !== undefined ? registrationsOf(state, RegistrationsDigest) : undefined,
   };
 }
 
 /**
- * Those that ask for failover, stopped ones too, and those whose counts the caller may be moving. Oldest first, so that all
- * replicas' reports have the same digest.
+ * The jobs with failover, including stopped ones, and the requested jobs whose counts may be moving between regions.
+ * Sorted oldest first, so that all replicas compute the same digest.
  */
 function reportedJobs(state: StateView, asked: ReadonlySet<JobKey>): JobView[] {
   const found = [...state.jobs.multiregion].filter(

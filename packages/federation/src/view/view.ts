@@ -1,10 +1,10 @@
-// What the leader knows of all regions at one moment, and what follows from it. Pure. Failover, rollouts and convergence
-// decide from this view alone, so they agree on which regions are lost.
+// What the leader knows of all regions at one moment, and what follows from it. Pure. Failover, rollouts and
+// convergence decide from this view alone, so they agree on which regions are lost.
 //
 // 1. A region is heard while its reports arrive, directly or relayed by a third region.
 // 2. A region that does not respond, or rejects the replication token, gets this region's vote against it.
-// 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it.
-//    A failed region can no longer vote, so it is counted with those that do.
+// 3. A region is lost once a majority of the known regions vote against it, or an operator has failed it. A failed
+//    region can no longer vote, so it is counted as voting against other regions.
 // 4. Only direct contact counts towards a majority.
 
 import { MILLISECOND } from "@steppe/model";
@@ -13,8 +13,8 @@ import type { JobKey } from "@steppe/state";
 import type { ObservedJob } from "./observed-jobs.ts";
 
 /**
- * When a partition heals, its links come back one by one, and each region still has old votes against the others. So a
- * region that was unreachable itself is believed only for as long as it has been back, up to this time.
+ * When a partition heals, links return one by one, and each region still has stale votes against the others. So for
+ * this long after a region returns, the age of its votes is capped at the time since its return.
  */
 const SETTLE_MS = 5_000;
 
@@ -29,7 +29,7 @@ export interface FederationView {
   readonly region: string;
   /** Unix nanoseconds. */
   readonly now: number;
-  /** From this region's log. */
+  /** Each region's reachability and drain status, as recorded in this region's log. */
   readonly records: ReadonlyMap<string, RegionRecord>;
   /** All other known regions. */
   readonly peers: ReadonlyMap<string, Peer>;
@@ -40,18 +40,20 @@ export interface FederationView {
 export interface Peer {
   /** Whether the first request of this term has ended. Until then, silence means nothing. */
   readonly isPolled: boolean;
-  /** For how long it has not been heard, counted from the start of the term at most. Undefined while it is heard. */
+  /** The time since the region's last report, or since the start of the term. Undefined while its reports arrive. */
   readonly silentForMs: number | undefined;
-  /** For how long it has been heard without a break. */
+  /** How long the region's reports have been arriving without a break. */
   readonly heardForMs: number;
   readonly isRelayed: boolean;
-  /** Undefined unless it is heard, and has a leader that takes part in failover. */
+  /** The latest report. Undefined unless the region responds, and has a leader that takes part in failover. */
   readonly report: RegionReport | undefined;
-  /** The newest list of its registrations, since it was last silent or without a leader. Each response makes a new map. */
+  /**
+   * The region's registration numbers, as a new map for each response. Reset after a loss of contact or of its leader.
+   */
   readonly registrations: ReadonlyMap<JobKey, number> | undefined;
-  /** Only for jobs with failover, and for the service jobs that `progress` is known of. */
+  /** Defined only for jobs with failover, and for service jobs whose `progress` is known. */
   job(key: JobKey): ObservedJob | undefined;
-  /** Only while it is heard, and for jobs that this region is rolling out or keeps moved counts of. */
+  /** Defined only while the region responds, for jobs that this region is rolling out or is moving counts of. */
   progress(key: JobKey): RolloutProgress | undefined;
 }
 
@@ -59,12 +61,15 @@ export function majorityOf(regions: number): number {
   return Math.floor(regions / 2) + 1;
 }
 
-/** A region that hears too few others may be the one that is partitioned. Only an operator can tell it otherwise. */
+/**
+ * A region that reaches no majority may itself be the partitioned one. An operator's `region fail` overrides this
+ * check.
+ */
 export function hasMajority(view: FederationView): boolean {
   return votersOf(view).length + 1 >= view.majority || [...view.peers.keys()].some((name) => isFailed(view, name));
 }
 
-/** Whether an operator declared the region lost, here or in a region that is heard. */
+/** Whether an operator has run `region fail` for the region, here or in a directly reachable region. */
 export function isFailed(view: FederationView, region: string): boolean {
   return !!view.records.get(region)?.Failed || votersOf(view).some(([, report]) => recordOf(report, region)?.Failed);
 }
@@ -76,8 +81,8 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     if (vote === undefined || !isVote(vote)) return [];
     const recordedMs = (voterNow - vote.Since) / MILLISECOND;
     if (vote.Unreachable) return [recordedMs];
-    // A record does not say since when the token is rejected, so this region's own observation stands in. A broken link
-    // may have caused that silence earlier.
+    // A record has no start time for a token rejection, so use the silence that this region has observed. Cap it at the
+    // record's age if a broken link may have started that silence earlier.
     const silentForMs = peers.get(region)?.silentForMs;
     if (silentForMs === undefined) return [];
     return [records.get(region)?.Unreachable ? Math.min(silentForMs, recordedMs) : silentForMs];
@@ -92,7 +97,7 @@ export function lostForMs(view: FederationView, region: string): number | undefi
     votes.push(...ageOf(recordOf(report, region), report.Now).map((ms) => Math.min(ms, believedMs)));
   }
   if (votes.length === 0) return undefined;
-  // A failed region that is back, as far as this one can tell, has its own vote again.
+  // Each failed region lowers the number of votes needed, unless it responds again and can vote itself.
   const failed = [...peers.keys()].filter(
     (name) => name !== region && !voters.has(name) && isFailed(view, name),
   ).length;
@@ -104,7 +109,7 @@ export function hasPurged(peer: Peer | undefined, key: JobKey, rollout: number):
   return peer?.report !== undefined && peer.job(key) === undefined && (peer.registrations?.get(key) ?? 0) >= rollout;
 }
 
-/** The regions that this one reaches, and that say that they reach `region`. */
+/** The directly reachable regions that report that they can reach `region`. */
 export function witnessesOf(view: FederationView, region: string): string[] {
   return votersOf(view).flatMap(([name, report]) => (name === region || isVote(recordOf(report, region)) ? [] : name));
 }
